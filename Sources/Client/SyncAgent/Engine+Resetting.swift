@@ -6,7 +6,7 @@ extension Engine {
     /// Where edits that were never sent go when access ends.
     static let unsynced = "Unsynced"
 
-    /// Forgets the trees, so that the next session merges both sides and deletes nothing. The
+    /// Forgets the trees, so that the next run merges both sides and deletes nothing. The
     /// engine must be closed afterwards.
     ///
     /// - Parameter keepsFolder: Whether the remote folder's number is still valid.

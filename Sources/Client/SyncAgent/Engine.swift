@@ -26,7 +26,7 @@ struct Report: Sendable {
     var isIdle: Bool { self.status.state != .syncing }
 }
 
-/// The blocking part of a session: it owns the trees, and does all work that needs them.
+/// The blocking part of a run: it owns the trees, and does all work that needs them.
 final class Engine {
     static let scanInterval = Duration.seconds(3_600)
     private static let unwatchedScanInterval = Duration.seconds(30)

@@ -27,7 +27,7 @@ struct Arrivals: Sendable {
     }
 }
 
-/// Carries arrivals from any thread to the session, and its status back.
+/// Carries arrivals from any thread to the run, and its status back.
 final class Inbox: Sendable {
     /// Beyond this many unprocessed events, a full scan replaces them.
     private static let maxEvents = 200_000
@@ -87,7 +87,7 @@ final class Inbox: Sendable {
         }
     }
 
-    /// Tells blocking work that the session's task has been cancelled.
+    /// Tells blocking work that the run's task has been cancelled.
     var isCancelled: Bool {
         get { self.state.withLock { $0.isCancelled } }
         set { self.state.withLock { $0.isCancelled = newValue } }
@@ -123,7 +123,7 @@ final class Inbox: Sendable {
         }
     }
 
-    /// Publishes the error that ended a session, and drops what was meant for that session.
+    /// Publishes the error that ended a run, and drops what was meant for that run.
     func stop(with error: SyncError) {
         self.state.withLock { state in
             state.arrivals = Arrivals()

@@ -21,7 +21,7 @@ struct RemoteFeed {
     private let user: String
     private let remotePath: String
     private let engine: SharedEngine
-    /// Whether the requests of earlier sessions have been fenced.
+    /// Whether the requests of earlier runs have been fenced.
     private var hasFenced = false
 
     private init(_ folder: RemoteFolder, user: String, remotePath: String, _ engine: SharedEngine) {

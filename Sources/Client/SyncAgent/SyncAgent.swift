@@ -1,7 +1,7 @@
 // SyncAgent keeps a local folder equal to a folder in a drive. It does the I/O for SyncPlan.
 //
-// `SyncAgent` runs one `Session` after another; any error ends a session, and the next one starts
-// from the stored state. A session works in rounds. It takes what has arrived in the `Inbox`, reads
+// `SyncAgent` starts one `AgentRun` after another; any error ends a run, and the next one starts
+// from the stored state. A run works in rounds. It takes what has arrived in the `Inbox`, reads
 // the change feed, and lets `Engine` scan (`Scanner`), plan, change local files (`LocalFolder`) and
 // commit. Hashing and transfers run between the rounds as `Job`s.
 
@@ -36,7 +36,7 @@ package final class SyncAgent: Sendable {
         var reported: SyncError?
         while !Task.isCancelled {
             let start = self.setup.environment.now
-            let error = await Session.run(self.setup, isContinuous: true)
+            let error = await AgentRun.run(self.setup, isContinuous: true)
             guard let error, !Task.isCancelled else { return }
             if self.setup.environment.now - start > Self.retryDelays.upperBound * 4 {
                 (delay, reported) = (Self.retryDelays.lowerBound, nil)
@@ -52,7 +52,7 @@ package final class SyncAgent: Sendable {
     /// Makes one full pass. Both sides have been verified as equal if the state is `upToDate`.
     package func runOnce() async -> SyncStatus {
         for restarts in 0...Self.maxRestarts {
-            guard let error = await Session.run(self.setup, isContinuous: false) else { break }
+            guard let error = await AgentRun.run(self.setup, isContinuous: false) else { break }
             guard case .outdatedState = error, restarts < Self.maxRestarts else {
                 self.setup.inbox.stop(with: error)
                 break
@@ -81,7 +81,7 @@ package final class SyncAgent: Sendable {
     package func verify() { self.setup.inbox.request { $0.verifies = true } }
 }
 
-/// What all sessions of an agent share.
+/// What all runs of an agent share.
 struct Setup: Sendable {
     let environment: any Environment
     let loop: any EventLoop

@@ -117,11 +117,11 @@ package enum CallTable {
     ///
     /// - Throws: `FormatError` if the command names the node that proposes it, but is malformed.
     package static func allows(command: [UInt8], from caller: Caller) throws(FormatError) -> Bool {
-        let (tag, hasSession) = CatalogCommand.peek(command)
+        let (tag, hasStream) = CatalogCommand.peek(command)
         guard caller.hasAny(of: Self.callersByCommand[tag]) else { return false }
-        // Sessions have no owner. With an edge's session and sequence number, any command would
-        // return the stored outcome of the edge's command, or take its place.
-        if hasSession, !caller.hasAny(of: Self.callersByCommand[OpenSession.rules.tag]) {
+        // Command streams have no owner. With an edge's stream and sequence number, any command
+        // would return the stored outcome of the edge's command, or take its place.
+        if hasStream, !caller.hasAny(of: Self.callersByCommand[OpenCommandStream.rules.tag]) {
             return false
         }
         // Only a node that reads chunks for users may report the copies of others.

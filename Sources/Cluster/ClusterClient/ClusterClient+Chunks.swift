@@ -53,8 +53,8 @@ extension ClusterClient {
         }
     }
 
-    /// Submits an idempotent command to a given group, without a session. Use it for commands that
-    /// concern a whole group or chunks of several slots.
+    /// Submits an idempotent command to a given group, without a command stream. Use it for
+    /// commands that concern a whole group or chunks of several slots.
     ///
     /// - Throws: `ClusterError.unavailable` at the deadline, even if the command was applied;
     ///   `.diskFull` if the group has no space.

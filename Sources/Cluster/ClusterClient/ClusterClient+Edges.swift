@@ -53,7 +53,7 @@ extension ClusterClient {
             let deadline = self.environment.now + self.settings.callTimeout
             do throws(ClusterError) {
                 if own.edgePorts != ports {
-                    _ = try await self.submitWithoutSession(
+                    _ = try await self.submitIdempotent(
                         SetEdgePorts(ports, of: self.node), deadline: deadline)
                 }
                 // Edges often start together, and the web app reads their ports only as it loads.

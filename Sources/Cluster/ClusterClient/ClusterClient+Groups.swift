@@ -39,10 +39,10 @@ extension ClusterClient {
         }
     }
 
-    /// Submits an idempotent command without a session, which stores and operators lack.
+    /// Submits an idempotent command without a command stream, which stores and operators lack.
     ///
     /// - Throws: As `propose` does, and `ClusterError.malformed` if the result is a refusal.
-    package func submitWithoutSession<C: Command>(
+    package func submitIdempotent<C: Command>(
         _ command: C, deadline: Instant
     ) async throws(ClusterError) -> C.Outcome {
         while true {
@@ -68,13 +68,13 @@ extension ClusterClient {
             let command = CatalogCommand(identity: identity, operation: operation)
             let decision = try await self.proposeToLeader(
                 command, in: group, deadline: deadline, check: check)
-            guard decision.result == .refused(.sessionUnknown) else { return decision.result }
-            self.state.withLock { $0.windows[group]?.sessionLost(with: identity) }
+            guard decision.result == .refused(.streamUnknown) else { return decision.result }
+            self.state.withLock { $0.windows[group]?.streamLost(with: identity) }
             if decision.mayHaveRunBefore {
                 self.counters.outcomesUnknown.add()
-                throw .outcomeUnknown("group \(group) no longer knows this node's session")
+                throw .outcomeUnknown("group \(group) no longer knows this node's command stream")
             }
-            // No earlier attempt reached the group, so it is safe to retry in a new session.
+            // No earlier attempt reached the group, so it is safe to retry in a new command stream.
         }
     }
 
@@ -89,20 +89,21 @@ extension ClusterClient {
             }) {
             case .command(let identity): return identity
             case .mustWait: try await self.backOff(from: group, before: deadline)
-            case .mustOpen: try await self.openSession(in: group, deadline: deadline)
+            case .mustOpen: try await self.openStream(in: group, deadline: deadline)
             }
         }
     }
 
-    private func openSession(in group: GroupID, deadline: Instant) async throws(ClusterError) {
-        let session = SessionID(self.environment.randomNumber())
+    private func openStream(in group: GroupID, deadline: Instant) async throws(ClusterError) {
+        let stream = CommandStreamID(self.environment.randomNumber())
         defer { self.state.withLock { $0.windows[group]?.openingFailed() } }
-        let command = CatalogCommand(OpenSession(session))
+        let command = CatalogCommand(OpenCommandStream(stream))
         let decision = try await self.proposeToLeader(command, in: group, deadline: deadline)
-        switch decision.result.read(as: OpenSession.Outcome.self) {
-        case .sessionOpened(let first):
-            self.state.withLock { $0.windows[group]?.opened(session, firstSequence: first) }
-        case nil: throw .unavailable("group \(group) did not open a session: \(decision.result)")
+        switch decision.result.read(as: OpenCommandStream.Outcome.self) {
+        case .streamOpened(let first):
+            self.state.withLock { $0.windows[group]?.opened(stream, firstSequence: first) }
+        case nil:
+            throw .unavailable("group \(group) did not open a command stream: \(decision.result)")
         }
     }
 

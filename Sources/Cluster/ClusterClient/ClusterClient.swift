@@ -217,7 +217,7 @@ package final class ClusterClient: Sendable {
         guard table.newest(of: self.node) != supported.upperBound else { return }
         let outcome: SetNodeVersion.Outcome
         do throws(ClusterError) {
-            outcome = try await self.submitWithoutSession(
+            outcome = try await self.submitIdempotent(
                 SetNodeVersion(supported.upperBound, of: self.node),
                 deadline: self.environment.now + self.settings.attemptTimeout)
         } catch {

@@ -5,29 +5,29 @@ import Primitives
 /// A pure value.
 ///
 /// A process that resumes from a memory snapshot repeats numbers. The group notices that by the
-/// commands' nonces, and the process then opens a new session.
+/// commands' nonces, and the process then opens a new stream.
 package struct CommandWindow: Sendable {
     /// Whether a command can be sent now.
     package enum Start: Equatable, Sendable {
         case command(CommandIdentity)
-        /// The caller must open a session, then call `opened` or `openingFailed`.
+        /// The caller must open a stream, then call `opened` or `openingFailed`.
         case mustOpen
-        /// Another caller is opening a session, or the window is full. Retry later.
+        /// Another caller is opening a stream, or the window is full. Retry later.
         case mustWait
     }
 
     private enum Phase: Sendable {
-        /// There is no session. Left by `begin`.
+        /// There is no stream. Left by `begin`.
         case closed
-        /// A caller is opening a session. Left by `opened` or `openingFailed`.
+        /// A caller is opening a stream. Left by `opened` or `openingFailed`.
         case opening
-        /// The session accepts commands. Left by `sessionLost`.
-        case open(SessionID)
+        /// The stream accepts commands. Left by `streamLost`.
+        case open(CommandStreamID)
     }
 
     private var phase = Phase.closed
     private var next: UInt64 = 0
-    /// The numbers of the session's unfinished commands, in ascending order.
+    /// The numbers of the stream's unfinished commands, in ascending order.
     private var pending: [UInt64] = []
 
     package init() {}
@@ -39,24 +39,24 @@ package struct CommandWindow: Sendable {
             self.phase = .opening
             return .mustOpen
         case .opening: return .mustWait
-        case .open(let session):
+        case .open(let stream):
             let first = self.pending.first ?? self.next
-            guard self.next - first < UInt64(CatalogLimits.sessionWindow) else { return .mustWait }
+            guard self.next - first < UInt64(CatalogLimits.streamWindow) else { return .mustWait }
             let sequence = self.next
             self.next += 1
             self.pending.append(sequence)
             return .command(
                 CommandIdentity(
-                    session: session, sequence: sequence, firstUnacknowledged: first, nonce: nonce))
+                    stream: stream, sequence: sequence, firstUnacknowledged: first, nonce: nonce))
         }
     }
 
-    /// Records that the group opened a new session and accepts numbers from `firstSequence` on.
-    package mutating func opened(_ session: SessionID, firstSequence: UInt64) {
+    /// Records that the group opened a new stream and accepts numbers from `firstSequence` on.
+    package mutating func opened(_ stream: CommandStreamID, firstSequence: UInt64) {
         guard case .opening = self.phase else { return }
         self.next = firstSequence
         self.pending = []
-        self.phase = .open(session)
+        self.phase = .open(stream)
     }
 
     package mutating func openingFailed() {
@@ -65,7 +65,7 @@ package struct CommandWindow: Sendable {
 
     /// Releases a command's number once its result has arrived or its caller has given up.
     package mutating func end(_ identity: CommandIdentity) {
-        guard case .open(identity.session) = self.phase else { return }
+        guard case .open(identity.stream) = self.phase else { return }
         var low = 0
         var high = self.pending.count
         while low < high {
@@ -77,9 +77,9 @@ package struct CommandWindow: Sendable {
         }
     }
 
-    /// Records that the group does not know a command's session. Ignored if a newer session has
+    /// Records that the group does not know a command's stream. Ignored if a newer stream has
     /// been opened since.
-    package mutating func sessionLost(with identity: CommandIdentity) {
-        if case .open(identity.session) = self.phase { self.phase = .closed }
+    package mutating func streamLost(with identity: CommandIdentity) {
+        if case .open(identity.stream) = self.phase { self.phase = .closed }
     }
 }

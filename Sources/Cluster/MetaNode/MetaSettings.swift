@@ -142,7 +142,7 @@ package struct MetaCounters: Sendable {
     package let queriesFromCache: Counter
     package let readIndexes: Counter
     package let secretsRewrapped: Counter
-    package let sessionHits: Counter
+    package let duplicateCommands: Counter
     package let refusedFull: Counter
     package let damagedReplicas: Counter
     package let logsRecovering: Gauge
@@ -189,7 +189,7 @@ package struct MetaCounters: Sendable {
         self.secretsRewrapped = registry.counter(
             "holdfast_meta_secrets_rewrapped_total",
             help: "Secrets rewrapped with a newer master key.")
-        self.sessionHits = registry.counter(
+        self.duplicateCommands = registry.counter(
             "holdfast_meta_duplicate_commands_total",
             help: "Retried commands that had already been applied.")
         self.refusedFull = registry.counter(

@@ -90,7 +90,7 @@ extension StoreMaintenance {
     /// Reports that this store's copy of a chunk is corrupt or missing.
     func reportBadCopy(_ chunk: ChunkKey) async throws(MaintenanceError) {
         do throws(ClusterError) {
-            _ = try await self.cluster.submitWithoutSession(
+            _ = try await self.cluster.submitIdempotent(
                 ReportBadCopy(chunk: chunk, node: self.node), deadline: self.deadline)
         } catch { throw .cluster(error) }
     }

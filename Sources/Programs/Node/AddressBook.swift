@@ -51,7 +51,7 @@ struct AddressBook: Sendable {
         while cluster.nodes.contains(where: { $0.id == node && $0.address != address }) {
             let deadline = self.environment.now + cluster.settings.callTimeout
             do throws(ClusterError) {
-                let outcome = try await cluster.submitWithoutSession(
+                let outcome = try await cluster.submitIdempotent(
                     SetNodeAddress(address, of: node), deadline: deadline)
                 guard outcome == .nodeAddressSet else {
                     return self.logger.error(

@@ -217,7 +217,7 @@ extension ClusterOperator {
     ) async throws(OperatorError) -> C.Outcome {
         let deadline = self.deadline
         return try await self.mappingErrors { () async throws(ClusterError) in
-            try await self.cluster.submitWithoutSession(command, deadline: deadline)
+            try await self.cluster.submitIdempotent(command, deadline: deadline)
         }
     }
 }

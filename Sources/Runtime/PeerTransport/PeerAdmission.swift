@@ -9,7 +9,7 @@ import Primitives
 struct PeerAdmission {
     /// One incoming connection, and the process behind it.
     struct Connection {
-        let session: UInt64
+        let link: UInt64
         let lane: Lane
         let host: String
         let process: Hello.Process
@@ -35,9 +35,9 @@ struct PeerAdmission {
     }
 
     enum Verdict: Equatable {
-        /// The sessions belong to a process that has lost, and must be closed.
+        /// The links belong to a process that has lost, and must be closed.
         case admitted(displacing: [UInt64])
-        /// It isn't known yet whether the process behind these sessions is alive.
+        /// It isn't known yet whether the process behind these links is alive.
         case postponed(by: [UInt64])
         case refused
     }
@@ -82,9 +82,9 @@ struct PeerAdmission {
             }
             let (ours, theirs) = (new.process.progress, max(rival.process.progress, progress))
             if now - max(contender.first.opened, rival.opened) < idleTimeout * 2 {
-                verdict = .postponed(by: self.open.map(\.session))
+                verdict = .postponed(by: self.open.map(\.link))
             } else if ours > theirs || (ours == theirs && new.isOlder(than: rival)) {
-                verdict = .admitted(displacing: self.open.map(\.session))
+                verdict = .admitted(displacing: self.open.map(\.link))
                 contender = Contender(first: rival, lastConflict: now, winner: new)
                 self.open = [new]
             } else {
@@ -95,7 +95,7 @@ struct PeerAdmission {
         return verdict
     }
 
-    mutating func closed(session: UInt64) { self.open.removeAll { $0.session == session } }
+    mutating func closed(link: UInt64) { self.open.removeAll { $0.link == link } }
 
     /// Returns whether this node may call the process that has answered its dial.
     func mayCall(_ process: UInt64, at now: Instant) -> Bool {

@@ -22,12 +22,12 @@ import Wire
 package final class PeerConnections: Peers {
     private struct State {
         var peers: [NodeID: Peer] = [:]
-        var sessions: [UInt64: PeerSession] = [:]
+        var links: [UInt64: IncomingPeerLink] = [:]
         /// The addresses that `setAddresses` was last given.
         var addresses: [NodeID: SocketAddress] = [:]
         var routes: [NodeID: SocketAddress] = [:]
         var admissions: [NodeID: PeerAdmission] = [:]
-        var lastSession: UInt64 = 0
+        var lastLink: UInt64 = 0
         /// The nodes that are neither served nor called.
         var revoked: Set<NodeID> = []
         var listeners: [any Listener] = []
@@ -191,17 +191,17 @@ package final class PeerConnections: Peers {
 
     /// Permanently disconnects and rejects these nodes, in addition to those revoked earlier.
     package func revoke(_ nodes: [NodeID]) {
-        let (peers, sessions) = self.state.withLock { state -> ([Peer], [PeerSession]) in
+        let (peers, links) = self.state.withLock { state -> ([Peer], [IncomingPeerLink]) in
             let new = nodes.filter { state.revoked.insert($0).inserted }
             let peers = new.compactMap { state.peers.removeValue(forKey: $0) }
-            let sessions = state.sessions.sorted { $0.key < $1.key }.map(\.value)
-            return (peers, sessions.filter { new.contains($0.caller.node) })
+            let links = state.links.sorted { $0.key < $1.key }.map(\.value)
+            return (peers, links.filter { new.contains($0.caller.node) })
         }
         for peer in peers {
             for lane in Lane.allCases { peer.lane(lane).close() }
         }
-        // Sessions must be closed on their loop.
-        self.context.loop.spawn { for session in sessions { session.close() } }
+        // Links must be closed on their loop.
+        self.context.loop.spawn { for link in links { link.close() } }
     }
 
     private func peer(_ node: NodeID, at address: SocketAddress) -> Peer {
@@ -269,11 +269,11 @@ package final class PeerConnections: Peers {
             }
             defer { channel.close() }
             let hello = try await self.readHello(from: channel, &decoder, by: deadline)
-            let session = PeerSession(
+            let link = IncomingPeerLink(
                 peer: hello.sender, channel: channel, context: self.context,
                 budget: self.requestBudget, responder: self.responder)
-            guard let number = self.admit(session, hello, from: from.host) else { return }
-            defer { self.remove(session: number, of: hello.sender) }
+            guard let number = self.admit(link, hello, from: from.host) else { return }
+            defer { self.remove(link: number, of: hello.sender) }
             try await self.context.hello(to: hello.sender, on: hello.lane)
                 .write(to: channel, deadline: deadline)
             // The peer is evidently up, so redial it now.
@@ -283,7 +283,7 @@ package final class PeerConnections: Peers {
                     lane.skipBackoff()
                 }
             }
-            let failure = await session.run(decoder)
+            let failure = await link.run(decoder)
             self.context.log.debug(
                 "inbound connection closed",
                 ["peer": hello.sender, "lane": hello.lane, "error": "\(failure)"])
@@ -308,42 +308,42 @@ package final class PeerConnections: Peers {
         return hello
     }
 
-    /// Registers a session and returns its number, or `nil` if it must be closed.
-    private func admit(_ session: PeerSession, _ hello: Hello, from host: String) -> UInt64? {
+    /// Registers a link and returns its number, or `nil` if it must be closed.
+    private func admit(_ link: IncomingPeerLink, _ hello: Hello, from host: String) -> UInt64? {
         let (now, progress) = (self.context.environment.now, self.context.progress(hello.sender))
         let (number, verdict) = self.state.withLock { state -> (UInt64, PeerAdmission.Verdict) in
             guard !state.isClosed else { return (0, .refused) }
-            state.lastSession += 1
-            let number = state.lastSession
+            state.lastLink += 1
+            let number = state.lastLink
             var verdict = PeerAdmission.Verdict.admitted(displacing: [])
             if let process = hello.process {
                 verdict = state.admissions[hello.sender, default: PeerAdmission()].admit(
                     .init(
-                        session: number, lane: hello.lane, host: host, process: process, opened: now
+                        link: number, lane: hello.lane, host: host, process: process, opened: now
                     ),
                     progress: progress, idleTimeout: self.context.limits.idleTimeout)
                 state.redirect(hello.sender)
             }
-            if case .admitted = verdict { state.sessions[number] = session }
-            if state.isDraining { session.drain() }
+            if case .admitted = verdict { state.links[number] = link }
+            if state.isDraining { link.drain() }
             return (number, verdict)
         }
         switch verdict {
         case .admitted(let losers):
-            for loser in losers { self.state.withLock { $0.sessions[loser] }?.close() }
+            for loser in losers { self.state.withLock { $0.links[loser] }?.close() }
             return number
         case .postponed(let rivals):
             // A machine that has restarted answers with a reset.
-            for rival in rivals { self.state.withLock { $0.sessions[rival] }?.ping() }
+            for rival in rivals { self.state.withLock { $0.links[rival] }?.ping() }
             return nil
         case .refused: return nil
         }
     }
 
-    private func remove(session number: UInt64, of node: NodeID) {
+    private func remove(link number: UInt64, of node: NodeID) {
         self.state.withLock { state in
-            state.sessions[number] = nil
-            state.admissions[node]?.closed(session: number)
+            state.links[number] = nil
+            state.admissions[node]?.closed(link: number)
             state.redirect(node)
         }
     }
@@ -352,12 +352,12 @@ package final class PeerConnections: Peers {
 
     /// Refuses new calls, waits until `deadline` for those in flight, and then closes everything.
     package func shutDown(by deadline: Instant) async {
-        let (listeners, sessions) = self.state.withLock { state in
+        let (listeners, links) = self.state.withLock { state in
             state.isDraining = true
-            return (state.listeners, state.sessions.sorted { $0.key < $1.key }.map(\.value))
+            return (state.listeners, state.links.sorted { $0.key < $1.key }.map(\.value))
         }
         for listener in listeners { listener.close() }
-        for session in sessions { session.drain() }
+        for link in links { link.drain() }
         while !self.isIdle, self.context.loop.now < deadline {
             do { try await self.context.loop.sleep(for: .milliseconds(5)) } catch { break }
         }
@@ -365,27 +365,27 @@ package final class PeerConnections: Peers {
     }
 
     private var isIdle: Bool {
-        let (peers, sessions) = self.state.withLock {
-            (Array($0.peers.values), Array($0.sessions.values))
+        let (peers, links) = self.state.withLock {
+            (Array($0.peers.values), Array($0.links.values))
         }
         return self.local.callsInFlight == 0
             && peers.allSatisfy { $0.control.callsInFlight + $0.bulk.callsInFlight == 0 }
-            && sessions.allSatisfy(\.isIdle)
+            && links.allSatisfy(\.isIdle)
     }
 
     /// Closes everything immediately. Calls in flight fail.
     package func close() {
-        let (listeners, peers, sessions) = self.state.withLock { state in
+        let (listeners, peers, links) = self.state.withLock { state in
             state.isDraining = true
             state.isClosed = true
             defer {
                 state.peers = [:]
-                state.sessions = [:]
+                state.links = [:]
                 state.listeners = []
             }
             return (
                 state.listeners, state.peers.sorted { $0.key < $1.key }.map(\.value),
-                state.sessions.sorted { $0.key < $1.key }.map(\.value)
+                state.links.sorted { $0.key < $1.key }.map(\.value)
             )
         }
         for listener in listeners { listener.close() }
@@ -393,7 +393,7 @@ package final class PeerConnections: Peers {
             for lane in Lane.allCases { peer.lane(lane).close() }
         }
         self.local.close()
-        // Sessions must be closed on their loop.
-        self.context.loop.spawn { for session in sessions { session.close() } }
+        // Links must be closed on their loop.
+        self.context.loop.spawn { for link in links { link.close() } }
     }
 }

@@ -1,4 +1,4 @@
-/// The samples of `APISession`: one valid request per line, for each operation that parses
+/// The samples of `FuzzedAPI`: one valid request per line, for each operation that parses
 /// something of its own.
 ///
 /// A line begins with the expected status, unless that is 2xx. A word `name=member` before the

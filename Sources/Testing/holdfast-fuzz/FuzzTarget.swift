@@ -17,7 +17,7 @@ struct FuzzTarget {
 
     static var all: [FuzzTarget] {
         MessageCodec.all.map(\.target) + Self.protocols + Self.texts + Self.storage + Self.stores
-            + Self.responses + Self.s3Responses + [APISession.target()]
+            + Self.responses + Self.s3Responses + [FuzzedAPI.target()]
     }
 
     let name: String

@@ -81,15 +81,16 @@ import Wire
         #expect(Self.queries(of: nodes).count == QueryTable.queries.count)
     }
 
-    @Test func `a store reports only on its own copies, and never in a session`() throws {
+    @Test func `a store reports only on its own copies, and never in a command stream`() throws {
         func allows(_ command: some Command, in identity: CommandIdentity? = nil) throws -> Bool {
             try CallTable.allows(
                 command: CatalogCommand(identity: identity, command).encoded, from: Self.store)
         }
         let own = ConfirmDeletions(node: Self.node, chunks: [])
-        let session = CommandIdentity(session: SessionID(1), sequence: 1, firstUnacknowledged: 1)
+        let stream = CommandIdentity(
+            stream: CommandStreamID(1), sequence: 1, firstUnacknowledged: 1)
         #expect(try allows(own))
-        #expect(try !allows(own, in: session))
+        #expect(try !allows(own, in: stream))
         #expect(try !allows(ConfirmDeletions(node: NodeID(8), chunks: [])))
         #expect(try !allows(MarkChunksForDeletion(chunks: [])))
         let other = NodeID(8)

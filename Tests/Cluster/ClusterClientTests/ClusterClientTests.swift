@@ -19,7 +19,7 @@ import Wire
     }
 
     private func isOpening(_ operation: AnyCommand) -> Bool {
-        operation.command is OpenSession
+        operation.command is OpenCommandStream
     }
 
     @Test func `starting obtains the layout and the group table`() throws {
@@ -309,9 +309,9 @@ import Wire
             outcome.withLock { $0 } == .failure(.outcomeUnknown("the request was cancelled")))
     }
 
-    // MARK: Sessions
+    // MARK: Command streams
 
-    @Test func `concurrent first commands open one session`() throws {
+    @Test func `concurrent first commands open one command stream`() throws {
         let world = try PlayedWorld()
         try world.start()
         let operations = try (0..<20).map { try PlayedWorld.create("bucket-\($0)") }
@@ -333,7 +333,7 @@ import Wire
         #expect(Set(sequences).count == 20)
     }
 
-    @Test func `the next command retries a failed session opening`() throws {
+    @Test func `the next command retries a stream that failed to open`() throws {
         let world = try PlayedWorld()
         try world.start()
         world.cluster.bend(Self.data, Array(repeating: .fails(Self.lost), count: 1_000))
@@ -345,7 +345,7 @@ import Wire
         #expect(try world.createBucket().value == .success(bucketCreated))
     }
 
-    @Test func `a lost session is reopened if no attempt is in doubt`() throws {
+    @Test func `a lost command stream is reopened if no attempt is in doubt`() throws {
         let world = try PlayedWorld()
         try world.start()
         #expect(try world.createBucket("warm").value == .success(bucketCreated))
@@ -358,7 +358,7 @@ import Wire
         #expect(sequences.count == 3 && sequences[2] > sequences[1])
     }
 
-    @Test func `a lost session after a doubtful attempt leaves the outcome unknown`()
+    @Test func `a lost command stream after a doubtful attempt leaves the outcome unknown`()
         throws
     {
         let world = try PlayedWorld()
@@ -374,7 +374,7 @@ import Wire
     }
 
     @Test(arguments: 0..<20 as Range<UInt64>)
-    func `commands are applied at most once while sessions are lost and reopened`(
+    func `commands are applied at most once while command streams are lost and reopened`(
         seed: UInt64
     ) throws {
         let world = try PlayedWorld(seed: seed)
@@ -466,7 +466,7 @@ import Wire
         #expect(client.isLive(NodeID(2)))
     }
 
-    @Test func `two runs from one state at one time share no chunk name, session or nonce`() throws
+    @Test func `two runs from one state at one time share no chunk name, stream or nonce`() throws
     {
         var (names, numbers) = (Set<ChunkName>(), Set<UInt64?>())
         for seed: UInt64 in [1, 2] {
@@ -475,7 +475,7 @@ import Wire
             try world.start()
             for name in ["warm", "later"] { _ = try world.createBucket(name) }
             for identity in world.cluster.attempts(self.isCreate).map(\.command?.identity) {
-                numbers.formUnion([identity?.session.rawValue, identity?.nonce])
+                numbers.formUnion([identity?.stream.rawValue, identity?.nonce])
             }
         }
         #expect(names.count == 4)

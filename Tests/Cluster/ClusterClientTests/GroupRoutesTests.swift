@@ -150,12 +150,12 @@ import Testing
 }
 
 @Suite struct CommandWindowTests {
-    private static let session = SessionID(7)
+    private static let stream = CommandStreamID(7)
 
     private func opened(_ first: UInt64 = 100) -> CommandWindow {
         var window = CommandWindow()
         #expect(window.begin(nonce: 0) == .mustOpen)
-        window.opened(Self.session, firstSequence: first)
+        window.opened(Self.stream, firstSequence: first)
         return window
     }
 
@@ -168,21 +168,21 @@ import Testing
 
     private struct Full: Error {}
 
-    @Test func `one caller opens the session while the others wait`() throws {
+    @Test func `one caller opens the command stream while the others wait`() throws {
         var window = CommandWindow()
         #expect(window.begin(nonce: 0) == .mustOpen)
         #expect(window.begin(nonce: 0) == .mustWait)
         window.openingFailed()
         #expect(window.begin(nonce: 0) == .mustOpen)
-        window.opened(Self.session, firstSequence: 5)
+        window.opened(Self.stream, firstSequence: 5)
         window.openingFailed()
         #expect(try self.begin(&window).sequence == 5)
     }
 
-    @Test func `the window holds as many as a session remembers`() throws {
+    @Test func `the window holds as many as a command stream remembers`() throws {
         var window = self.opened()
         var identities: [CommandIdentity] = []
-        for number in 0..<UInt64(CatalogLimits.sessionWindow) {
+        for number in 0..<UInt64(CatalogLimits.streamWindow) {
             let identity = try self.begin(&window)
             #expect(identity.sequence == 100 + number)
             #expect(identity.firstUnacknowledged == 100)
@@ -193,7 +193,7 @@ import Testing
         #expect(window.begin(nonce: 0) == .mustWait, "the oldest is still open")
         window.end(identities[0])
         let next = try self.begin(&window)
-        #expect(next.sequence == 100 + UInt64(CatalogLimits.sessionWindow))
+        #expect(next.sequence == 100 + UInt64(CatalogLimits.streamWindow))
         #expect(next.firstUnacknowledged == 102)
         #expect(try self.begin(&window).firstUnacknowledged == 102)
         #expect(window.begin(nonce: 0) == .mustWait)
@@ -212,7 +212,7 @@ import Testing
                     identity.firstUnacknowledged == pending.first?.sequence ?? identity.sequence)
                 #expect(
                     identity.sequence - identity.firstUnacknowledged
-                        < UInt64(CatalogLimits.sessionWindow))
+                        < UInt64(CatalogLimits.streamWindow))
                 pending.append(identity)
             } else if !pending.isEmpty {
                 let ended = pending.remove(at: Int.random(in: 0..<pending.count, using: &generator))
@@ -225,23 +225,23 @@ import Testing
     @Test func `a duplicate opening does not reset a window in use`() throws {
         var window = self.opened()
         let first = try self.begin(&window)
-        window.opened(Self.session, firstSequence: 100)
+        window.opened(Self.stream, firstSequence: 100)
         #expect(try self.begin(&window).sequence == first.sequence + 1)
     }
 
-    @Test func `the loss of an old session does not close the next one`() throws {
+    @Test func `the loss of an old command stream does not close the next one`() throws {
         var window = self.opened()
         let (first, second) = (try self.begin(&window), try self.begin(&window))
-        window.sessionLost(with: first)
+        window.streamLost(with: first)
         #expect(window.begin(nonce: 0) == .mustOpen)
-        window.opened(SessionID(8), firstSequence: 101)
+        window.opened(CommandStreamID(8), firstSequence: 101)
         let third = try self.begin(&window)
-        window.sessionLost(with: second)
+        window.streamLost(with: second)
         window.end(second)
         #expect(try self.begin(&window).firstUnacknowledged == third.sequence)
     }
 
-    @Test func `a window from a memory snapshot repeats a number, then moves to a new session`()
+    @Test func `a window from a memory snapshot repeats a number, then moves to a new stream`()
         throws
     {
         var original = self.opened()
@@ -250,11 +250,12 @@ import Testing
             case .command(let second) = restored.begin(nonce: 2)
         else { throw Full() }
         #expect(first.sequence == second.sequence && first != second)
-        restored.sessionLost(with: second)
+        restored.streamLost(with: second)
         #expect(restored.begin(nonce: 3) == .mustOpen)
-        restored.opened(SessionID(8), firstSequence: 50)
+        restored.opened(CommandStreamID(8), firstSequence: 50)
         #expect(
             try self.begin(&restored)
-                == CommandIdentity(session: SessionID(8), sequence: 50, firstUnacknowledged: 50))
+                == CommandIdentity(
+                    stream: CommandStreamID(8), sequence: 50, firstUnacknowledged: 50))
     }
 }

@@ -201,7 +201,7 @@ struct GroupScenarioTests {
             let names = Self.names(3)
             let leader = try await Self.leader(in: world)
             let other = try #require(world.machines.first { $0 !== leader })
-            // With its session open, the next command goes straight into the leader's log.
+            // With its command stream open, the next command goes straight into the leader's log.
             try await Self.expectCreated(names[2], in: world, through: leader)
             world.simulator.network.isolate(leader)
             let alone = try await Self.create(

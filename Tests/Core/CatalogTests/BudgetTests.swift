@@ -11,7 +11,7 @@ import Wire
         path(top + String(repeating: "/d", count: depth - 1))
     }
 
-    /// Returns every row, except for session results and the digest that covers them.
+    /// Returns every row, except for stored results and the digest that covers them.
     private func rows(of world: DriveWorld) throws -> [KeyValue] {
         // The results of commands, and the applied position.
         let skipped: [UInt8] = [0x22, 0x01]

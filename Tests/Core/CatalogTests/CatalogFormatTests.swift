@@ -9,7 +9,7 @@ import Wire
     static func operations() throws -> [AnyCommand] {
         let bootstrap = try SystemTests.bootstrap()
         let commands: [any Command] = [
-            OpenSession(client),
+            OpenCommandStream(client),
             create(photos), DeleteBucket(photos), RaiseURLEpoch(of: photos),
             SetCrossOrigin(bucket: photos, rules: [CrossOriginTests.rule]),
             SetBucketSetting(bucket: photos, setting: .policy, value: [1, 2]),
@@ -72,9 +72,9 @@ import Wire
 
     static let results: [CommandResult] =
         [
-            .refused(.malformed), .refused(.wrongGroup), .refused(.sessionUnknown),
+            .refused(.malformed), .refused(.wrongGroup), .refused(.streamUnknown),
             .refused(.slotNotOwned(Epoch(3))), CommandResult(CreateBucket.Outcome.limitReached),
-            CommandResult(OpenSession.Outcome.sessionOpened(firstSequence: 9)),
+            CommandResult(OpenCommandStream.Outcome.streamOpened(firstSequence: 9)),
             CommandResult(AdoptSlots.Outcome.slotsAdopted(Epoch(1))),
             CommandResult(ReleaseSlots.Outcome.slotsReleased(Epoch(2), versionFloor: 7)),
             CommandResult(AdoptSlots.Outcome.staleEpoch(Epoch(4))),
@@ -304,7 +304,7 @@ import Wire
 
     static func command(_ operation: AnyCommand) -> CatalogCommand {
         CatalogCommand(
-            identity: CommandIdentity(session: client, sequence: 5, firstUnacknowledged: 4),
+            identity: CommandIdentity(stream: client, sequence: 5, firstUnacknowledged: 4),
             operation: operation)
     }
 
@@ -449,11 +449,11 @@ import Wire
         #expect(throws: FormatError.self) { try CatalogCommand(decoding: command.encoded) }
     }
 
-    @Test func `a non-idempotent command needs an identity within the session window`() {
+    @Test func `a non-idempotent command needs an identity within its stream's window`() {
         let nameless = CatalogCommand(put("a"))
         #expect(throws: FormatError.self) { try CatalogCommand(decoding: nameless.encoded) }
         let tooFar = CatalogCommand(
-            identity: CommandIdentity(session: client, sequence: 1_024, firstUnacknowledged: 0),
+            identity: CommandIdentity(stream: client, sequence: 1_024, firstUnacknowledged: 0),
             put("a"))
         #expect(throws: FormatError.self) { try CatalogCommand(decoding: tooFar.encoded) }
     }

@@ -15,11 +15,11 @@ final class CatalogGroup {
     /// Draws the history IDs. Without it they are 0, so versions and item numbers are predictable.
     var histories: SeededGenerator?
     private var skew = Duration.zero
-    private var nextSequence: [SessionID: UInt64] = [:]
+    private var nextSequence: [CommandStreamID: UInt64] = [:]
 
     init(_ group: GroupID = GroupID(1)) { self.catalog = Catalog(group: group) }
 
-    /// Returns a data group with a session and a bucket.
+    /// Returns a data group with a command stream and a bucket.
     static func withBucket() throws -> CatalogGroup {
         let group = CatalogGroup()
         try group.own([photos.slot])
@@ -82,48 +82,54 @@ final class CatalogGroup {
         try self.apply([CatalogCommand(operation: operation)]).results.first
     }
 
-    /// Opens a session and starts tracking its sequence numbers.
-    func open(_ session: SessionID) throws {
-        let result = try self.apply(operation: OpenSession(session))
-        guard case .sessionOpened(let first) = result?.read(as: OpenSession.Outcome.self) else {
-            Issue.record("session \(session) was not opened")
+    /// Opens a command stream and starts tracking its sequence numbers.
+    func open(_ stream: CommandStreamID) throws {
+        let result = try self.apply(operation: OpenCommandStream(stream))
+        guard case .streamOpened(let first) = result?.read(as: OpenCommandStream.Outcome.self)
+        else {
+            Issue.record("command stream \(stream) was not opened")
             return
         }
-        self.nextSequence[session] = first
+        self.nextSequence[stream] = first
     }
 
-    /// Returns the session's next command, acknowledging all earlier ones.
-    func command(_ operation: AnyCommand, from session: SessionID = client) -> CatalogCommand {
-        let sequence = self.nextSequence[session] ?? 0
-        self.nextSequence[session] = sequence + 1
+    /// Returns the command stream's next command, acknowledging all earlier ones.
+    func command(_ operation: AnyCommand, from stream: CommandStreamID = client) -> CatalogCommand {
+        let sequence = self.nextSequence[stream] ?? 0
+        self.nextSequence[stream] = sequence + 1
         return CatalogCommand(
             identity: CommandIdentity(
-                session: session, sequence: sequence, firstUnacknowledged: sequence),
+                stream: stream, sequence: sequence, firstUnacknowledged: sequence),
             operation: operation)
     }
 
     /// Applies one new command in an entry of its own.
     @discardableResult
-    func send(_ operation: AnyCommand, from session: SessionID = client) throws -> CommandResult? {
-        try self.apply([self.command(operation, from: session)]).results.first
+    func send(_ operation: AnyCommand, from stream: CommandStreamID = client) throws
+        -> CommandResult?
+    {
+        try self.apply([self.command(operation, from: stream)]).results.first
     }
 }
 
 /// The same calls for a command of a known type. The result is the command's own outcome where a
 /// test compares it with one, and `nil` then stands for a refusal.
 extension CatalogGroup {
-    func command(_ command: some Command, from session: SessionID = client) -> CatalogCommand {
-        self.command(AnyCommand(command), from: session)
+    func command(_ command: some Command, from stream: CommandStreamID = client) -> CatalogCommand {
+        self.command(AnyCommand(command), from: stream)
     }
 
     @discardableResult
-    func send(_ command: some Command, from session: SessionID = client) throws -> CommandResult? {
-        try self.send(AnyCommand(command), from: session)
+    func send(_ command: some Command, from stream: CommandStreamID = client) throws
+        -> CommandResult?
+    {
+        try self.send(AnyCommand(command), from: stream)
     }
 
     @_disfavoredOverload
-    func send<C: Command>(_ command: C, from session: SessionID = client) throws -> C.Outcome? {
-        try self.send(AnyCommand(command), from: session)?.read(as: C.Outcome.self)
+    func send<C: Command>(_ command: C, from stream: CommandStreamID = client) throws -> C.Outcome?
+    {
+        try self.send(AnyCommand(command), from: stream)?.read(as: C.Outcome.self)
     }
 
     @discardableResult
@@ -172,7 +178,7 @@ extension CatalogGroup {
         try self.apply(operation: ConfirmDeletions(node: store, chunks: [key]))
         self.pass(CatalogLimits.tombstoneLifetime)
         #expect(try self.apply(operation: ForgetChunks([key])) == .chunks([.done]))
-        // The previous session has expired.
+        // The previous command stream has expired.
         try self.open(client)
     }
 
@@ -208,9 +214,10 @@ extension CommandResult {
 
 // Shared fixtures.
 
-let client = SessionID(7)
+let client = CommandStreamID(7)
 let photos = bucketName("photos")
-/// The bucket's version in `CatalogGroup.withBucket`, after entries for the slots and the session.
+/// The bucket's version in `CatalogGroup.withBucket`, after entries for the slots and the command
+/// stream.
 let photosVersion = VersionID(index: LogIndex(3), ordinal: 0)
 /// The slots that `CatalogGroup.withBucket` owns.
 let photosSlots = SlotRange(first: photos.slot, last: photos.slot)

@@ -210,20 +210,21 @@ import Wire
             buckets: self.names, keys: self.keys, random: SeededGenerator(seed: 4))
         let first = CatalogGroup()
         let second = CatalogGroup()
-        let sessions = (1...20).map { SessionID(UInt64($0)) }
+        let streams = (1...20).map { CommandStreamID(UInt64($0)) }
         let adoptions = self.names.map {
             AdoptSlots(slots: SlotRange(first: $0.slot, last: $0.slot), epoch: Epoch(1))
         }
         var model = CatalogModel()
         for commands in [
-            adoptions.map { CatalogCommand($0) }, sessions.map { CatalogCommand(OpenSession($0)) },
+            adoptions.map { CatalogCommand($0) },
+            streams.map { CatalogCommand(OpenCommandStream($0)) },
         ] { #expect(try first.apply(commands) == second.apply(commands)) }
         for round in 0..<200 {
             let commands = (0..<10).map { position in
                 let sequence = 2 << 20 + UInt64(round * 10 + position)
                 return CatalogCommand(
                     identity: CommandIdentity(
-                        session: source.one(of: sessions),
+                        stream: source.one(of: streams),
                         sequence: sequence, firstUnacknowledged: sequence),
                     operation: source.operation(model))
             }

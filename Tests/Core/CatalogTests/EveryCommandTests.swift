@@ -17,7 +17,7 @@ import Wire
     }
 
     private static let identity = CommandIdentity(
-        session: client, sequence: 1, firstUnacknowledged: 1)
+        stream: client, sequence: 1, firstUnacknowledged: 1)
 
     @Test func `the samples cover every command`() throws {
         #expect(Self.tags.count >= 49)

@@ -5,7 +5,7 @@ import Testing
 @Suite struct FullClusterTests {
     /// Commands that sign in, lower or revoke access, or that reading needs afterwards.
     private static let accessCommands: Set = [
-        "CreateUserSession", "TouchUserSession", "OpenSession", "SetMounts", "CountDownload",
+        "CreateUserSession", "TouchUserSession", "OpenCommandStream", "SetMounts", "CountDownload",
         "SetGrant", "RecordShare", "ConfirmNotice", "AnswerShare", "ChangeShareLink",
         "SetMembership", "SetTeamMember", "ChangeUser", "SetPassword", "InviteUser",
         "AcceptInvitation", "SetTwoFactor", "SetAccessKeyState", "RaiseURLEpoch",

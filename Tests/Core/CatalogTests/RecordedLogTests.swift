@@ -82,8 +82,8 @@ import Wire
                     let time = max(try group.view.clock().time, Timestamp(milliseconds: 1_000_000))
                     lines += try Self.apply(command, at: time, to: group, id)
                 }
-                if try group.view.session(client) == nil {
-                    try record(CatalogCommand(OpenSession(client)))
+                if try group.view.stream(client) == nil {
+                    try record(CatalogCommand(OpenCommandStream(client)))
                 }
                 if id != .system, let slot = operation.slot,
                     try group.view.ownership(of: slot) == nil
@@ -91,9 +91,9 @@ import Wire
                     let slots = SlotRange(first: slot, last: slot)
                     try record(CatalogCommand(AdoptSlots(slots: slots, epoch: Epoch(1))))
                 }
-                let sequence = try group.view.session(client)?.firstUnused ?? 0
+                let sequence = try group.view.stream(client)?.firstUnused ?? 0
                 let identity = CommandIdentity(
-                    session: client, sequence: sequence, firstUnacknowledged: sequence)
+                    stream: client, sequence: sequence, firstUnacknowledged: sequence)
                 try record(CatalogCommand(identity: identity, operation: operation))
             }
         }

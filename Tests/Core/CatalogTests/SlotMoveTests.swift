@@ -158,17 +158,17 @@ import Wire
         }
         try give(2)
         let repeated = try old.apply([heard])
-        #expect(repeated.results == first && repeated.sessionHits == 1)
+        #expect(repeated.results == first && repeated.duplicateCommands == 1)
         #expect(try old.apply([late]).results == [.refused(.slotNotOwned(Epoch(2)))])
         // A delayed duplicate is still refused after the slots return.
         try old.apply(operation: RetainSlots(slots: slots, epoch: Epoch(3)))
         #expect(try old.apply([late]).results == [.refused(.slotNotOwned(Epoch(2)))])
         #expect(try old.view.head(key("b"), in: photos) == nil)
         try give(4)
-        // Without the session the outcome is unknown. It must never be reported as a failed
+        // Without the command stream the outcome is unknown. It must never be reported as a failed
         // precondition.
-        old.pass(CatalogLimits.sessionLifetime + .seconds(1))
-        #expect(try old.apply([heard]).results == [.refused(.sessionUnknown)])
+        old.pass(CatalogLimits.streamLifetime + .seconds(1))
+        #expect(try old.apply([heard]).results == [.refused(.streamUnknown)])
     }
 
     @Test func `a chunk in transit is neither an orphan nor unreferenced anywhere`() throws {

@@ -231,7 +231,7 @@ import Wire
         let operations: [AnyCommand] = [
             AnyCommand(SetLayout(expected: .none, layout: bootstrap.layout)),
             AnyCommand(SetGroupTable(expected: 0, table: bootstrap.groupTable)),
-            AnyCommand(RegisterNode(bootstrap.nodes[0])), AnyCommand(OpenSession(client)),
+            AnyCommand(RegisterNode(bootstrap.nodes[0])), AnyCommand(OpenCommandStream(client)),
             AnyCommand(CreateAccessKey(bootstrap.firstAccessKey)),
             AnyCommand(DeleteAccessKey(bootstrap.firstAccessKey.id)),
             AnyCommand(SetAccessKeyState(id: bootstrap.firstAccessKey.id, state: .active)),
@@ -239,10 +239,9 @@ import Wire
         ]
         let proposers: [CommandProposer] =
             [.operator, .leader, .operator, .edge] + Array(repeating: .operator, count: 5)
-        // A meta node reads the proposer from the encoded command, with or without a session
-        // identity.
+        // A meta node reads the proposer from the encoded command, with or without an identity.
         for identity in [
-            nil, CommandIdentity(session: client, sequence: 1, firstUnacknowledged: 1),
+            nil, CommandIdentity(stream: client, sequence: 1, firstUnacknowledged: 1),
         ] {
             #expect(
                 try operations.map {

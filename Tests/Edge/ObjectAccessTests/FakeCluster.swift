@@ -53,7 +53,7 @@ final class FakeCluster: Peers, @unchecked Sendable {
     /// The frames of each read, parallel to `chunkReads`.
     private(set) var frameReads: [Range<Int>] = []
     private(set) var queries: [AnyQuery] = []
-    /// The proposed operations, except those that open sessions.
+    /// The proposed operations, except those that open command streams.
     private(set) var operations: [AnyCommand] = []
     /// The size of the largest request head.
     private(set) var longestHeadBytes = 0
@@ -255,7 +255,7 @@ extension FakeCluster {
     }
 
     private func note(_ operation: AnyCommand) {
-        if operation.command is OpenSession { return }
+        if operation.command is OpenCommandStream { return }
         self.operations.append(operation)
         if let put = operation.command as? PutObject {
             self.commits.append(put)

@@ -14,7 +14,7 @@ final class FakeGroup {
     let applied = IndexWaiters()
     private(set) var time = Timestamp(milliseconds: 1_000_000)
 
-    private static let session = SessionID(1)
+    private static let stream = CommandStreamID(1)
     private var nextSequence: UInt64 = 0
 
     init(buckets: [BucketName], owner: OwnerID) throws(StoreError) {
@@ -22,9 +22,9 @@ final class FakeGroup {
             buckets.map {
                 CatalogCommand(
                     AdoptSlots(slots: SlotRange(first: $0.slot, last: $0.slot), epoch: Epoch(1)))
-            } + [CatalogCommand(OpenSession(Self.session))])
-        guard let opened = try CatalogView(self.store).session(Self.session) else {
-            throw StoreError.corrupt("no session was opened")
+            } + [CatalogCommand(OpenCommandStream(Self.stream))])
+        guard let opened = try CatalogView(self.store).stream(Self.stream) else {
+            throw StoreError.corrupt("no command stream was opened")
         }
         self.nextSequence = opened.firstSequence
         for name in buckets {
@@ -38,7 +38,7 @@ final class FakeGroup {
         let sequence = self.nextSequence
         self.nextSequence += 1
         let identity = CommandIdentity(
-            session: Self.session, sequence: sequence, firstUnacknowledged: sequence)
+            stream: Self.stream, sequence: sequence, firstUnacknowledged: sequence)
         return try self.apply([CatalogCommand(identity: identity, operation: operation)]).first
     }
 

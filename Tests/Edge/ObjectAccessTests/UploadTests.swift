@@ -8,7 +8,7 @@ import SimulatedRuntime
 import Testing
 
 @Suite struct UploadTests {
-    private struct Session: Sendable {
+    private struct Upload: Sendable {
         let world: AccessWorld
         let id: UploadID
         let key: ObjectKey
@@ -52,7 +52,7 @@ import Testing
     @Test func `parts uploaded in any order form one object`() throws {
         let world = try LongBodyTests.world()
         world.run {
-            let upload = try await Session(world)
+            let upload = try await Upload(world)
             let parts = [someBytes(50_000, seed: 1), someBytes(70_001, seed: 2), someBytes(3)]
             for number in [3, 1, 2] {
                 let stored = try await upload.put(number, parts[number - 1])
@@ -73,7 +73,7 @@ import Testing
     @Test func `a part with more chunks than fit in a row is read like any other`() throws {
         let world = try LongBodyTests.world()
         world.run {
-            let upload = try await Session(world)
+            let upload = try await Upload(world)
             let parts = [
                 someBytes(100, seed: 1), someBytes(LongBodyTests.rowBytes * 2 + 7, seed: 2),
                 someBytes(50_000, seed: 3),
@@ -97,7 +97,7 @@ import Testing
     @Test func `omitted parts are not in the object`() throws {
         let world = try LongBodyTests.world()
         world.run {
-            let upload = try await Session(world)
+            let upload = try await Upload(world)
             for number in 1...5 {
                 try await upload.put(number, someBytes(30_000, seed: UInt64(number)))
             }
@@ -112,7 +112,7 @@ import Testing
     @Test func `completion is retried if a part arrives in the meantime`() throws {
         let world = try LongBodyTests.world()
         world.run {
-            let upload = try await Session(world)
+            let upload = try await Upload(world)
             try await upload.put(1, someBytes(10))
             let looks = Counting()
             let completed = try await upload.complete(before: {
@@ -138,7 +138,7 @@ import Testing
     @Test func `listings show uploads and parts, and an aborted upload is gone`() throws {
         let world = try LongBodyTests.world()
         world.run {
-            let upload = try await Session(world)
+            let upload = try await Upload(world)
             for number in [2, 7, 9] { try await upload.put(number, someBytes(100 * number)) }
             let bucket = try upload.bucket
             let uploads = try await world.access.listUploads(

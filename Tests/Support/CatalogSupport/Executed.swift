@@ -8,7 +8,7 @@ package import Primitives
 /// The effects of commands that a leader has evaluated and a replica has applied.
 package struct Executed: Equatable, Sendable {
     package let results: [CommandResult]
-    package let sessionHits: Int
+    package let duplicateCommands: Int
     package let batch: WriteBatch
     package let invalidations: [Invalidation]
     package let position: AppliedPosition
@@ -29,7 +29,8 @@ extension Catalog {
         let applied = try self.apply(
             payload: evaluation.payload, at: index, term: Term(1), reading: state)
         return Executed(
-            results: evaluation.results, sessionHits: evaluation.sessionHits, batch: applied.batch,
+            results: evaluation.results, duplicateCommands: evaluation.duplicateCommands,
+            batch: applied.batch,
             invalidations: applied.invalidations, position: applied.position)
     }
 }

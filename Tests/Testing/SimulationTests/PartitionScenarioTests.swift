@@ -265,7 +265,7 @@ struct PartitionScenarioTests {
                 ForwardedCall(request, node: node).wrapped(as: kind)
             }
             let (forward, forwarded) = (MetaCallKind.forward, MetaCallKind.forwarded)
-            let anyones = proposal(OpenSession(SessionID(1)))
+            let anyones = proposal(OpenCommandStream(CommandStreamID(1)))
             let voters = proposal(SetEdgePorts(EdgePorts(http: 1, https: nil), of: voter))
 
             #expect(await isForbidden(wrap(anyones, forward, target), at: voter) == false)

@@ -51,7 +51,7 @@ extension RareEvent {
         try await testbed.expect([slow: bytes(300_000, 2), kept: bytes(300_000)])
     }
 
-    static let sessionHit = RareEvent(
+    static let duplicateCommand = RareEvent(
         "a put whose reply was lost with the leader is deduplicated by the next one",
         "holdfast_meta_duplicate_commands_total", on: { try Testbed(seed: 15) }
     ) { testbed in

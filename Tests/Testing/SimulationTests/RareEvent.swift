@@ -31,7 +31,7 @@ struct RareEvent: Sendable, CustomTestStringConvertible {
 
     /// All rare events. `ops/reference/metrics.md` lists the same counters for operators.
     static let all: [RareEvent] = [
-        .handoffWrite, .hedgedRead, .lateCommit, .sessionHit, .indexRebuilt,
+        .handoffWrite, .hedgedRead, .lateCommit, .duplicateCommand, .indexRebuilt,
         .certificateRefused, .frameRefused, .snapshotInstalled, .streamReset, .fillRefused,
         .staleSlot, .clockHandover, .revokedURL, .lostChunks, .forbiddenCall,
     ]

@@ -98,7 +98,7 @@ package struct BackupRun: Sendable {
         let status = BackupStatus(
             time: backup.time, interval: interval, masterKeys: self.masterKeys.ids)
         _ = try await BackupError.mapping { () async throws(ClusterError) in
-            try await self.cluster.submitWithoutSession(
+            try await self.cluster.submitIdempotent(
                 RecordBackup(status), deadline: self.environment.now + ActiveHold.callTimeout)
         }
         for id in views[0].masterKeys.retired where self.masterKeys[id] == nil {

@@ -139,7 +139,7 @@ final class Evaluator {
         let ticket = meta.makeTicket()
         driver.waiters.proposed(batch, ticket: ticket)
         meta.counters.commandsProposed.add(UInt64(evaluation.results.count))
-        meta.counters.sessionHits.add(UInt64(evaluation.sessionHits))
+        meta.counters.duplicateCommands.add(UInt64(evaluation.duplicateCommands))
         meta.counters.entriesProposed.add()
         meta.step(driver.group, .propose(payloads: [evaluation.payload], ticket: ticket))
     }

@@ -4,8 +4,8 @@ import Wire
 
 /// Stores a batch of small files. Each succeeds or fails independently, as with its own `PutFile`.
 ///
-/// The batch produces a single result in the session and, unless it has only one file, one audit
-/// entry per folder and action.
+/// The batch produces a single result in the command stream and, unless it has only one file, one
+/// audit entry per folder and action.
 @Wire package struct PutFiles: SubjectCommand {
     package static let rules = CommandRules(
         tag: 90, scope: .dataGroups, proposer: .edge, grows: true)
@@ -46,8 +46,8 @@ import Wire
         @Tag(4) case chunkMarkedForDeletion(ChunkName)
     }
 
-    /// What the drive assigned to a file. Sessions keep every outcome, so it omits what the sender
-    /// already knows.
+    /// What the drive assigned to a file. Command streams keep every outcome, so it omits what the
+    /// sender already knows.
     @Wire package struct Stored: WireMessage, Equatable {
         package let number: ItemNumber
         /// The stored name, which may differ from the requested one.

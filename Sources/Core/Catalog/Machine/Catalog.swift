@@ -14,8 +14,8 @@ import Wire
 /// The state machine of a group. The leader evaluates each command once, and the log carries the
 /// rows that it wrote (CockroachDB's proposer-evaluated KV).
 ///
-/// Both steps are pure functions. A refused command changes nothing except its session, and doesn't
-/// affect the other commands in its entry.
+/// Both steps are pure functions. A refused command changes nothing except its command stream, and
+/// doesn't affect the other commands in its entry.
 package struct Catalog: Sendable {
     package let group: GroupID
 
@@ -147,8 +147,8 @@ package struct Evaluation: Equatable, Sendable {
     package let payload: [UInt8]
     /// One result per evaluated command, in order. They hold only once the entry is committed.
     package let results: [CommandResult]
-    /// The number of duplicate commands, whose results came from their sessions.
-    package let sessionHits: Int
+    /// The number of duplicate commands, whose results came from their command streams.
+    package let duplicateCommands: Int
 }
 
 /// What every replica gets from applying an entry.

@@ -1,7 +1,7 @@
 import Primitives
 import Wire
 
-/// A command together with its session identity, as sent to a group.
+/// A command together with its identity, as sent to a group.
 @Wire package struct CatalogCommand: WireMessage, Equatable {
     /// Lets the group detect a duplicate. It may be `nil` only if `operation.isIdempotent`.
     package let identity: CommandIdentity?
@@ -29,8 +29,8 @@ import Wire
 
 /// Uniquely identifies a command among all those that a client sends to a group (Raft thesis §6.3).
 @Wire package struct CommandIdentity: WireMessage, Equatable {
-    package let session: SessionID
-    /// The sequence number. It starts at the `firstSequence` that `OpenSession` returned and
+    package let stream: CommandStreamID
+    /// The sequence number. It starts at the `firstSequence` that `OpenCommandStream` returned and
     /// increases by one per command. A retry reuses the number.
     package let sequence: UInt64
     /// The lowest sequence number whose result the client still waits for.
@@ -41,6 +41,6 @@ import Wire
 
     private var isWellFormed: Bool {
         self.firstUnacknowledged <= self.sequence
-            && self.sequence - self.firstUnacknowledged < CatalogLimits.sessionWindow
+            && self.sequence - self.firstUnacknowledged < CatalogLimits.streamWindow
     }
 }

@@ -20,20 +20,22 @@ package enum CatalogLimits {
     package static let changeDelay: UInt64 = 16
     /// The maximum number of files that one command stores.
     package static let filesPerCommand = 128
-    /// The number of results that a session keeps. A client must stay less than this far ahead of
-    /// its oldest unanswered command.
-    package static let sessionWindow: UInt64 = 1_024
-    /// The maximum number of sessions per group. Opening another evicts the least recently used.
-    package static let sessionsPerGroup: UInt64 = 16_384
-    /// The log time after which an idle session expires.
-    package static let sessionLifetime: Duration = .seconds(3_600)
-    /// The precision of a session's last use. It spares most commands from updating the index.
-    package static let sessionTouchInterval: Duration = .seconds(60)
-    /// A session opened at log index i numbers its commands from i << this. No earlier session of
-    /// the same client can have reached that number.
+    /// The number of results that a command stream keeps. A client must stay less than this far
+    /// ahead of its oldest unanswered command.
+    package static let streamWindow: UInt64 = 1_024
+    /// The maximum number of command streams per group. Opening another evicts the least recently
+    /// used.
+    package static let streamsPerGroup: UInt64 = 16_384
+    /// The log time after which an idle command stream expires.
+    package static let streamLifetime: Duration = .seconds(3_600)
+    /// The precision of a command stream's last use. It spares most commands from updating the
+    /// index.
+    package static let streamTouchInterval: Duration = .seconds(60)
+    /// A command stream opened at log index i numbers its commands from i << this. No earlier
+    /// stream of the same client can have reached that number.
     package static let sequenceBitsPerIndex: UInt64 = 20
-    /// The maximum number of expired sessions that one `OpenSession` removes.
-    package static let sessionsSweptPerOpening = 16
+    /// The maximum number of expired command streams that one `OpenCommandStream` removes.
+    package static let streamsSweptPerOpening = 16
 
     /// The length of a bucket name in bytes (Amazon S3, "Bucket naming rules").
     package static let bucketNameBytes = 3...63

@@ -123,12 +123,12 @@ package struct CatalogView: Sendable {
         try self.get(Tables.applied.key)
     }
 
-    package func session(_ id: SessionID) throws(StoreError) -> Session? {
-        try self.get(Tables.sessions[id])
+    package func stream(_ id: CommandStreamID) throws(StoreError) -> CommandStream? {
+        try self.get(Tables.streams[id])
     }
 
-    package func sessionCount() throws(StoreError) -> UInt64 {
-        try self.get(Tables.sessionCount.key)?.value ?? 0
+    package func streamCount() throws(StoreError) -> UInt64 {
+        try self.get(Tables.streamCount.key)?.value ?? 0
     }
 
     // Data groups.

@@ -7,7 +7,7 @@ import Wire
 ///
 /// To add a command, write one file with its rules, fields, outcomes and `apply`, and add a line to
 /// `CommandTable`. The rest is derived: how a leader decodes it, who may propose it, whether a
-/// leader refuses it on a full disk, how sessions store its outcome, and what
+/// leader refuses it on a full disk, how command streams store its outcome, and what
 /// `ClusterClient.submit` returns.
 ///
 /// A command is boxed once, when the leader decodes it. `result(in:)` then runs code specialized
@@ -71,7 +71,7 @@ extension Command {
     /// Who may propose the command, or `nil` if that depends on its fields and it implements
     /// `Command.proposer`.
     package let proposer: CommandProposer?
-    /// Whether applying the command twice is harmless, so that it needs no session.
+    /// Whether applying the command twice is harmless, so that it needs no command stream.
     package private(set) var isIdempotent: Bool = false
     /// The default value of `Command.grows`.
     package private(set) var grows: Bool = false

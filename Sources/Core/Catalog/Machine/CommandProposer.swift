@@ -39,9 +39,9 @@ extension CatalogCommand {
         return try CatalogCommand(decoding: bytes).operation.proposer
     }
 
-    /// Returns an encoded command's tag, and whether a session identity precedes it. If the input
+    /// Returns an encoded command's tag, and whether an identity precedes it. If the input
     /// is malformed, returns the unused tag 0.
-    package static func peek(_ bytes: [UInt8]) -> (tag: UInt8, hasSession: Bool) {
+    package static func peek(_ bytes: [UInt8]) -> (tag: UInt8, hasStream: Bool) {
         var reader = ByteReader(bytes)
         do throws(FormatError) {
             _ = try reader.readFieldCount(2, to: .max)

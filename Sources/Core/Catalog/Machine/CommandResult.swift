@@ -1,8 +1,8 @@
 import Primitives
 import Wire
 
-/// An encoded command outcome, as stored in sessions and sent between nodes. It is identical on
-/// every replica, and a duplicate command gets the same result.
+/// An encoded command outcome, as stored in command streams and sent between nodes. It is identical
+/// on every replica, and a duplicate command gets the same result.
 ///
 /// Its meaning depends on the command's type; see `outcome(of:)`.
 @Wire package struct CommandResult: WireMessage, Equatable {
@@ -34,9 +34,9 @@ import Wire
     @Tag(1) case malformed
     /// A command for group 0 was sent to a data group, or vice versa.
     @Tag(2) case wrongGroup
-    /// The session doesn't exist, has expired, no longer holds the command's result, or has another
-    /// command under its number. It was not applied this time, but may have been earlier.
-    @Tag(3) case sessionUnknown
+    /// The command stream doesn't exist, has expired, no longer holds the command's result, or has
+    /// another command under its number. It was not applied this time, but may have been earlier.
+    @Tag(3) case streamUnknown
     /// The group doesn't own the slot. The epoch is the latest it knows for the slot, or 0.
     @Tag(4) case slotNotOwned(Epoch)
     /// The command exceeded `CatalogLimits.rowsPerCommand` or `entryBytes`, and was rolled back.
@@ -50,7 +50,7 @@ extension CommandRefusal: CustomStringConvertible {
         switch self {
         case .malformed: "the command or its result could not be decoded"
         case .wrongGroup: "the command was sent to the wrong kind of group"
-        case .sessionUnknown: "the session is unknown or has expired"
+        case .streamUnknown: "the command stream is unknown or has expired"
         case .slotNotOwned(let epoch): "the group does not own the slot (epoch \(epoch.rawValue))"
         case .overBudget: "the command accessed too much data"
         case .invalidRow: "the command read or would have written an invalid row"

@@ -4,7 +4,7 @@ import Primitives
 package enum CommandTable {
     package static let commands: [any Command.Type] = [
         // Any group.
-        OpenSession.self,
+        OpenCommandStream.self,
         SetWrappingKey.self,
         RewrapSecrets.self,
 

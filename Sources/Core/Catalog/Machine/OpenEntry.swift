@@ -24,8 +24,8 @@ package final class OpenEntry {
     private var abortResult: CommandResult?
     /// Whether an invalid row was written between commands, which fails the whole entry.
     private var hasInvalidRow = false
-    /// The sessions used in this entry. Their rows are written once, at the end.
-    var sessions: [SessionID: SessionState] = [:]
+    /// The command streams used in this entry. Their rows are written once, at the end.
+    var streams: [CommandStreamID: StreamState] = [:]
     private var ownerships: [Slot: SlotOwnership] = [:]
     /// The buckets read in this entry, including their changes so far.
     private var buckets: [BucketName: Bucket] = [:]
@@ -41,7 +41,7 @@ package final class OpenEntry {
     struct Output {
         var results: [CommandResult] = []
         var invalidations: [Invalidation] = []
-        var sessionHits = 0
+        var duplicateCommands = 0
         var random: SeededGenerator
     }
 
@@ -134,7 +134,7 @@ package final class OpenEntry {
         return nil
     }
 
-    /// Performs a command at most once per session and records its result.
+    /// Performs a command at most once per command stream and records its result.
     ///
     /// - Parameter rejection: A result to record instead of running the command.
     func perform(
@@ -156,11 +156,11 @@ package final class OpenEntry {
         guard let identity = command.identity else {
             return rules.isIdempotent ? nil : .refused(.malformed)
         }
-        // Check the session before slot ownership, so that a duplicate gets its original outcome
-        // even if the slot has since moved.
+        // Check the command stream before slot ownership, so that a duplicate gets its original
+        // outcome even if the slot has since moved.
         switch try self.lookUp(identity) {
         case .duplicate(let result):
-            self.output.sessionHits += 1
+            self.output.duplicateCommands += 1
             return result
         case .refused(let refusal): return .refused(refusal)
         case .new: return nil
@@ -261,10 +261,10 @@ package final class OpenEntry {
         return tree
     }
 
-    /// Writes the cached drive trees, sessions and repair ledger.
+    /// Writes the cached drive trees, command streams and repair ledger.
     private func flush() throws(StoreError) {
         try self.finishTrees()
-        self.writeSessions()
+        self.writeStreams()
         if let ledger = self.ledger, self.isLedgerChanged {
             self.put(Tables.repairLedger.key, ledger)
         }
@@ -293,7 +293,7 @@ package final class OpenEntry {
         let entry = RowEntry(time: self.now, batch: batch, invalidations: self.output.invalidations)
         return Evaluation(
             entry: entry, payload: entry.encoded, results: self.output.results,
-            sessionHits: self.output.sessionHits)
+            duplicateCommands: self.output.duplicateCommands)
     }
 
     /// The version of whatever the current command creates. It is unique within the slot.

@@ -160,16 +160,16 @@ import Wire
     }
 }
 
-/// A client's session in the group.
-@Wire package struct Session: WireMessage, Equatable {
-    /// The session's first sequence number. It exceeds any that an earlier session of the same
-    /// client can have used, so old commands are never mistaken for new ones.
+/// A client's command stream in the group.
+@Wire package struct CommandStream: WireMessage, Equatable {
+    /// The command stream's first sequence number. It exceeds any that an earlier stream of the
+    /// same client can have used, so old commands are never mistaken for new ones.
     package let firstSequence: UInt64
     package var firstUnacknowledged: UInt64
     /// One more than the highest sequence number seen. A command at or above it is new, which saves
     /// looking up a result.
     package var firstUnused: UInt64
-    /// The log time of the last use, accurate to `CatalogLimits.sessionTouchInterval`.
+    /// The log time of the last use, accurate to `CatalogLimits.streamTouchInterval`.
     package var lastUsed: Timestamp
 }
 

@@ -58,8 +58,8 @@ package struct ObjectETag: Hashable, ValidatedText, CustomStringConvertible {
     package var description: String { self.text }
 }
 
-/// Identifies a process's session in a group. It is drawn at random for each session.
-package struct SessionID: RawRepresentable, Hashable, Comparable, WireMessage,
+/// Identifies a process's command stream in a group. It is drawn at random.
+package struct CommandStreamID: RawRepresentable, Hashable, Comparable, WireMessage,
     CustomStringConvertible
 {
     package let rawValue: UInt64

@@ -24,10 +24,11 @@ import Wire
 /// slots.
 ///
 /// **Why no command is applied twice.** An edge retries a command at the old group until it learns
-/// the outcome. If the command was applied, its session returns the result even after the slot has
-/// moved. Otherwise the old group refuses it, and the session records the refusal, so a delayed
-/// duplicate can't be applied later. Only then does the edge send it to the new owner, as a new
-/// command. If the old group has lost the session, the edge reports an unknown outcome.
+/// the outcome. If the command was applied, its command stream returns the result even after the
+/// slot has moved. Otherwise the old group refuses it, and the command stream records the refusal,
+/// so a delayed duplicate can't be applied later. Only then does the edge send it to the new owner,
+/// as a new command. If the old group has lost the command stream, the edge reports an unknown
+/// outcome.
 @Wire package struct SlotMove: WireMessage, Equatable {
     /// The epoch in which the operator requested the move, which identifies it.
     package let id: Epoch

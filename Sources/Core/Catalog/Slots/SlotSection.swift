@@ -79,8 +79,8 @@ extension SlotRowName: KeyFormat {
 extension WriteBatch {
     /// Returns the rows in `slots` that the batch writes or deletes, in order.
     ///
-    /// Range deletions are ignored. They are used only for sessions, and for slots that the group
-    /// doesn't own.
+    /// Range deletions are ignored. They are used only for command streams, and for slots that the
+    /// group doesn't own.
     package func slotRows(of slots: SlotRange) -> [SlotRowName] {
         let ranges = SlotSection.allCases.map { ($0, $0.family, $0.keys(of: slots)) }
         return self.changes.compactMap { change in

@@ -94,7 +94,7 @@ extension ChunkQueue: KeyNumber {}
 extension ItemNumber: KeyNumber {}
 extension ManifestID: KeyNumber {}
 extension NodeID: KeyNumber {}
-extension SessionID: KeyNumber {}
+extension CommandStreamID: KeyNumber {}
 extension Slot: KeyNumber {}
 extension SlotSection: KeyNumber {}
 extension UploadID: KeyNumber {}

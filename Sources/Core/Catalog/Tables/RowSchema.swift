@@ -8,8 +8,8 @@ package enum RowSchema {
     static let kinds: [RowKind] = [
         // Groups.
         Tables.applied.kind, Tables.configuration.kind, Tables.clock.kind, Tables.masterKeys.kind,
-        Tables.repairLedger.kind, Tables.backupHold.kind, Tables.sessionCount.kind,
-        Tables.sessions.kind, Tables.sessionsByLastUse.kind, Tables.results.kind, Tables.slots.kind,
+        Tables.repairLedger.kind, Tables.backupHold.kind, Tables.streamCount.kind,
+        Tables.streams.kind, Tables.streamsByLastUse.kind, Tables.results.kind, Tables.slots.kind,
         Tables.slotImports.kind, Tables.slotDrops.kind, Tables.ownedSlots.kind,
         Tables.expiries.kind, Tables.cluster.kind, Tables.layout.kind, Tables.groupTable.kind,
         Tables.versionTable.kind, Tables.maxNodeID.kind, Tables.nodesVersion.kind,

@@ -11,11 +11,11 @@ enum Tables {
     static let repairLedger = Table<NoKey, RepairLedger>(0x0b)
     static let backupHold = Table<NoKey, BackupHold>(0x16)
 
-    static let sessionCount = Table<NoKey, StoredCount>(0x02)
-    static let sessions = Table<SessionID, Session>(0x20)
-    static let sessionsByLastUse = IndexTable<Key2<Timestamp, SessionID>>(0x21)
-    /// Each session's ring of results. A new result overwrites the one that left the window.
-    static let results = Table<Key2<SessionID, UInt16>, StoredResult>(0x22)
+    static let streamCount = Table<NoKey, StoredCount>(0x02)
+    static let streams = Table<CommandStreamID, CommandStream>(0x20)
+    static let streamsByLastUse = IndexTable<Key2<Timestamp, CommandStreamID>>(0x21)
+    /// Each command stream's ring of results. A new result overwrites the one that left the window.
+    static let results = Table<Key2<CommandStreamID, UInt16>, StoredResult>(0x22)
 
     static let slots = Table<Slot, SlotOwnership>(0x30)
     static let slotImports = Table<Slot, SlotImport>(0x31)

@@ -57,7 +57,7 @@ package struct Accounts: Sendable {
     func submit<C: Command>(_ command: C) async throws -> C.Outcome {
         switch self.credential {
         case .clusterOperator:
-            return try await self.cluster.submitWithoutSession(command, deadline: self.deadline)
+            return try await self.cluster.submitIdempotent(command, deadline: self.deadline)
         case .signedInUser(let secret):
             let outcome = try await self.cluster.submit(
                 command, with: secret, deadline: self.deadline

@@ -4,13 +4,13 @@ import Primitives
 import SyncPlan
 
 /// Syncs a folder from opening its state until the first error.
-final class Session {
+final class AgentRun {
     private static let digestInterval = Duration.seconds(24 * 3_600)
     /// How soon a digest is requested again after the folder changed during the server's walk.
     private static let digestRetryDelay = Duration.seconds(600)
     /// How many times a verification starts over because something has changed meanwhile.
     private static let maxVerifications = 5
-    /// How long after the last change the session keeps a WebSocket open.
+    /// How long after the last change the run keeps a WebSocket open.
     private static let activePeriod = Duration.seconds(300)
     /// The minimum time between two deliveries of folder events.
     private static let eventInterval = Duration.milliseconds(20)
@@ -26,7 +26,7 @@ final class Session {
     /// How many more times a requested verification may start.
     private var verificationsLeft = 0
 
-    /// Runs a session. Returns `nil` when a single pass is complete, and otherwise what ended it.
+    /// Performs a run. Returns `nil` when a single pass is complete, and otherwise what ended it.
     static func run(_ setup: Setup, isContinuous: Bool) async -> SyncError? {
         setup.inbox.isCancelled = false
         return await withTaskCancellationHandler {
@@ -38,9 +38,9 @@ final class Session {
                 defer { group.cancelAll() }
                 do throws(SyncError) {
                     let feed = try await RemoteFeed.connect(setup, engine)
-                    let session = Session(setup, engine, feed, isContinuous: isContinuous)
-                    defer { session.remoteWatcher?.close() }
-                    try await session.loop(&group)
+                    let agentRun = AgentRun(setup, engine, feed, isContinuous: isContinuous)
+                    defer { agentRun.remoteWatcher?.close() }
+                    try await agentRun.loop(&group)
                     return nil
                 } catch { return error }
             }

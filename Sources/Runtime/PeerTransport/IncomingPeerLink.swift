@@ -7,7 +7,7 @@ import Wire
 
 /// The server side of an incoming connection. It performs the effects of its `CallServer`, and runs
 /// the responder.
-final class PeerSession: Sendable {
+final class IncomingPeerLink: Sendable {
     let caller: Caller
     private let context: PeerContext
     private let budget: ByteBudget
@@ -84,7 +84,7 @@ final class PeerSession: Sendable {
     }
 }
 
-extension PeerSession: PeerLinkEndpoint {
+extension IncomingPeerLink: PeerLinkEndpoint {
     func writerStep(spare: inout [UInt8], needsChecksums: Bool) -> WriterStep {
         self.end.withLock { $0.writerStep(spare: &spare, needsChecksums: needsChecksums) }
     }

@@ -4,7 +4,7 @@ import OrderedStorage
 import Primitives
 import Testing
 
-@Suite struct SessionTests {
+@Suite struct CommandStreamTests {
     @Test func `a duplicate command returns its first result and changes nothing`() throws {
         let group = try CatalogGroup.withBucket()
         let command = group.command(put("a"))
@@ -44,12 +44,12 @@ import Testing
         #expect(try group.send(put("b")) == .refused(.slotNotOwned(Epoch(2))))
     }
 
-    @Test func `a client without a session is refused`() throws {
+    @Test func `a client without a stream is refused`() throws {
         let group = try CatalogGroup.withBucket()
         let identity = CommandIdentity(
-            session: SessionID(99), sequence: 1 << 20, firstUnacknowledged: 1 << 20)
+            stream: CommandStreamID(99), sequence: 1 << 20, firstUnacknowledged: 1 << 20)
         let command = CatalogCommand(identity: identity, put("a"))
-        #expect(try group.apply([command]).results == [.refused(.sessionUnknown)])
+        #expect(try group.apply([command]).results == [.refused(.streamUnknown)])
         #expect(try group.view.head(key("a"), in: photos) == nil)
     }
 
@@ -57,7 +57,7 @@ import Testing
         let group = try CatalogGroup.withBucket()
         let late = group.command(put("a", tag: "old"))
         try group.send(put("a", tag: "new"))
-        #expect(try group.apply([late]).results == [.refused(.sessionUnknown)])
+        #expect(try group.apply([late]).results == [.refused(.streamUnknown)])
         #expect(try group.view.head(key("a"), in: photos)?.etag == tag("new"))
     }
 
@@ -68,7 +68,7 @@ import Testing
         for _ in 0..<1_023 { try group.send(put("b")) }
         #expect(try group.apply([first]).results == result)
         try group.send(put("b"))
-        #expect(try group.apply([first]).results == [.refused(.sessionUnknown)])
+        #expect(try group.apply([first]).results == [.refused(.streamUnknown)])
     }
 
     @Test func `reordered commands are each applied once`() throws {
@@ -77,7 +77,7 @@ import Testing
         func command(_ number: UInt64) -> CatalogCommand {
             CatalogCommand(
                 identity: CommandIdentity(
-                    session: client, sequence: start + number, firstUnacknowledged: start),
+                    stream: client, sequence: start + number, firstUnacknowledged: start),
                 put("key-\(number)"))
         }
         for number in [3, 0, 2, 1] as [UInt64] {
@@ -93,65 +93,65 @@ import Testing
 
     @Test
     func
-        `an idle session expires after an hour, and its successor starts above it`()
+        `an idle stream expires after an hour, and its successor starts above it`()
         throws
     {
         let group = try CatalogGroup.withBucket()
         let late = group.command(put("a", tag: "late"))
         group.pass(.seconds(3_601))
-        #expect(try group.send(put("b")) == .refused(.sessionUnknown))
+        #expect(try group.send(put("b")) == .refused(.streamUnknown))
         try group.open(client)
-        #expect(try group.apply([late]).results == [.refused(.sessionUnknown)])
+        #expect(try group.apply([late]).results == [.refused(.streamUnknown)])
         guard case .stored = try group.send(put("b"))?.read(as: PutObject.Outcome.self) else {
-            Issue.record("the new session does not work")
+            Issue.record("the new stream does not work")
             return
         }
     }
 
-    @Test func `a session in use doesn't expire`() throws {
+    @Test func `a stream in use doesn't expire`() throws {
         let group = try CatalogGroup.withBucket()
         for _ in 0..<10 {
             group.pass(.seconds(1_800))
             #expect(try group.send(delete("a")) == .objectDeleted(existed: false))
         }
-        #expect(try group.view.sessionCount() == 1)
+        #expect(try group.view.streamCount() == 1)
     }
 
-    @Test func `opening a session twice returns the same result`() throws {
+    @Test func `opening a stream twice returns the same result`() throws {
         let group = CatalogGroup()
-        let first = try group.apply(operation: OpenSession(client))
-        #expect(try group.apply(operation: OpenSession(client)) == first)
-        #expect(try group.view.sessionCount() == 1)
+        let first = try group.apply(operation: OpenCommandStream(client))
+        #expect(try group.apply(operation: OpenCommandStream(client)) == first)
+        #expect(try group.view.streamCount() == 1)
     }
 
-    @Test func `expired sessions are swept as others open`() throws {
+    @Test func `expired streams are swept as others open`() throws {
         let group = CatalogGroup()
-        for number in 1...40 { try group.open(SessionID(UInt64(number))) }
-        #expect(try group.view.sessionCount() == 40)
+        for number in 1...40 { try group.open(CommandStreamID(UInt64(number))) }
+        #expect(try group.view.streamCount() == 40)
         group.pass(.seconds(3_601))
-        try group.open(SessionID(100))
-        #expect(try group.view.sessionCount() == 25)
-        try group.open(SessionID(101))
-        try group.open(SessionID(102))
-        #expect(try group.view.sessionCount() == 3)
-        #expect(try group.view.session(SessionID(1)) == nil)
+        try group.open(CommandStreamID(100))
+        #expect(try group.view.streamCount() == 25)
+        try group.open(CommandStreamID(101))
+        try group.open(CommandStreamID(102))
+        #expect(try group.view.streamCount() == 3)
+        #expect(try group.view.stream(CommandStreamID(1)) == nil)
     }
 
-    @Test func `a full group evicts the least recently used session`() throws {
+    @Test func `a full group evicts the least recently used stream`() throws {
         let group = CatalogGroup()
-        let limit = CatalogLimits.sessionsPerGroup
+        let limit = CatalogLimits.streamsPerGroup
         let opening = (1...limit).map {
-            CatalogCommand(OpenSession(SessionID($0)))
+            CatalogCommand(OpenCommandStream(CommandStreamID($0)))
         }
         for start in stride(from: 0, to: opening.count, by: 4_096) {
             group.pass(.milliseconds(1))
             try group.apply(Array(opening[start..<start + 4_096]))
         }
-        #expect(try group.view.sessionCount() == limit)
-        try group.open(SessionID(limit + 1))
-        #expect(try group.view.sessionCount() == limit)
-        #expect(try group.view.session(SessionID(1)) == nil)
-        #expect(try group.view.session(SessionID(2)) != nil)
+        #expect(try group.view.streamCount() == limit)
+        try group.open(CommandStreamID(limit + 1))
+        #expect(try group.view.streamCount() == limit)
+        #expect(try group.view.stream(CommandStreamID(1)) == nil)
+        #expect(try group.view.stream(CommandStreamID(2)) != nil)
     }
 
     @Test(arguments: ["a", "b"])
@@ -164,9 +164,9 @@ import Testing
         try group.send(put(name))
         let number = unwrap(first.identity).sequence
         let identity = CommandIdentity(
-            session: client, sequence: number, firstUnacknowledged: number, nonce: 1)
+            stream: client, sequence: number, firstUnacknowledged: number, nonce: 1)
         let other = CatalogCommand(identity: identity, delete(name))
-        #expect(try group.apply([other, first]).results == [.refused(.sessionUnknown)] + result)
+        #expect(try group.apply([other, first]).results == [.refused(.streamUnknown)] + result)
         #expect(try group.view.head(key(name), in: photos) != nil)
     }
 }

@@ -2,18 +2,18 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// Opens a client session. Repeating the command returns the same outcome.
-@Wire package struct OpenSession: Command {
+/// Opens a command stream. Repeating the command returns the same outcome.
+@Wire package struct OpenCommandStream: Command {
     package static let rules = CommandRules(
         tag: 1, scope: .anyGroup, proposer: .edge, isIdempotent: true)
 
-    @Label("_") package let session: SessionID
+    @Label("_") package let stream: CommandStreamID
 
     @Wire package enum Outcome: CommandOutcome {
-        @Tag(6) case sessionOpened(firstSequence: UInt64)
+        @Tag(6) case streamOpened(firstSequence: UInt64)
     }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        .sessionOpened(firstSequence: try entry.openSession(self.session))
+        .streamOpened(firstSequence: try entry.openStream(self.stream))
     }
 }

@@ -18,9 +18,9 @@ import Workloads
 ///
 /// A request is written `METHOD TARGET|Name: value|Name: value||BODY`.
 ///
-/// `@unchecked Sendable`: a target's closure must be `@Sendable` and captures the session, but the
+/// `@unchecked Sendable`: a target's closure must be `@Sendable` and captures this object, but the
 /// fuzzer runs one input at a time, on one thread.
-final class APISession: @unchecked Sendable {
+final class FuzzedAPI: @unchecked Sendable {
     /// Requests delete what the samples refer to, so the node is replaced after this many. The new
     /// one has the same IDs, because the simulation is deterministic.
     private static let requestsPerNode = 250
@@ -28,7 +28,7 @@ final class APISession: @unchecked Sendable {
         "/v1", "/dav", "/remote", "/ocs", "/index", "/s/", "/ui", "/files", "/api/",
     ]
 
-    private var user = APISession.start()
+    private var user = FuzzedAPI.start()
     private var requestCount = 0
     private lazy var variables: [String: [UInt8]] = [
         "session": Array(sample(self.user.token).utf8),
@@ -38,19 +38,19 @@ final class APISession: @unchecked Sendable {
 
     /// Runs the samples, which must all get the status they expect, and makes a target of them.
     static func target() -> FuzzTarget {
-        let session = APISession()
-        let setup = APISamples.setup.map(session.runSample)
-        let samples = setup + APISamples.others.map(session.runSample)
+        let api = FuzzedAPI()
+        let setup = APISamples.setup.map(api.runSample)
+        let samples = setup + APISamples.others.map(api.runSample)
         // The limit is for the whole node. It includes a password hash, and a node's startup.
         return FuzzTarget(name: "api", samples: samples, fixedBytes: 256 << 20, inputsPerSample: 20)
         { input in
-            if session.requestCount.isMultiple(of: Self.requestsPerNode) {
-                session.user.cluster.simulator.discard()
-                session.user = Self.start()
-                for request in setup { _ = session.send(request) }
+            if api.requestCount.isMultiple(of: Self.requestsPerNode) {
+                api.user.cluster.simulator.discard()
+                api.user = Self.start()
+                for request in setup { _ = api.send(request) }
             }
-            session.requestCount += 1
-            guard let response = session.send(input) else { return .init(isAccepted: false) }
+            api.requestCount += 1
+            guard let response = api.send(input) else { return .init(isAccepted: false) }
             if response.statusCode == 500 { holdfast_fuzz_fail("answered 500: \(response.text)") }
             // An input is kept if its first words are new among those that succeeded.
             let start = response.isSuccess ? Array(input.prefix(12)) : []
