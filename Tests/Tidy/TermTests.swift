@@ -40,6 +40,20 @@ struct TermTests {
         }
     }
 
+    @Test func `each top-level type name names one type`() throws {
+        let keywords: Set<Substring> = ["struct", "class", "enum", "actor", "protocol", "typealias"]
+        let pattern = #"^(@\w+(\(.*\))? |\w+ )*(\#(keywords.joined(separator: "|"))) \w"#
+        var paths: [Substring: [String]] = [:]
+        for match in try SourceTree.search(pattern, in: ["Sources"], named: "*.swift") {
+            let words = match.text.split { !$0.isLetter && !$0.isNumber }
+            guard let index = words.firstIndex(where: { keywords.contains($0) }) else { continue }
+            paths[words[index + 1], default: []].append(match.path)
+        }
+        let duplicates = paths.filter { $0.value.count > 1 }
+        #expect(paths.count > 1_000)
+        #expect(duplicates == [:])
+    }
+
     @Test func `a documentation comment begins with a summary, not a fragment`() throws {
         let found = try SourceTree.search(
             #"^\s*/// (Of|For|By|The same) "#, in: ["Sources"], named: "*.swift")

@@ -77,7 +77,8 @@ package struct MetricsRegistry: Sendable {
             let metric = make()
             let series = families.values.reduce(0) { $0 + $1.series.count }
             guard series < Self.seriesLimit else { return metric }
-            families[name, default: Family(kind: metric.kind, help: help)].series[rendered] = metric
+            families[name, default: MetricFamily(kind: metric.kind, help: help)].series[rendered] =
+                metric
             return metric
         }
     }
@@ -88,10 +89,10 @@ package struct MetricsRegistry: Sendable {
 }
 
 private final class Families: Sendable {
-    let byName = Mutex<[String: Family]>([:])
+    let byName = Mutex<[String: MetricFamily]>([:])
 }
 
-private struct Family: Sendable {
+private struct MetricFamily: Sendable {
     let kind: String
     let help: String
     /// The series, keyed by their formatted labels without braces.

@@ -20,7 +20,8 @@ import Wire
         /// The slots that the group owned, in order. Ignore its rows of other slots, which belong
         /// to a move in progress.
         @Limit(Slot.count) package let slots: [SlotRange]
-        /// The blob that lists the `Page`s of each family, in the order of `CatalogFamilies.all`.
+        /// The blob that lists the `BackupPage`s of each family, in the order of
+        /// `CatalogFamilies.all`.
         @Limit(RepositoryFormat.maxBlobBytes) let pageLists: [BlobID]
     }
 

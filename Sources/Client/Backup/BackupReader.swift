@@ -20,9 +20,9 @@ package struct BackupReader: Sendable {
     }
 
     /// Returns a chunk as the stores had it. The backup has the chunks whose rows are `referenced`.
-    package func chunk(_ name: ChunkName, checksum: UInt32) async throws(BackupError) -> SealedChunk
+    package func chunk(_ name: ChunkName, checksum: UInt32) async throws(BackupError) -> ChunkBlob
     {
-        let chunk: SealedChunk = try await self.blobs.read(BlobID(name, checksum: checksum))
+        let chunk: ChunkBlob = try await self.blobs.read(BlobID(name, checksum: checksum))
         guard chunk.frames.checksum == checksum else {
             throw .damaged("chunk \(name) doesn't match its checksum")
         }
@@ -34,7 +34,7 @@ package struct BackupReader: Sendable {
 package struct RowCursor: Sendable {
     let blobs: BlobIndex
     let range: KeyRange
-    var pages: ArraySlice<Page>
+    var pages: ArraySlice<BackupPage>
 
     /// Returns the next rows, at most about 2 MiB and possibly none, or `nil` at the end. After an
     /// error, the next call continues with the following page.
@@ -45,7 +45,7 @@ package struct RowCursor: Sendable {
 }
 
 /// A chunk's encrypted frames.
-@Wire package struct SealedChunk: WireMessage, Equatable {
+@Wire package struct ChunkBlob: WireMessage, Equatable {
     @Limit(SegmentFormat.maxFrames) package let frames: [SealedFrame]
     /// The frames, concatenated.
     @Limit(RepositoryFormat.maxBlobBytes) package let bytes: [UInt8]

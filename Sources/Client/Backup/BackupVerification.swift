@@ -22,7 +22,7 @@ package struct BackupVerification: Sendable {
     package private(set) var problems: [String] = []
 
     private let reader: BackupReader
-    private var progress: Progress
+    private var progress: ProgressReporter
     /// The key and version of each bucket in the group that is being read.
     private var buckets: [BucketName: (key: SymmetricKey, version: VersionID)] = [:]
     /// The group's chunks that were read.
@@ -36,7 +36,7 @@ package struct BackupVerification: Sendable {
         of reader: BackupReader, report: @escaping @Sendable (String) -> Void = { _ in }
     ) async throws(BackupError) {
         self.reader = reader
-        self.progress = Progress(reader.blobs.repository.environment, to: report)
+        self.progress = ProgressReporter(reader.blobs.repository.environment, to: report)
         for path in reader.blobs.damagedPacks { try self.note(.damaged("\(path) is corrupt")) }
         for group in reader.backup.groups {
             (self.buckets, self.chunks) = ([:], [])

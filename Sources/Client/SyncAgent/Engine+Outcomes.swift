@@ -97,7 +97,7 @@ extension Engine {
 
     // MARK: Failures
 
-    private func fail(_ work: Work, _ error: ItemError, in lane: Lane) {
+    private func fail(_ work: Work, _ error: ItemError, in lane: JobLane) {
         self.fail(work.entry.id, error)
         // A write through a memory mapping can change a file without changing its stamp.
         if error == .changed, work.operation == .upload {
@@ -115,7 +115,7 @@ extension Engine {
 
     /// Holds the queued uploads that are at least as large as one that the drive had no space for.
     func holdUploadsOverQuota() {
-        for lane in Lane.allCases {
+        for lane in JobLane.allCases {
             guard let (sizeBytes, error) = self.schedule.overQuota.removeValue(forKey: lane) else {
                 continue
             }

@@ -75,7 +75,7 @@ extension Engine {
         self.schedule.queues = [:]
         for step in plan.steps {
             guard let entry = self.trees[step.id] else { continue }
-            self.schedule.queues[Lane(step.operation, of: entry), default: Fifo()].append(step)
+            self.schedule.queues[JobLane(step.operation, of: entry), default: Fifo()].append(step)
         }
         self.schedule.readOnly = plan.readOnly
         self.schedule.didPlan(from: start, to: self.now)
@@ -87,7 +87,7 @@ extension Engine {
     ) -> [Job] {
         let planner = self.planner(at: self.now)
         var jobs: [Job] = []
-        for lane in Lane.allCases {
+        for lane in JobLane.allCases {
             var limits = lane.limits(
                 lane == .send || lane == .upload ? transferLimits.upload : transferLimits.download)
             if lane == .send { limits.items = min(limits.items, self.schedule.maxBatchItems) }
@@ -110,12 +110,12 @@ extension Engine {
     }
 
     private func take(
-        from lane: Lane, _ maxItems: Int, _ maxBytes: UInt64, isCurrent: (Step) -> Bool
+        from lane: JobLane, _ maxItems: Int, _ maxBytes: UInt64, isCurrent: (Step) -> Bool
     ) -> [Step] {
         var (steps, bytes) = ([Step](), UInt64(0))
         while steps.count < maxItems, let step = self.schedule.queues[lane]?.popFirst() {
             guard let entry = self.trees[step.id], isCurrent(step),
-                Lane(step.operation, of: entry) == lane
+                JobLane(step.operation, of: entry) == lane
             else { continue }
             let sizeBytes = step.operation.sizeBytes(of: entry)
             // The size comes from the server, so the sum stops at the maximum.
@@ -183,7 +183,7 @@ extension Engine {
     }
 
     /// Checks that a download fits on the disk.
-    private func reserve(for entry: Entry, from freeBytes: inout UInt64?) throws(ItemError) {
+    private func reserve(for entry: SyncEntry, from freeBytes: inout UInt64?) throws(ItemError) {
         let (tree, known) = (self.folder.tree, freeBytes)
         let size = entry.remote?.content?.sizeBytes ?? 0
         let free = try onItem { () throws(FileError) in
@@ -195,7 +195,7 @@ extension Engine {
         freeBytes = free - size
     }
 
-    private func action(_ operation: Operation, _ entry: Entry) -> Work.Action? {
+    private func action(_ operation: Operation, _ entry: SyncEntry) -> Work.Action? {
         if operation == .upload { return self.upload(entry) }
         if operation == .hash(.local) { return .hash }
         guard let stamp = entry.remoteStamp, let remote = entry.remote,
@@ -233,7 +233,7 @@ extension Engine {
         }
     }
 
-    private func upload(_ entry: Entry) -> Work.Action? {
+    private func upload(_ entry: SyncEntry) -> Work.Action? {
         guard let local = entry.local, let content = local.content, let stamp = entry.localStamp
         else { return nil }
         let destination: Destination
@@ -261,7 +261,7 @@ extension Engine {
 }
 
 extension FileAttributes {
-    fileprivate init(_ node: Node, modified: Int64) {
+    fileprivate init(_ node: TreeNode, modified: Int64) {
         self.init(
             modifiedNanoseconds: modified, isExecutable: node.isExecutable,
             isSymbolicLink: node.content?.isLink == true)

@@ -28,7 +28,7 @@ extension Engine {
         guard !self.trees.position.cursor.isEmpty else { return }
         self.scanner.mark(.root, .subtree)
         try self.scan()
-        var synced: [(entry: Entry, path: [UInt8])] = []
+        var synced: [(entry: SyncEntry, path: [UInt8])] = []
         self.trees.walk(.root, on: .local) { entry in
             let content = entry.local?.content
             if entry.isFolder || (content?.hash != nil && content == entry.synced?.content),

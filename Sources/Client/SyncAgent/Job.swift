@@ -3,7 +3,7 @@ import Primitives
 import SyncPlan
 
 /// A queue of operations. Large files have their own, so that they don't hold up small ones.
-enum Lane: CaseIterable, Sendable {
+enum JobLane: CaseIterable, Sendable {
     /// Changes of the local folder, which the engine makes itself.
     case local
     case hash, hashLarge
@@ -14,7 +14,7 @@ enum Lane: CaseIterable, Sendable {
     /// Large downloads, and questions about single files.
     case download
 
-    init(_ operation: Operation, of entry: Entry) {
+    init(_ operation: Operation, of entry: SyncEntry) {
         let isLarge = operation.sizeBytes(of: entry) > RemoteFolder.maxSmallFileBytes
         switch operation {
         case .createFolder(let side), .move(let side, _), .delete(let side),
@@ -56,7 +56,7 @@ struct Work: Sendable {
     }
 
     /// The entry when the operation began.
-    let entry: Entry
+    let entry: SyncEntry
     let operation: Operation
     let action: Action
     /// The entry's local path, or its remote one if it has none.
@@ -78,7 +78,7 @@ enum Outcome: Sendable {
 
 /// Operations that run together in the background.
 struct Job: Sendable {
-    let lane: Lane
+    let lane: JobLane
     let items: [Work]
 }
 
@@ -108,7 +108,7 @@ struct JobResult: Sendable {
 
 extension Operation {
     /// Returns the size of the content that the operation reads or transfers.
-    func sizeBytes(of entry: Entry) -> UInt64 {
+    func sizeBytes(of entry: SyncEntry) -> UInt64 {
         switch self {
         case .upload, .hash(.local): entry.local?.content?.sizeBytes ?? 0
         case .download: entry.remote?.content?.sizeBytes ?? 0

@@ -19,7 +19,7 @@ extension LocalFolder {
     ///   - content: The downloaded version, which may no longer be the current one.
     ///   - clock: The file system's time before this call.
     func install(
-        _ entry: Entry, _ content: Content, isExecutable: Bool, keepsLocal: Bool, clock: Int64
+        _ entry: SyncEntry, _ content: Content, isExecutable: Bool, keepsLocal: Bool, clock: Int64
     ) throws(ItemError) {
         guard let place = (entry.local ?? entry.remote)?.place else { return }
         let text = try entry.local == nil ? self.path(to: place) : self.path(of: entry)
@@ -44,7 +44,7 @@ extension LocalFolder {
             return (new, try self.tree.status(path))
         }
         self.didChange(path)
-        let node = Node(place, content: content, isExecutable: isExecutable)
+        let node = TreeNode(place, content: content, isExecutable: isExecutable)
         self.trees.didWriteLocal(entry.id, node, stamp: LocalStamp(installed ?? new))
         // A write since the rename shows in the modification time only if that was in the past.
         if installed.map(Self.fingerprint) != Self.fingerprint(new)
@@ -59,7 +59,7 @@ extension LocalFolder {
     /// Returns the file whose permissions a download gets: the one that it replaces, or that it is
     /// a conflict copy of.
     private func permissionSource(
-        for entry: Entry, at place: Place
+        for entry: SyncEntry, at place: Place
     ) -> (path: [UInt8], isExecutable: Bool)? {
         let original = ConflictName.original(of: place.name).flatMap {
             self.trees.entry(at: Place(place.parent, $0), on: .local)
@@ -70,7 +70,7 @@ extension LocalFolder {
         return (Array(path.utf8), node.isExecutable)
     }
 
-    func removeFile(_ entry: Entry, at path: [UInt8]) throws(ItemError) {
+    func removeFile(_ entry: SyncEntry, at path: [UInt8]) throws(ItemError) {
         if self.tree.isOpenForWriting(path) { throw .inUse }
         let text = String(decoding: path, as: UTF8.self)
         let name = try Self.displacedName(
@@ -83,7 +83,7 @@ extension LocalFolder {
     }
 
     /// Prepares the trash for a synced file, and returns the state in which it may be removed.
-    private func willDisplace(_ entry: Entry, at path: String) throws(ItemError) -> String {
+    private func willDisplace(_ entry: SyncEntry, at path: String) throws(ItemError) -> String {
         let state = Self.fingerprint(entry)
         guard try self.trashLimit.admit(entry) else { return state }
         try onItem { () throws(FileError) in
@@ -148,7 +148,7 @@ extension LocalFolder {
         }
     }
 
-    private func giveBack(_ path: [UInt8], _ status: EntryStatus, of entry: Entry?)
+    private func giveBack(_ path: [UInt8], _ status: EntryStatus, of entry: SyncEntry?)
         throws(FileError)
     {
         var place = (entry?.local ?? entry?.remote)?.place ?? Place(.root, "recovered")
@@ -192,7 +192,7 @@ extension LocalFolder {
         (["old", "\(id.rawValue)"] + fingerprints).joined(separator: "_")
     }
 
-    private func entry(inName name: String) -> Entry? {
+    private func entry(inName name: String) -> SyncEntry? {
         Self.id(inName: name).flatMap { self.trees[$0] }
     }
 
@@ -206,7 +206,7 @@ extension LocalFolder {
         "\(status.identity.inode).\(status.sizeBytes).\(status.modifiedNanoseconds)"
     }
 
-    private static func fingerprint(_ entry: Entry) -> String {
+    private static func fingerprint(_ entry: SyncEntry) -> String {
         guard let stamp = entry.localStamp, let content = entry.local?.content else { return "" }
         return "\(stamp.inode).\(content.sizeBytes).\(stamp.modified)"
     }

@@ -72,7 +72,7 @@ final class LocalFolder {
     }
 
     /// Another user can plant a file at a formerly ignored path, and wait for it to be overwritten.
-    func checkNotFormerlyIgnored(_ entry: Entry, at path: String) throws(ItemError) {
+    func checkNotFormerlyIgnored(_ entry: SyncEntry, at path: String) throws(ItemError) {
         if self.former.rules.ignores(path, isFolder: entry.isFolder) { throw .noLongerIgnored }
     }
 
@@ -89,7 +89,7 @@ final class LocalFolder {
 
     // MARK: Operations
 
-    func createFolder(_ entry: Entry) throws(ItemError) {
+    func createFolder(_ entry: SyncEntry) throws(ItemError) {
         guard let place = entry.remote?.place else { return }
         let path = try self.path(to: place)
         let status = try onItem { () throws(FileError) in
@@ -98,10 +98,10 @@ final class LocalFolder {
         }
         guard let status, status.kind == .directory else { throw .changed }
         self.didChange(Array(path.utf8))
-        self.trees.didWriteLocal(entry.id, Node(place), stamp: LocalStamp(status))
+        self.trees.didWriteLocal(entry.id, TreeNode(place), stamp: LocalStamp(status))
     }
 
-    func move(_ entry: Entry, to place: Place, isAside: Bool) throws(ItemError) {
+    func move(_ entry: SyncEntry, to place: Place, isAside: Bool) throws(ItemError) {
         let (from, to) = (try self.path(of: entry), try self.path(to: place))
         // Under another name, an edit that is held would be uploaded.
         try self.checkNotFormerlyIgnored(entry, at: from)
@@ -116,7 +116,7 @@ final class LocalFolder {
         self.log(isAside ? .conflict(from, copy: to) : .moved(from, to: to, isLocal: true))
     }
 
-    func delete(_ entry: Entry) throws(ItemError) {
+    func delete(_ entry: SyncEntry) throws(ItemError) {
         let path = try self.path(of: entry)
         let bytes = Array(path.utf8)
         self.didChange(bytes)
@@ -132,7 +132,7 @@ final class LocalFolder {
         self.log(.deleted(path, isLocal: true))
     }
 
-    func setExecutable(_ entry: Entry) throws(ItemError) {
+    func setExecutable(_ entry: SyncEntry) throws(ItemError) {
         guard let bit = entry.remote?.isExecutable, let place = entry.local?.place else { return }
         let path = Array(try self.path(of: entry).utf8)
         if self.hasExecutableBit {
@@ -146,7 +146,7 @@ final class LocalFolder {
     // MARK: Checked paths
 
     /// Returns an entry's path, provided that it has not changed since it was scanned.
-    func path(of entry: Entry) throws(ItemError) -> String {
+    func path(of entry: SyncEntry) throws(ItemError) -> String {
         guard let path = self.trees.path(of: entry.id, on: .local),
             try entry.isUnchanged(
                 onItem { () throws(FileError) in

@@ -100,7 +100,7 @@ package final class LocalTrash {
     func record(_ id: String) throws(FileError) -> Record? { try self.recordFile(id).read().last }
 
     /// Writes the record of a file that is about to be added.
-    func describe(_ id: String, _ entry: Entry, at path: String) throws(FileError) {
+    func describe(_ id: String, _ entry: SyncEntry, at path: String) throws(FileError) {
         do { try self.tree.createFolder(Array(StatePath.trash.utf8)) } catch .exists {}
         var record = self.newRecord(path)
         record.number = entry.remoteStamp.map { "\($0.number)" }

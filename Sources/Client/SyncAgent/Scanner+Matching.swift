@@ -101,7 +101,7 @@ extension Scanner {
     }
 
     /// Returns the entry that was synced at `place`, if its deletion or move has not been sent.
-    private func owner(of place: Place, isFolder: Bool) -> Entry? {
+    private func owner(of place: Place, isFolder: Bool) -> SyncEntry? {
         guard let entry = self.trees.entry(at: place, on: .remote), entry.isFolder == isFolder,
             entry.localStamp != nil, entry.synced?.place == entry.remote?.place,
             !entry.sent.contains(where: { $0.place != nil })
@@ -110,7 +110,7 @@ extension Scanner {
     }
 
     /// Returns the entry that has this inode, if that is no longer where the tree has it.
-    private func movedEntry(_ status: EntryStatus) -> Entry? {
+    private func movedEntry(_ status: EntryStatus) -> SyncEntry? {
         let stamp = LocalStamp(status)
         guard let entry = self.trees.entry(withInode: stamp.inode),
             entry.isFolder == (status.kind == .directory),
@@ -133,9 +133,9 @@ extension Scanner {
             .contains(folder)
     }
 
-    private func update(_ entry: Entry, at place: Place, _ status: EntryStatus) {
+    private func update(_ entry: SyncEntry, at place: Place, _ status: EntryStatus) {
         let stamp = LocalStamp(status)
-        var node = Node(place)
+        var node = TreeNode(place)
         if !entry.isFolder {
             let old = entry.local?.content
             let isUnchanged = entry.localStamp == stamp && old?.sizeBytes == status.sizeBytes
@@ -155,7 +155,7 @@ extension Scanner {
     }
 }
 
-extension Entry {
+extension SyncEntry {
     /// Returns whether what is now at this entry's path still is this entry.
     func isSame(as status: EntryStatus) -> Bool {
         self.isFolder

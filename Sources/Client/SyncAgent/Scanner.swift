@@ -164,7 +164,7 @@ final class Scanner {
     /// Part or all of a folder, on disk and in the local tree.
     struct Listing {
         var found: [FolderEntry] = []
-        var known: [Entry] = []
+        var known: [SyncEntry] = []
         var isWhole = false
         var watch: Int32?
     }

@@ -6,9 +6,9 @@ struct Schedule {
     /// While steps are queued, planning takes at most one part in this many of the time.
     private static let planShare = 15
 
-    var queues: [Lane: Fifo<Step>] = [:]
+    var queues: [JobLane: Fifo<Step>] = [:]
     /// The number of running jobs.
-    var running: [Lane: Int] = [:]
+    var running: [JobLane: Int] = [:]
     /// The entries of the running jobs.
     var busy: Set<EntryID> = []
     /// The local changes that the last plan couldn't send.
@@ -17,7 +17,7 @@ struct Schedule {
     var deletions: [EntryID] = []
     var maxBatchItems = Int.max
     /// The smallest upload that has just been refused for lack of space.
-    var overQuota: [Lane: (sizeBytes: UInt64, error: ItemError)] = [:]
+    var overQuota: [JobLane: (sizeBytes: UInt64, error: ItemError)] = [:]
     /// Whether the current round has changed something that the plan doesn't reflect.
     var isOutdated = false
     private(set) var plannedAt = Instant(nanoseconds: 0)

@@ -7,7 +7,7 @@ final class SharedEngine: Sendable {
     let tree: any FolderTree
     let watcher: (any FolderWatcher)?
     /// The position when the engine was opened.
-    let position: SyncPosition
+    let position: FolderPosition
     private let environment: any Environment
     private let engine: Mutex<Engine>
 

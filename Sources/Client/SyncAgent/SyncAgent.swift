@@ -1,9 +1,9 @@
 // SyncAgent keeps a local folder equal to a folder in a drive. It does the I/O for SyncPlan.
 //
 // `SyncAgent` starts one `AgentRun` after another; any error ends a run, and the next one starts
-// from the stored state. A run works in rounds. It takes what has arrived in the `Inbox`, reads
-// the change feed, and lets `Engine` scan (`Scanner`), plan, change local files (`LocalFolder`) and
-// commit. Hashing and transfers run between the rounds as `Job`s.
+// from the stored state. A run works in rounds. It takes what has arrived in the `AgentInbox`,
+// reads the change feed, and lets `Engine` scan (`Scanner`), plan, change local files
+// (`LocalFolder`) and commit. Hashing and transfers run between the rounds as `Job`s.
 
 import FileClient
 import IORuntime
@@ -27,7 +27,7 @@ package final class SyncAgent: Sendable {
     ) {
         self.setup = Setup(
             environment: environment, loop: loop, client: client, stores: stores, options: options,
-            inbox: Inbox(loop))
+            inbox: AgentInbox(loop))
     }
 
     /// Syncs until the task is cancelled, and retries whatever fails.
@@ -88,5 +88,5 @@ struct Setup: Sendable {
     let client: FileClient
     let stores: any StoreFactory
     let options: SyncOptions
-    let inbox: Inbox
+    let inbox: AgentInbox
 }

@@ -43,7 +43,7 @@ final class TrashLimit {
     ///
     /// - Throws: `.awaitsTrash` until the server has answered, and then `.localTrashFull`.
     @discardableResult
-    func admit(_ entry: Entry) throws(ItemError) -> Bool {
+    func admit(_ entry: SyncEntry) throws(ItemError) -> Bool {
         let content = entry.local?.content
         let bytes = (content?.sizeBytes ?? 0) + LocalTrash.overheadBytes
         if self.fits(self.trash.usedBytes + bytes, self.trash.items.count + 1) { return true }

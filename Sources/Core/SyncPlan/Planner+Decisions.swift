@@ -9,7 +9,7 @@ import Primitives
 //   created, created     one entry if both are files or both folders; else the local one is renamed
 //   edited, edited       the later edit keeps the name, and the other becomes a conflict copy
 extension Planner {
-    func decide(_ entry: Entry) -> Decision {
+    func decide(_ entry: SyncEntry) -> Decision {
         if entry.agrees, !entry.sent.isEmpty { return .record(.unsent(entry.id)) }
         switch (entry.local, entry.remote) {
         case (nil, nil):
@@ -33,7 +33,7 @@ extension Planner {
 
     // MARK: Existence
 
-    private func create(_ entry: Entry, _ node: Node, on side: Side) -> Decision {
+    private func create(_ entry: SyncEntry, _ node: TreeNode, on side: Side) -> Decision {
         if entry.isLeftover {
             guard self.trees.entry(at: node.place, on: side)?.isExcluded == false else {
                 return .nothing
@@ -48,7 +48,7 @@ extension Planner {
 
     /// Pairs a local entry that has no remote item with a new one of the same name. That also turns
     /// a remote file that was replaced by another into an edit.
-    private func pair(_ entry: Entry, _ local: Node) -> Decision? {
+    private func pair(_ entry: SyncEntry, _ local: TreeNode) -> Decision? {
         guard !entry.isMoved(on: .local),
             let other = self.trees.entry(at: local.place, on: .remote),
             other.isFolder == entry.isFolder, other.synced == nil, other.local == nil,
@@ -58,7 +58,7 @@ extension Planner {
             ? .wait(for: other.id, .completion) : .record(.paired(entry.id, remote: other.id))
     }
 
-    private func deleteLocal(_ entry: Entry) -> Decision {
+    private func deleteLocal(_ entry: SyncEntry) -> Decision {
         guard entry.isFolder,
             let child = self.trees.children(of: entry.id, on: .local).first(where: {
                 !$0.isLeftover
@@ -67,7 +67,9 @@ extension Planner {
         return .wait(for: child.id, .completion)
     }
 
-    private func deleteRemote(_ entry: Entry, _ remote: Node, _ synced: Node) -> Decision {
+    private func deleteRemote(_ entry: SyncEntry, _ remote: TreeNode, _ synced: TreeNode)
+        -> Decision
+    {
         let isByUser = !entry.isExcluded && !entry.wasExcluded
         guard self.context.isWritable, isByUser, !entry.hasChangedRemotely else {
             return .record(.unsynced(entry.id))
@@ -99,7 +101,7 @@ extension Planner {
     // MARK: Places
 
     /// Returns why an entry can't take `place` on `side` yet, or `nil` if it can.
-    private func obstacle(for entry: Entry, at place: Place, on side: Side) -> Decision? {
+    private func obstacle(for entry: SyncEntry, at place: Place, on side: Side) -> Decision? {
         if let obstacle = self.nameObstacle(for: entry, at: place, on: side) { return obstacle }
         if let parent = self.trees[place.parent], parent[side] == nil {
             let isRevived = parent.synced != nil || parent.isLeftover
@@ -116,7 +118,7 @@ extension Planner {
             ? .nothing : nil
     }
 
-    private func nameObstacle(for entry: Entry, at place: Place, on side: Side) -> Decision? {
+    private func nameObstacle(for entry: SyncEntry, at place: Place, on side: Side) -> Decision? {
         guard let holder = self.trees.entry(at: place, on: side), holder.id != entry.id else {
             return nil
         }
@@ -132,7 +134,7 @@ extension Planner {
         return .run(.renameAside(to: aside))
     }
 
-    private func move(_ entry: Entry, _ local: Node, _ remote: Node) -> Decision {
+    private func move(_ entry: SyncEntry, _ local: TreeNode, _ remote: TreeNode) -> Decision {
         guard local.place != remote.place else { return .nothing }
         let side: Side = entry.isMoved(on: .remote) || !self.context.isWritable ? .local : .remote
         if side == .local, entry.isExcluded { return .nothing }
@@ -155,8 +157,8 @@ extension Planner {
 
     // MARK: Merging
 
-    private func merge(_ entry: Entry, _ local: Node, _ remote: Node) -> Decision {
-        var agreed = entry.synced ?? Node(mergeBaseOf: local, remote)
+    private func merge(_ entry: SyncEntry, _ local: TreeNode, _ remote: TreeNode) -> Decision {
+        var agreed = entry.synced ?? TreeNode(mergeBaseOf: local, remote)
         if local.place == remote.place { agreed.place = local.place }
         if local.isExecutable == remote.isExecutable { agreed.isExecutable = local.isExecutable }
         if local.content == remote.content, local.content?.hash != nil {
@@ -175,7 +177,7 @@ extension Planner {
     }
 
     private func mergeContent(
-        _ entry: Entry, _ local: Node, _ remote: Node, _ synced: Node
+        _ entry: SyncEntry, _ local: TreeNode, _ remote: TreeNode, _ synced: TreeNode
     ) -> Decision? {
         guard let ours = local.content, let theirs = remote.content else { return nil }
         guard ours.hash != nil else { return .run(.hash(.local)) }
@@ -202,7 +204,7 @@ extension Planner {
 
     /// An edit counts from its modification time, but not from after it reached the server. So
     /// neither old work on a returning laptop nor a fast clock wins.
-    private func resolveConflict(_ entry: Entry, _ remote: Node) -> Decision {
+    private func resolveConflict(_ entry: SyncEntry, _ remote: TreeNode) -> Decision {
         guard let ours = entry.localStamp, let theirs = entry.remoteStamp else { return .nothing }
         let theirTime = min(theirs.modified, theirs.updated.nanoseconds)
         guard min(ours.modified, self.context.now.nanoseconds) > theirTime else {
@@ -230,7 +232,7 @@ extension Planner {
     }
 }
 
-extension Entry {
+extension SyncEntry {
     /// Whether the remote item was moved or edited since it was synced.
     fileprivate var hasChangedRemotely: Bool {
         self.isMoved(on: .remote) || self.remote?.content != self.synced?.content
@@ -238,10 +240,10 @@ extension Entry {
     }
 }
 
-extension Node {
+extension TreeNode {
     /// Creates the synced state of two nodes that have no common history. Its content equals
     /// neither's, the remote spelling of the name wins, and so does an executable bit.
-    init(mergeBaseOf local: Node, _ remote: Node) {
+    init(mergeBaseOf local: TreeNode, _ remote: TreeNode) {
         self.init(
             local.place, content: local.content.map { _ in Content(hash: nil, sizeBytes: 0) },
             isExecutable: local.isExecutable && remote.isExecutable)

@@ -48,7 +48,7 @@ package struct Planner {
     /// A change to the trees that needs no operation.
     enum Record {
         /// The sides agree on more than the synced tree says.
-        case synced(EntryID, Node)
+        case synced(EntryID, TreeNode)
         /// A deletion is complete, or is overruled.
         case unsynced(EntryID)
         /// The changes that were sent have not been applied, and are no longer needed.
@@ -193,7 +193,7 @@ package struct Planner {
 
     /// Returns the first of the numbered names that is free on both sides, or that `accepts` takes.
     func freePlace(
-        in folder: EntryID, accepting accepts: (Entry) -> Bool = { _ in false },
+        in folder: EntryID, accepting accepts: (SyncEntry) -> Bool = { _ in false },
         name: (Int) -> String
     ) -> Place {
         // This ends, since a folder has finitely many entries.

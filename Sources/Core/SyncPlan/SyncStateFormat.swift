@@ -2,7 +2,7 @@ import OrderedStorage
 import Primitives
 
 /// Which remote folder is synced, and how far the remote tree has followed its change feed.
-package struct SyncPosition: Equatable, Sendable {
+package struct FolderPosition: Equatable, Sendable {
     /// Identifies the local folder, so that a copy of it is recognized. It is 0 at first.
     package var localIdentity: UInt64 = 0
     /// The random number under which the server fences this agent's requests. It is 0 at first.
@@ -34,7 +34,7 @@ package struct TreeTotals: Equatable, Sendable {
     package init() {}
 
     /// Adds `node` if `sign` is 1, and subtracts it if `sign` is -1.
-    mutating func add(_ node: Node?, sign: Int64) {
+    mutating func add(_ node: TreeNode?, sign: Int64) {
         guard let node else { return }
         let factor = UInt64(bitPattern: sign)
         if let content = node.content {
@@ -48,7 +48,7 @@ package struct TreeTotals: Equatable, Sendable {
 
 /// The one row that describes a whole state.
 struct StateHeader: Equatable {
-    var position = SyncPosition()
+    var position = FolderPosition()
     var totals = TreeTotals()
     var rules = SyncRules()
     var nextID = EntryID.root.rawValue + 1
@@ -87,7 +87,7 @@ enum SyncStateFormat {
     }
 
     /// Returns the key of a settled entry, and the keys of the index rows that point to it.
-    static func keys(of entry: Entry) -> (row: [UInt8], indexes: [[UInt8]]) {
+    static func keys(of entry: SyncEntry) -> (row: [UInt8], indexes: [[UInt8]]) {
         guard let node = entry.remote, let stamp = entry.remoteStamp else {
             brokenInvariant("a settled entry exists on the server")
         }
@@ -157,7 +157,7 @@ enum SyncStateFormat {
 
     // MARK: Entries
 
-    static func encode(_ entry: Entry) -> [UInt8] {
+    static func encode(_ entry: SyncEntry) -> [UInt8] {
         var writer = ByteWriter(capacity: 192)
         writer.write(entry.id.rawValue)
         writer.write(entry.isFolder)
@@ -195,9 +195,10 @@ enum SyncStateFormat {
         return writer.bytes
     }
 
-    static func entry(_ bytes: [UInt8]) throws(FormatError) -> Entry {
+    static func entry(_ bytes: [UInt8]) throws(FormatError) -> SyncEntry {
         var reader = ByteReader(bytes)
-        var entry = Entry(id: EntryID(rawValue: try reader.read()), isFolder: try reader.readBool())
+        var entry = SyncEntry(
+            id: EntryID(rawValue: try reader.read()), isFolder: try reader.readBool())
         entry.isExcluded = try reader.readBool()
         entry.local = try reader.readOptional(self.node)
         entry.synced = try reader.readBool() ? entry.local : reader.readOptional(self.node)
@@ -231,14 +232,14 @@ enum SyncStateFormat {
         return entry
     }
 
-    private static func write(_ writer: inout ByteWriter, _ node: Node) {
+    private static func write(_ writer: inout ByteWriter, _ node: TreeNode) {
         self.write(&writer, node.place)
         writer.writeOptional(node.content, self.write)
         writer.write(node.isExecutable)
     }
 
-    private static func node(_ reader: inout ByteReader) throws(FormatError) -> Node {
-        try Node(
+    private static func node(_ reader: inout ByteReader) throws(FormatError) -> TreeNode {
+        try TreeNode(
             self.place(&reader), content: reader.readOptional(self.content),
             isExecutable: reader.readBool())
     }

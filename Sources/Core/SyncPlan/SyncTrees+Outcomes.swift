@@ -75,7 +75,7 @@ extension SyncTrees {
     // MARK: Operations on the local folder
 
     /// Records that a folder was created or a download installed as `node`.
-    package func didWriteLocal(_ id: EntryID, _ node: Node, stamp: LocalStamp) {
+    package func didWriteLocal(_ id: EntryID, _ node: TreeNode, stamp: LocalStamp) {
         self.update(id) { entry in
             let place = entry.synced?.place ?? node.place
             (entry.local, entry.localStamp, entry.synced) = (node, stamp, node)
@@ -121,7 +121,7 @@ extension SyncTrees {
     /// Forgets a local entry and its contents without deleting them on the server, because they
     /// were deleted by the agent or are now ignored.
     package func untrack(_ id: EntryID) {
-        func forget(_ entry: inout Entry) {
+        func forget(_ entry: inout SyncEntry) {
             entry.local = nil
             entry.unsync()
         }
@@ -183,7 +183,7 @@ extension SyncTrees {
             entry.unsync()
         }
         self.update(id) { entry in
-            entry.synced = entry.synced ?? entry.local.map { Node(mergeBaseOf: $0, remote) }
+            entry.synced = entry.synced ?? entry.local.map { TreeNode(mergeBaseOf: $0, remote) }
             (entry.remote, entry.remoteStamp) = (remote, old.remoteStamp)
             entry.isExcluded = old.isExcluded
             entry.mayBeDownloaded = self.isNew

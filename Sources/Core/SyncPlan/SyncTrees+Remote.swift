@@ -57,7 +57,7 @@ extension SyncTrees {
                 return true
             }
         }
-        var changed: [(old: Entry, item: RemoteNode)] = []
+        var changed: [(old: SyncEntry, item: RemoteNode)] = []
         var unconfirmed = self.unconfirmedCreations()
         for number in update.items.keys.sorted() where number != self.position.number {
             let known = self.entry(withNumber: number)
@@ -112,7 +112,9 @@ extension SyncTrees {
     }
 
     /// Returns the entry for an unknown item: the one that this device sent, or else a new one.
-    private func introduce(_ item: RemoteNode, _ unconfirmed: inout [String: [EntryID]]) -> Entry? {
+    private func introduce(_ item: RemoteNode, _ unconfirmed: inout [String: [EntryID]])
+        -> SyncEntry?
+    {
         var sender: EntryID?
         if let candidates = unconfirmed[item.name], let parent = self.id(ofNumber: item.parent) {
             let place = Place(parent, item.name)
@@ -127,11 +129,11 @@ extension SyncTrees {
         return self[id]
     }
 
-    private func attach(_ old: Entry, as item: RemoteNode) -> Bool {
+    private func attach(_ old: SyncEntry, as item: RemoteNode) -> Bool {
         guard let parent = self.id(ofNumber: item.parent),
             parent == .root || self[parent]?.isFolder == true
         else { return false }
-        var node = Node(
+        var node = TreeNode(
             Place(parent, item.name), content: item.content, isExecutable: item.isExecutable)
         guard self.entry(at: node.place, on: .remote) == nil else { return false }
         // The server omits a hash that it would have to compute. Keep the one computed earlier.
@@ -149,7 +151,7 @@ extension SyncTrees {
     }
 
     /// Applies the rules to the entries that have new places. Returns `false` if there is a cycle.
-    private func reviewMoves(_ olds: [Entry]) -> Bool {
+    private func reviewMoves(_ olds: [SyncEntry]) -> Bool {
         for old in olds {
             guard let entry = self[old.id], let place = entry.remote?.place,
                 place != old.remote?.place
@@ -168,7 +170,7 @@ extension SyncTrees {
 
     /// Updates `isExcluded` from the rules and the parent. Returns whether it has changed.
     @discardableResult
-    private func review(_ entry: Entry) -> Bool {
+    private func review(_ entry: SyncEntry) -> Bool {
         guard let place = entry.remote?.place, let path = self.path(to: place, on: .remote) else {
             return false
         }

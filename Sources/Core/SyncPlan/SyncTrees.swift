@@ -22,15 +22,15 @@ package final class SyncTrees {
     var header = StateHeader()
     private var storedHeader = StateHeader()
     /// The entries that are not settled, or have changed since the last commit.
-    private var open: [EntryID: Entry] = [:]
+    private var open: [EntryID: SyncEntry] = [:]
     /// The keys of `open`, in the order in which they were opened.
     package private(set) var openIDs: [EntryID] = []
     /// The entries that have changed since the last commit, as the store has them.
-    private var changed: [EntryID: Entry?] = [:]
+    private var changed: [EntryID: SyncEntry?] = [:]
     private var names: [Folder: [[UInt8]: EntryID]] = [:]
     private var inodes: [UInt64: EntryID] = [:]
     private var numbers: [UInt64: EntryID] = [:]
-    private var cache: [EntryID: Entry] = [:]
+    private var cache: [EntryID: SyncEntry] = [:]
     /// Whether the store has children of a folder, which saves most lookups in a new one.
     private var hasStoredChildren: [EntryID: Bool] = [:]
     private var conflicts: Set<EntryID> = []
@@ -70,7 +70,7 @@ package final class SyncTrees {
         try self.check()
     }
 
-    package var position: SyncPosition {
+    package var position: FolderPosition {
         get { self.header.position }
         set { self.header.position = newValue }
     }
@@ -84,14 +84,14 @@ package final class SyncTrees {
 
     // MARK: Lookups
 
-    package subscript(id: EntryID) -> Entry? {
+    package subscript(id: EntryID) -> SyncEntry? {
         if let entry = self.open[id] ?? self.cache[id] { return entry }
         guard id > .root else { return nil }
         return self.settled(indexedBy: Format.key(.byID, id.rawValue))
     }
 
     /// Returns the entry that has `place` on `side`, ignoring case and Unicode normalization.
-    package func entry(at place: Place, on side: Side) -> Entry? {
+    package func entry(at place: Place, on side: Side) -> SyncEntry? {
         let key = FoldedName.of(place.name)
         if let id = self.names[Folder(id: place.parent, side: side)]?[key] { return self.open[id] }
         guard self.mayHaveSettledChildren(place.parent) else { return nil }
@@ -100,26 +100,26 @@ package final class SyncTrees {
     }
 
     /// Returns an entry whose local stamp has this inode.
-    package func entry(withInode inode: UInt64) -> Entry? {
+    package func entry(withInode inode: UInt64) -> SyncEntry? {
         if let id = self.inodes[inode] { return self.open[id] }
         let entry = self.settled(indexedBy: Format.key(.byInode, inode))
         return entry?.localStamp?.inode == inode ? entry : nil
     }
 
     /// Returns the entry of a remote item.
-    package func entry(withNumber number: UInt64) -> Entry? {
+    package func entry(withNumber number: UInt64) -> SyncEntry? {
         if let id = self.numbers[number] { return self.open[id] }
         return self.settled(indexedBy: Format.key(.byNumber, number))
     }
 
     /// Returns a settled file with this content. Files under 1 KiB are never found.
-    package func entry(with content: Content) -> Entry? {
+    package func entry(with content: Content) -> SyncEntry? {
         let entry = content.hash.flatMap { self.settled(indexedBy: Format.key(.byHash, nil, $0)) }
         return entry?.remote?.content == content ? entry : nil
     }
 
     /// Returns a folder's children on `side`, in a deterministic order.
-    package func children(of folder: EntryID, on side: Side) -> [Entry] {
+    package func children(of folder: EntryID, on side: Side) -> [SyncEntry] {
         let ids = self.names[Folder(id: folder, side: side)]?.values.sorted() ?? []
         var children = ids.compactMap { self.open[$0] }
         self.scan(Format.key(.settled, folder.rawValue)) {
@@ -132,7 +132,7 @@ package final class SyncTrees {
 
     /// Visits everything below `folder` on `side`, parents first. `visit` may change the entry that
     /// it is given, and returns whether to visit its children.
-    package func walk(_ folder: EntryID, on side: Side, _ visit: (Entry) -> Bool) {
+    package func walk(_ folder: EntryID, on side: Side, _ visit: (SyncEntry) -> Bool) {
         var folders = [folder]
         while let next = folders.popLast() {
             for child in self.children(of: next, on: side) where visit(child) && child.isFolder {
@@ -169,12 +169,12 @@ package final class SyncTrees {
         let id = EntryID(rawValue: self.header.nextID)
         self.header.nextID += 1
         self.changed[id] = .some(nil)
-        self.add(Entry(id: id, isFolder: isFolder))
+        self.add(SyncEntry(id: id, isFolder: isFolder))
         return id
     }
 
     /// Changes an entry, if it exists. Any place that it moves to must be free.
-    package func update(_ id: EntryID, _ change: (inout Entry) -> Void) {
+    package func update(_ id: EntryID, _ change: (inout SyncEntry) -> Void) {
         guard let old = self[id] else { return }
         var new = old
         change(&new)
@@ -243,7 +243,7 @@ package final class SyncTrees {
     /// Durably replaces the state in `store` with an empty one. The next pass merges both sides and
     /// deletes nothing.
     package static func reset(
-        _ store: any OrderedStore, to position: SyncPosition
+        _ store: any OrderedStore, to position: FolderPosition
     ) throws(StoreError) {
         var batch = WriteBatch()
         batch.delete(Format.family, in: KeyRange(start: [], end: [.max]))
@@ -254,13 +254,13 @@ package final class SyncTrees {
 
     // MARK: Indexes
 
-    private func add(_ entry: Entry) {
+    private func add(_ entry: SyncEntry) {
         self.open[entry.id] = entry
         self.openIDs.append(entry.id)
         self.reindex(entry.id, from: nil, to: entry)
     }
 
-    private func reindex(_ id: EntryID, from old: Entry?, to new: Entry?) {
+    private func reindex(_ id: EntryID, from old: SyncEntry?, to new: SyncEntry?) {
         func move<Key>(in index: inout [Key: EntryID], _ from: Key?, _ to: Key?) {
             guard from != to else { return }
             if let from, index[from] == id { index[from] = nil }
@@ -283,7 +283,7 @@ package final class SyncTrees {
         }
     }
 
-    private func recordConflict(_ entry: Entry, in batch: inout WriteBatch) {
+    private func recordConflict(_ entry: SyncEntry, in batch: inout WriteBatch) {
         if entry.local.flatMap({ ConflictName.original(of: $0.place.name) }) != nil {
             guard self.conflicts.insert(entry.id).inserted else { return }
             batch.put(Format.family, Format.key(.conflict, entry.id.rawValue), [])
@@ -304,12 +304,12 @@ package final class SyncTrees {
         } catch { return true }
     }
 
-    private func settled(indexedBy key: [UInt8]) -> Entry? {
+    private func settled(indexedBy key: [UInt8]) -> SyncEntry? {
         self.get(key).flatMap { self.settled(at: $0) }
     }
 
     /// Reads a settled entry, unless it has changed since the last commit.
-    private func settled(at key: [UInt8]) -> Entry? {
+    private func settled(at key: [UInt8]) -> SyncEntry? {
         guard let entry = self.get(key).flatMap(self.decode), self.open[entry.id] == nil else {
             return nil
         }
@@ -318,7 +318,7 @@ package final class SyncTrees {
         return entry
     }
 
-    private func decode(_ bytes: [UInt8]) -> Entry? {
+    private func decode(_ bytes: [UInt8]) -> SyncEntry? {
         do { return try Format.entry(bytes) } catch {
             self.failure = self.failure ?? .corrupt("\(error)")
             return nil

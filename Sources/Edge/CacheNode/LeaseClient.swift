@@ -67,7 +67,7 @@ final class LeaseClient: Sendable {
             return .response(response)
         }
         var lease: ContentLease
-        do throws(CallError) { lease = try await response.message() } catch {
+        do throws(OriginCallError) { lease = try await response.message() } catch {
             throw Refusal.cutOff("\(error)")
         }
         let source = try self.storeContent(of: &lease, label: label)

@@ -225,7 +225,7 @@ final class LeaseFollower: Sendable {
 
     private func send(_ request: FeedRequest) async -> FeedResponse? {
         let edge = self.origin.endpoint
-        do throws(CallError) {
+        do throws(OriginCallError) {
             return try await self.origin.call(
                 CachePath.feed, request, on: self.loop, deadline: self.loop.now + Self.pollTimeout
             ) { edge != nil && self.origin.endpoint != edge }

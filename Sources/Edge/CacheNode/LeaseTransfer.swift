@@ -144,7 +144,7 @@ final class LeaseTransfer: ChunkSource {
         let follower = self.client.follower
         while !follower.isCutOff {
             let token = try await self.validLease(maxStaleness: nil, deadline: deadline).token
-            do throws(CallError) {
+            do throws(OriginCallError) {
                 return try await self.client.origin.call(
                     path, message(token), on: self.loop, deadline: deadline
                 ) { follower.isCutOff || Task.isCancelled }

@@ -5,7 +5,7 @@ import Primitives
 import Wire
 
 /// Why a request to the edge has produced no message.
-enum CallError: Error {
+enum OriginCallError: Error {
     case transport(HTTPClientError)
     case status(Status)
     case malformed(FormatError)
@@ -16,7 +16,7 @@ extension OriginClient {
     func call<Answer: WireMessage>(
         _ path: String, _ message: some WireMessage, on loop: any EventLoop, deadline: Instant,
         isAbandoned: @escaping () -> Bool
-    ) async throws(CallError) -> Answer {
+    ) async throws(OriginCallError) -> Answer {
         let response: HTTPClientResponse
         do throws(HTTPClientError) {
             response = try await self.send(
@@ -32,7 +32,7 @@ extension HTTPClientResponse {
     private static let maxMessageBytes = 2 << 20
 
     /// Reads a body that is one message. An error's body is read too, to keep the connection.
-    func message<Message: WireMessage>() async throws(CallError) -> Message {
+    func message<Message: WireMessage>() async throws(OriginCallError) -> Message {
         let body: [UInt8]
         do throws(HTTPClientError) {
             body = try await self.collect(limit: Self.maxMessageBytes)

@@ -1,7 +1,7 @@
 // Export writes the current files of all drives and buckets to a directory, without a running
 // cluster. Start with `ExportOrigin`, which runs a `FileExport`. That reads an `ExportSource`:
 // `StoppedNodes`, whose logs `ReplayedGroup` replays, or `BackupSource`. `FileWalk` lists the
-// files, `FileContent` decrypts them, and `ExportTarget` places them. Damage is reported and
+// files, `FileDecryptor` decrypts them, and `ExportTarget` places them. Damage is reported and
 // skipped, and only an error of the target or an unreachable source ends an export.
 
 import Backup
@@ -115,7 +115,7 @@ package struct FileExport: Sendable {
     private func export(_ bucket: Bucket, from state: any OrderedReader) async throws(ExportError) {
         var walk = FileWalk(bucket, in: state, report: self.report)
         guard let key = self.key(of: bucket, at: walk.root) else { return }
-        let content = FileContent(bucket.name, key: key, in: CatalogView(state), for: self)
+        let content = FileDecryptor(bucket.name, key: key, in: CatalogView(state), for: self)
         while !walk.isFinished {
             let page: [FileWalk.Entry]
             (page, walk) = await self.environment.blocking(.disk) { [walk] in
@@ -140,7 +140,8 @@ package struct FileExport: Sendable {
         }
     }
 
-    private func export(_ page: [FileWalk.Entry], _ content: FileContent) async throws(ExportError)
+    private func export(_ page: [FileWalk.Entry], _ content: FileDecryptor)
+        async throws(ExportError)
     {
         let failure = await withTaskGroup(of: ExportError?.self) { group -> ExportError? in
             for (number, entry) in page.enumerated() {
@@ -162,7 +163,7 @@ package struct FileExport: Sendable {
 
     /// - Parameter number: Distinguishes the temporary files of a page.
     private func export(
-        _ entry: FileWalk.Entry, _ number: Int, _ content: FileContent
+        _ entry: FileWalk.Entry, _ number: Int, _ content: FileDecryptor
     ) async throws(ExportError) {
         let (target, path) = (self.target, entry.path)
         guard let stored = entry.file else {

@@ -71,7 +71,7 @@ enum CopyCommand {
                 isFiltered: !filter.choosesAll)
             status = try await ClientCommand.forEach(zip(options.operands, sources)) {
                 source async throws(FileClientError) in
-                let item = try await DriveItem(source.1, typedAs: source.0, drives)
+                let item = try await DriveOperand(source.1, typedAs: source.0, drives)
                 if let plan = try await copy.run(item) { plans.append(plan) }
             }
             guard !plans.isEmpty else { return status }

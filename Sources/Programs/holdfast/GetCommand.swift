@@ -62,7 +62,7 @@ enum GetCommand {
                             path, into: destination, options: wanted, progress: progress,
                             report: display.report)
                     }
-                    let item = try await DriveItem(path, typedAs: text, drives)
+                    let item = try await DriveOperand(path, typedAs: text, drives)
                     if target.changesOnRepeat(item.name, isFolder: item.file.isFolder) {
                         display.resume(withContentsOf: text)
                     }

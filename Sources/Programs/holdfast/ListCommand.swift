@@ -108,7 +108,7 @@ struct ObjectList {
             list.isLong = true
             return try await list.showKeys(path, omitting: "", client)
         }
-        let item = try await DriveItem(path, typedAs: text, drives)
+        let item = try await DriveOperand(path, typedAs: text, drives)
         let file = item.file
         guard file.isFolder else {
             let object = RemoteObject(file, key: item.path.key)

@@ -72,7 +72,7 @@ enum RemoveCommand {
         }
         return try await ClientCommand.forEach(operands) { operand async throws(FileClientError) in
             do throws(FileClientError) {
-                let item = try await DriveItem(operand.1, typedAs: operand.0, drives)
+                let item = try await DriveOperand(operand.1, typedAs: operand.0, drives)
                 guard !item.file.isFolder || options.flag("recursive") else {
                     throw .isFolder(item.path)
                 }

@@ -47,7 +47,7 @@ enum SearchCommand {
             if let folder = options.value("in") {
                 query.append(("folder", try await drives.file(named: folder).id))
             }
-            let unavailable = try await DriveSearch(drives, query: query).run { files in
+            let unavailable = try await RemoteSearch(drives, query: query).run { files in
                 let lines = files.map { Self.line($0, options) }
                 isWritten = Terminal.write(lines.joined(), to: .output)
                 return isWritten

@@ -134,7 +134,7 @@ extension FuzzTarget {
             try await $0.drives.hashes(inFolder: "d")
         },
         ScriptedEdge.target("search", Self.page) {
-            try await DriveSearch($0.drives, query: []).run { _ in true }
+            try await RemoteSearch($0.drives, query: []).run { _ in true }
         },
         ScriptedEdge.target("trash", Self.page, Self.file) {
             try await $0.drives.restore($0.drives.deleted("d/a"), name: nil)

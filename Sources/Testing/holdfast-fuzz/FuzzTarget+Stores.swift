@@ -104,7 +104,7 @@ extension FuzzTarget {
     private static var syncStateSample: [Row] {
         Self.rows(SyncTrees.storeOptions) { store in
             let trees = try SyncTrees(store)
-            let node = Node(Place(.root, "a"), content: Content(hash: [1], sizeBytes: 2_000))
+            let node = TreeNode(Place(.root, "a"), content: Content(hash: [1], sizeBytes: 2_000))
             trees.update(trees.create(isFolder: false)) {
                 ($0.local, $0.synced, $0.remote) = (node, node, node)
                 $0.localStamp = LocalStamp(inode: 1, created: 2, modified: 3, changed: 4)
@@ -112,7 +112,7 @@ extension FuzzTarget {
                     number: 1, version: "v", change: ChangeNumber(rawValue: 2), modified: 3,
                     updated: Timestamp(milliseconds: 4), updatedBy: "ada")
             }
-            trees.update(trees.create(isFolder: true)) { $0.local = Node(Place(.root, "b")) }
+            trees.update(trees.create(isFolder: true)) { $0.local = TreeNode(Place(.root, "b")) }
             try trees.commit()
         }
     }

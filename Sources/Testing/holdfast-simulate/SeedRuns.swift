@@ -13,7 +13,7 @@ struct SeedRuns {
     private let timeLimit: Duration?
     private let isTraced: Bool
     private let isRaftOnly: Bool
-    /// The duration of the edits if the runs are `SyncRun`s.
+    /// The duration of the edits if the runs are `SyncSimulation`s.
     private let syncSpan: Duration?
     private let fault: RecoveryRun.Fault?
     /// The options that are passed on to workers.
@@ -56,7 +56,7 @@ struct SeedRuns {
             for name in ["nodes", "workload", "bug", "no-rare-paths"] where options.isGiven(name) {
                 throw UsageError(reason: "option '--\(name)' can't be used with --sync")
             }
-            self.syncSpan = options.isGiven("minutes") ? settings.span : SyncRun.defaultSpan
+            self.syncSpan = options.isGiven("minutes") ? settings.span : SyncSimulation.defaultSpan
             inherited.append("--sync")
         } else {
             self.syncSpan = nil
@@ -148,7 +148,7 @@ struct SeedRuns {
             return try run.run()
         }
         if let span = self.syncSpan {
-            let run = try SyncRun(seed: seed, span: span)
+            let run = try SyncSimulation(seed: seed, span: span)
             if self.isTraced { run.follow(echo) }
             let report = run.run()
             return (report.line, report.violations)

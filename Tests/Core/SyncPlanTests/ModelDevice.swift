@@ -52,7 +52,7 @@ final class ModelDevice {
         self.hasScanned = true
         let inodes = self.disk.below { self.ignores($0, in: self.disk) }
         var ids = [ModelTree.root: EntryID.root]
-        var found: [EntryID: (node: Node, stamp: LocalStamp)] = [:]
+        var found: [EntryID: (node: TreeNode, stamp: LocalStamp)] = [:]
         for inode in inodes {
             guard let item = self.disk.items[inode], let parent = ids[item.parent] else { continue }
             let (place, stamp) = (Place(parent, item.name), self.stamp(inode))
@@ -66,7 +66,7 @@ final class ModelDevice {
             let id = entry?.id ?? self.trees.create(isFolder: item.isFolder)
             let content = item.value.map { Content($0, isHashed: isHashed) }
             ids[inode] = id
-            found[id] = (Node(place, content: content, isExecutable: item.isExecutable), stamp)
+            found[id] = (TreeNode(place, content: content, isExecutable: item.isExecutable), stamp)
         }
         self.trees.walk(.root, on: .local) { entry in
             if found[entry.id]?.node != entry.local {

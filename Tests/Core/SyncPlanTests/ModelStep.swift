@@ -4,9 +4,9 @@ import SyncPlan
 /// A step with what the agent knew when it was planned, which is what its conditions test.
 struct ModelStep {
     let step: Step
-    let entry: Entry
+    let entry: SyncEntry
     /// The entry's folders, and the target of a move or copy.
-    private var folders: [EntryID: Entry] = [:]
+    private var folders: [EntryID: SyncEntry] = [:]
     private let conflictName: (Int) -> String
 
     init(_ step: Step, on device: ModelDevice, now: Timestamp) throws {
@@ -83,7 +83,7 @@ struct ModelStep {
             guard let item, let place = (self.entry.local ?? self.entry.remote)?.place else {
                 return
             }
-            let node = Node(
+            let node = TreeNode(
                 place, content: item.value.map { Content($0) }, isExecutable: item.isExecutable)
             trees.didWriteLocal(id, node, stamp: device.stamp(number))
             trees.didHashRemote(id, version: version, hash: node.content?.hash)

@@ -43,7 +43,7 @@ struct SyncTreesTests {
         let file = trees.create(isFolder: false)
         for (inode, id) in zip(UInt64(7)..., trees.openIDs) {
             let stamp = LocalStamp(inode: inode, created: 1, modified: 2, changed: 3)
-            let new = Node(Place(.root, "g"), content: Content(2), isExecutable: true)
+            let new = TreeNode(Place(.root, "g"), content: Content(2), isExecutable: true)
             if let node = trees[id]?.remote { trees.didWriteLocal(id, node, stamp: stamp) }
             if id == file { trees.update(id) { ($0.local, $0.localStamp) = (new, stamp) } }
         }
@@ -76,7 +76,7 @@ struct SyncTreesTests {
         let (id, stamp) = (
             trees.openIDs[0], LocalStamp(inode: 7, created: 1, modified: 0, changed: 0)
         )
-        trees.didWriteLocal(id, Node(Place(.root, "u\u{308}")), stamp: stamp)
+        trees.didWriteLocal(id, TreeNode(Place(.root, "u\u{308}")), stamp: stamp)
         try trees.commit()
         let entry = try #require(try SyncTrees(self.store)[id])
         #expect([entry.local, entry.remote].map { $0?.place.name.utf8.count } == [3, 2])
@@ -119,7 +119,7 @@ struct SyncTreesTests {
         // The user moves the first away and creates the second before either response arrives.
         var changes: [SentChange] = []
         for id in [first, second] {
-            trees.update(id) { $0.local = Node(Place(.root, "c")) }
+            trees.update(id) { $0.local = TreeNode(Place(.root, "c")) }
             changes += self.steps(of: id, in: trees).compactMap(trees.willSend)
             if id == first { trees.update(id) { $0.local?.place.name = "d" } }
         }
@@ -137,7 +137,7 @@ struct SyncTreesTests {
     @Test func `an unconfirmed upload is not mistaken for a file with another name`() throws {
         let trees = try self.committedTrees()
         let id = try #require(trees.entry(at: Place(.root, "g"), on: .local)?.id)
-        trees.update(id) { $0.local = Node(Place(.root, "h"), content: Content(3)) }
+        trees.update(id) { $0.local = TreeNode(Place(.root, "h"), content: Content(3)) }
         // Another device creates `h`, with the content that was sent as `g`.
         #expect(self.apply([self.item(4, in: 1, "h", value: 2)], to: trees))
         _ = self.steps(of: id, in: trees)

@@ -7,13 +7,13 @@ import Testing
 
 /// Tests of the checker for real clusters: it must report every violation, and nothing else.
 @Suite struct ChaosHistoryTests {
-    private typealias Step = (ObjectOperation.Action, FileRequest.Result)
+    private typealias Step = (ObjectOperation.Action, FileAttempt.Result)
 
     private static let contents = FileContents(seed: 1)
     private static let first = FileContents.value(1, sizeBytes: 100)
     private static let second = FileContents.value(2, sizeBytes: 100)
 
-    private static func put(_ value: UInt64, _ result: FileRequest.Result = .served(.done)) -> Step
+    private static func put(_ value: UInt64, _ result: FileAttempt.Result = .served(.done)) -> Step
     {
         (.put(value, .none), result)
     }

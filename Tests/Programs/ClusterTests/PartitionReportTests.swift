@@ -9,18 +9,18 @@ import Testing
     private static let fault = Duration.seconds(0)..<Duration.seconds(12)
 
     static func entry(
-        _ action: ObjectOperation.Action, _ result: FileRequest.Result, _ milliseconds: Range<Int>,
+        _ action: ObjectOperation.Action, _ result: FileAttempt.Result, _ milliseconds: Range<Int>,
         edge: NodeID = NodeID(1)
     ) -> ChaosHistory.Entry {
         ChaosHistory.Entry(
-            FileRequest(edge: edge, api: .s3, drive: "drive", name: "file", action: action), result,
+            FileAttempt(edge: edge, api: .s3, drive: "drive", name: "file", action: action), result,
             during: .milliseconds(
                 milliseconds.lowerBound)..<Duration.milliseconds(milliseconds.upperBound))
     }
 
     /// Returns whether requests that ran one after another are linearizable.
     static func isLinearizable(
-        _ requests: [(ObjectOperation.Action, FileRequest.Result)]
+        _ requests: [(ObjectOperation.Action, FileAttempt.Result)]
     ) -> Bool {
         var history = ChaosHistory()
         history.entries = requests.enumerated().map { number, request in
@@ -30,12 +30,12 @@ import Testing
     }
 
     private static func put(
-        _ value: UInt64, _ result: FileRequest.Result = .served(.done)
-    ) -> (ObjectOperation.Action, FileRequest.Result) {
+        _ value: UInt64, _ result: FileAttempt.Result = .served(.done)
+    ) -> (ObjectOperation.Action, FileAttempt.Result) {
         (.put(value, .none), result)
     }
 
-    private static func get(_ value: UInt64?) -> (ObjectOperation.Action, FileRequest.Result) {
+    private static func get(_ value: UInt64?) -> (ObjectOperation.Action, FileAttempt.Result) {
         (.get, .served(.read(value)))
     }
 
@@ -62,7 +62,7 @@ import Testing
     /// Returns the row for a fault, during which node 1 gives the answers of `edge`, every 500 ms.
     private static func row(
         _ fault: Partitions.Fault, unreadyFrom: Int = .max,
-        edge: (_ milliseconds: Int) -> (FileRequest.Result, latency: Int)
+        edge: (_ milliseconds: Int) -> (FileAttempt.Result, latency: Int)
     ) -> PartitionReport.Row {
         var history = ChaosHistory()
         for time in stride(from: 0, through: 13_000, by: 500) {

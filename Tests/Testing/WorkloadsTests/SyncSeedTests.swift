@@ -9,14 +9,14 @@ struct SyncSeedTests {
 
     @Test(arguments: Self.seeds)
     func `devices converge and lose no edit`(seed: UInt64) throws {
-        #expect(try SyncRun(seed: seed).run().violations == [])
+        #expect(try SyncSimulation(seed: seed).run().violations == [])
     }
 
     /// Each dictionary has its own order, so this also finds code that depends on one.
     @Test(arguments: UInt64(1)...4)
     func `a seed reproduces its run`(seed: UInt64) throws {
-        let report = try SyncRun(seed: seed).run()
+        let report = try SyncSimulation(seed: seed).run()
         #expect(report.editCount > 0)
-        #expect(try SyncRun(seed: seed).run().line == report.line)
+        #expect(try SyncSimulation(seed: seed).run().line == report.line)
     }
 }

@@ -63,12 +63,12 @@ package struct BackupRun: Sendable {
         let repository = try await Repository.open(
             self.storage, of: self.id, masterKeys: self.masterKeys, environment: self.environment)
         var prune = RepositoryPrune(
-            repository, under: hold, Progress(self.environment, to: self.report))
+            repository, under: hold, ProgressReporter(self.environment, to: self.report))
         return try await prune.run(keeping: count)
     }
 
     func create(under hold: ActiveHold, interval: Duration?) async throws(BackupError) -> Created {
-        var progress = Progress(self.environment, to: self.report)
+        var progress = ProgressReporter(self.environment, to: self.report)
         let time = self.cluster.clock.time
         var views = try await self.openViews(under: hold)
         let repository = try await Repository.openOrCreate(

@@ -32,7 +32,7 @@ struct ChunkCopy {
     ///
     /// - Throws: `BackupError.unreadableChunks` after all others have been copied.
     mutating func copy(
-        _ chunks: [Wanted], into packs: inout PackWriter, _ progress: inout Progress
+        _ chunks: [Wanted], into packs: inout PackWriter, _ progress: inout ProgressReporter
     ) async throws(BackupError) {
         let totalBytes = chunks.reduce(UInt64(0)) { $0 + UInt64($1.sealedBytes) }
         var (left, copiedBytes) = (chunks, UInt64(0))
@@ -106,7 +106,7 @@ struct ChunkCopy {
                 let body = reassembly.add(frames, bad: bad, body: response.body)
             else { continue }
             let content = await environment.blocking(.compute) {
-                SealedChunk(frames: frames, checking: body)?.encoded
+                ChunkBlob(frames: frames, checking: body)?.encoded
             }
             guard let content else {
                 reassembly = ChunkReassembly()
@@ -136,7 +136,7 @@ struct ChunkCopy {
     }
 }
 
-extension SealedChunk {
+extension ChunkBlob {
     /// Returns `nil` unless the body consists of these frames, with their checksums.
     fileprivate init?(frames: [SealedFrame], checking body: [[UInt8]]) {
         var bytes: [UInt8] = []

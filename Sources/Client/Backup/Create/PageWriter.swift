@@ -3,8 +3,8 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// Stores the rows of one family as `Page`s. It keeps the previous backup's page boundaries, and
-/// adds to each page only the rows that have changed.
+/// Stores the rows of one family as `BackupPage`s. It keeps the previous backup's page boundaries,
+/// and adds to each page only the rows that have changed.
 struct PageWriter {
     /// The size of a new page. A page is split once it has grown to `maxPageBytes`, and joins the
     /// next if it is rewritten below `minPageBytes`.
@@ -17,12 +17,12 @@ struct PageWriter {
 
     private let blobs: BlobIndex
     /// The previous backup's pages, from the one whose key range is being filled.
-    private var previous: ArraySlice<Page>
+    private var previous: ArraySlice<BackupPage>
     private var rows: [KeyValue] = []
     private var rowBytes = 0
-    private var pages: [Page] = []
+    private var pages: [BackupPage] = []
 
-    init(previous: [Page], in blobs: BlobIndex) {
+    init(previous: [BackupPage], in blobs: BlobIndex) {
         self.blobs = blobs
         self.previous = previous[...]
     }
@@ -88,18 +88,18 @@ struct PageWriter {
     }
 
     /// Returns the layer that turns `base` into the rows, or `nil` if it should be rewritten.
-    private func changes(since base: Page, _ old: [KeyValue]) async -> Encoded? {
+    private func changes(since base: BackupPage, _ old: [KeyValue]) async -> Encoded? {
         let spread = Int(StableHash.of(base.firstKey) % UInt64(Self.maxLayers.count))
         guard base.layers.count < Self.maxLayers.lowerBound + spread else { return nil }
         return await self.encode(RowChange.between(old, and: self.rows))
     }
 
     private mutating func endPage(
-        digest: BlobID, adding layer: Encoded, to base: Page?, _ packs: inout PackWriter
+        digest: BlobID, adding layer: Encoded, to base: BackupPage?, _ packs: inout PackWriter
     ) async throws(BackupError) {
         let id = try await self.store(layer, &packs)
         self.pages.append(
-            Page(
+            BackupPage(
                 firstKey: self.rows[0].key, digest: digest, layers: (base?.layers ?? []) + [id],
                 layerBytes: (base?.layerBytes ?? 0) + UInt32(layer.content.count)))
         (self.rows, self.rowBytes) = ([], 0)

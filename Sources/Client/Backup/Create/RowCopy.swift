@@ -26,7 +26,7 @@ struct RowCopy {
 
     /// Copies the views and closes them. It discards the results of an earlier attempt.
     mutating func copy(
-        _ views: [GroupView], into packs: inout PackWriter, _ progress: inout Progress
+        _ views: [GroupView], into packs: inout PackWriter, _ progress: inout ProgressReporter
     ) async throws(BackupError) {
         (self.groups, self.missingChunks, self.sizeBytes) = ([], [], 0)
         for view in views {
@@ -45,7 +45,7 @@ struct RowCopy {
 
     private mutating func copy(
         _ family: Family, of view: GroupView, into packs: inout PackWriter,
-        _ progress: inout Progress
+        _ progress: inout ProgressReporter
     ) async throws(BackupError) -> BlobID {
         var writer = PageWriter(
             previous: try await self.previousPages(of: view.group, in: family), in: self.blobs)
@@ -66,7 +66,7 @@ struct RowCopy {
 
     private func previousPages(
         of id: GroupID, in family: Family
-    ) async throws(BackupError) -> [Page] {
+    ) async throws(BackupError) -> [BackupPage] {
         guard let group = self.previous?.groups.first(where: { $0.id == id }) else { return [] }
         do throws(BackupError) { return try await self.blobs.pages(of: group, in: family) } catch {
             guard error.isDamage else { throw error }

@@ -17,10 +17,10 @@ package struct RepositoryPrune {
 
     private let repository: Repository
     private let hold: ActiveHold
-    private var progress: Progress
+    private var progress: ProgressReporter
     private var summary = Summary()
 
-    init(_ repository: Repository, under hold: ActiveHold, _ progress: Progress) {
+    init(_ repository: Repository, under hold: ActiveHold, _ progress: ProgressReporter) {
         (self.repository, self.hold, self.progress) = (repository, hold, progress)
     }
 

@@ -160,7 +160,7 @@ extension RestoreRun {
 
     /// Copies a chunk to the stores, and returns its holders: none if it is damaged and skipped.
     private func store(_ key: ChunkKey, checksum: UInt32) async throws(BackupError) -> [NodeID] {
-        let chunk: SealedChunk
+        let chunk: ChunkBlob
         do { chunk = try await self.reader.chunk(key.name, checksum: checksum) } catch {
             guard case .damaged = error else { throw error }
             guard self.skipsDamaged else { throw .restoreRefused(.damagedChunk("\(error)")) }

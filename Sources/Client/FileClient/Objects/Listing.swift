@@ -17,8 +17,8 @@ package struct RemoteObject: Equatable, Sendable {
         self.file?.contentHash.flatMap { ContentCheck($0, sizeBytes: self.sizeBytes) }
     }
 
-    var stamp: FileStamp? {
-        FileStamp(
+    var stamp: SizeAndTime? {
+        SizeAndTime(
             sizeBytes: self.sizeBytes, modified: self.file?.modified,
             stored: FileDocument.time(self.lastModified))
     }

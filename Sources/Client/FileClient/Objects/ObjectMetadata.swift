@@ -13,7 +13,7 @@ package struct ObjectMetadata: Sendable {
     /// The modification time on the machine that uploaded the file if known, and otherwise the
     /// upload time.
     let modified: Timestamp?
-    var stamp: FileStamp?
+    var stamp: SizeAndTime?
     /// Whether the file is executable. Only drives record this.
     let isExecutable: Bool
     package let etag: String
@@ -42,7 +42,7 @@ package struct ObjectMetadata: Sendable {
             .flatMap(Timestamp.nanoseconds(ofDecimalSeconds:)).map {
                 Timestamp(milliseconds: $0 / 1_000_000)
             } ?? stored
-        self.stamp = FileStamp(sizeBytes: size, modified: self.modified, stored: stored)
+        self.stamp = SizeAndTime(sizeBytes: size, modified: self.modified, stored: stored)
         self.isExecutable = Self.isExecutable(headers)
         self.etag = headers.text("etag") ?? ""
         self.contentType = headers.text("content-type")

@@ -26,7 +26,7 @@ package struct DriveCopy: Sendable {
     /// Copies or moves one source.
     ///
     /// - Returns: `nil` if it is done, or a plan if it must be filtered or merged file by file.
-    package func run(_ item: DriveItem) async throws(FileClientError) -> CopyPlan? {
+    package func run(_ item: DriveOperand) async throws(FileClientError) -> CopyPlan? {
         let file = item.file
         var path = self.destination
         // A rename that only changes case finds the item itself at the destination.

@@ -63,7 +63,7 @@ extension FileClient {
     ///
     /// - Throws: An error about the item itself. The files of a folder are reported as in `get`.
     package func get(
-        _ item: DriveItem, to target: CopyTarget, options: TransferOptions,
+        _ item: DriveOperand, to target: CopyTarget, options: TransferOptions,
         progress: TransferProgress, report: @escaping @Sendable (TransferEvent) -> Void
     ) async throws(FileClientError) {
         let file = item.file

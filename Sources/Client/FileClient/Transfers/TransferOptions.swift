@@ -4,7 +4,7 @@ package struct TransferOptions: Sendable {
     package var filter = PathFilter.all
     /// Whether to skip files that the destination already has with the same content.
     package var skipsUnchanged = false
-    /// Whether `skipsUnchanged` trusts a matching `FileStamp` instead of reading the file.
+    /// Whether `skipsUnchanged` trusts a matching `SizeAndTime` instead of reading the file.
     package var trustsTimes = false
     /// Whether to read every file back after its transfer and verify its checksum.
     package var verifies = false

@@ -62,7 +62,7 @@ struct UnchangedFiles {
                 verdict.new.append(upload)
                 continue
             }
-            let stamp = FileStamp(
+            let stamp = SizeAndTime(
                 sizeBytes: file.sizeBytes, modified: file.modified,
                 stored: FileDocument.time(file.updated))
             if self.trustsTimes, stamp?.matches(upload) == true {

@@ -117,10 +117,10 @@ extension MetaNode {
     }
 
     /// Durably changes a halted group's log metadata. Returns `false` if the node stops first.
-    func changeRows(of group: GroupID, _ kind: RowChange.Kind) async -> Bool {
+    func changeRows(of group: GroupID, _ kind: LogRowChange.Kind) async -> Bool {
         await withUnsafeContinuation { done in
             guard !self.isStopped else { return done.resume(returning: false) }
-            self.logQueue.rowChanges.append(RowChange(group: group, kind: kind, done: done))
+            self.logQueue.rowChanges.append(LogRowChange(group: group, kind: kind, done: done))
             self.writeIfIdle()
         }
     }

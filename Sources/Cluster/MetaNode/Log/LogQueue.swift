@@ -15,7 +15,7 @@ struct LogQueue {
     private var slowUntil: Instant?
     var truncations: [(group: GroupID, through: LogAnchor)] = []
     /// Metadata changes of halted groups.
-    var rowChanges: [RowChange] = []
+    var rowChanges: [LogRowChange] = []
     /// The bytes flushed since disk space was last reclaimed, an estimate of the truncated log.
     var reclaimableBytes = 0
     var isReclaiming = false
@@ -43,7 +43,7 @@ struct LogQueue {
 }
 
 /// A change to a halted group's log metadata.
-struct RowChange {
+struct LogRowChange {
     enum Kind: Sendable {
         /// Empties the log and switches to the next state generation.
         case reset(RaftLogTables.Reset)

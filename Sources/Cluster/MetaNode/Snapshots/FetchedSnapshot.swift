@@ -59,7 +59,7 @@ struct FetchedSnapshot: Sendable {
 
 /// The Raft state with which a replica continues after its state machine is replaced.
 struct StateExchange {
-    let rows: RowChange.Kind
+    let rows: LogRowChange.Kind
     let hardState: HardState
     let log: RestoredLog
     let applied: LogIndex

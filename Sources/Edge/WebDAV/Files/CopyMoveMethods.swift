@@ -43,7 +43,7 @@ package enum CopyMoveMethods {
         if isMove, let mount = path.mount, path.isMount {
             let destination = try await request.locate(
                 ignoringMountCase: DAVPath.segments(of: self.destinationPath(request)))
-            return try await MountOperations.rename(mount, to: destination, request)
+            return try await MountMethods.rename(mount, to: destination, request)
         }
         let destination = try await self.destination(request)
         if isMove {

@@ -201,7 +201,7 @@ package enum FileMethods {
         else { throw DAVProblem.notFound }
         try await request.checkConditions(target)
         if let mount = path.mount, path.isMount {
-            return try await MountOperations.hide(mount, request)
+            return try await MountMethods.hide(mount, request)
         }
         if let device = request.device(in: target.drive), !request.hasConditions {
             // The device may delete a folder in several steps.

@@ -112,7 +112,7 @@ package struct Partitions: Sendable {
     private func awaitAccess(of user: TestClient<ProcessCluster>) async throws {
         let (edge, plan) = (NodeID(1), WorkloadPlan.partitions)
         for api in plan.apis {
-            let request = FileRequest(
+            let request = FileAttempt(
                 edge: edge, api: api, drive: plan.drives[0], name: "first", action: .put(0, .none))
             let isServed = try await self.cluster.wait(
                 within: ChaosWorkload.recoveryTimeout, pollingEvery: Self.pollInterval

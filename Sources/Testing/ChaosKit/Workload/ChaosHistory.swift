@@ -5,8 +5,8 @@ import Primitives
 package struct ChaosHistory: Sendable {
     /// A request that has ended.
     @Memberwise package struct Entry: Sendable {
-        @Label("_") package let request: FileRequest
-        @Label("_") package let result: FileRequest.Result
+        @Label("_") package let request: FileAttempt
+        @Label("_") package let result: FileAttempt.Result
         @Label("during") package let time: Range<Duration>
 
         package var isServed: Bool { if case .served = self.result { true } else { false } }

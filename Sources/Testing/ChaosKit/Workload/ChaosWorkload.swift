@@ -40,7 +40,7 @@ actor ChaosWorkload {
     /// The number of each drive's shared files that have been retired.
     private var retired: [String: Int] = [:]
     /// The first write to each file. A download draws from these, so it can race an upload.
-    private var firstWrites: [FileRequest] = []
+    private var firstWrites: [FileAttempt] = []
     private var writtenPaths: Set<String> = []
     private var isEnding = false
     private(set) var writtenBytes = 0
@@ -148,7 +148,7 @@ actor ChaosWorkload {
         }
     }
 
-    private func request(_ number: Int, for drive: String, at edge: NodeID) -> FileRequest {
+    private func request(_ number: Int, for drive: String, at edge: NodeID) -> FileAttempt {
         let file = Int.random(in: 1...Self.filesPerDrive, using: &self.generator)
         let name = "\(self.prefix)-\(self.retired[drive, default: 0] + file)"
         let api = self.plan.apis.randomElement(using: &self.generator) ?? .s3
@@ -156,7 +156,7 @@ actor ChaosWorkload {
         switch self.draw(self.plan.steps) {
         case .upload:
             let name = "\(self.prefix)-new/\(number)"
-            return FileRequest(
+            return FileAttempt(
                 edge: nil, api: .s3, drive: drive, name: name, action: self.put(number))
         case .download:
             let earlier = self.firstWrites.randomElement(using: &self.generator)
@@ -168,7 +168,7 @@ actor ChaosWorkload {
             let open = self.openDeletes["\(drive)/\(name)", default: 0]
             if api != .files, open < Self.maxOpenDeletes { action = .delete }
         }
-        return FileRequest(edge: edge, api: api, drive: drive, name: name, action: action)
+        return FileAttempt(edge: edge, api: api, drive: drive, name: name, action: action)
     }
 
     private func put(_ number: Int) -> ObjectOperation.Action {
@@ -187,7 +187,7 @@ actor ChaosWorkload {
         brokenInvariant("the percentages add up to 100")
     }
 
-    private func send(_ request: FileRequest) async {
+    private func send(_ request: FileAttempt) async {
         let (path, isRead) = (request.path, request.action == .get)
         let queue = request.edge.map { "\(path) \($0)" } ?? "\(request.drive) \(isRead)"
         guard self.inFlight[queue, default: 0] < self.plan.maxInFlight else { return }
@@ -205,11 +205,11 @@ actor ChaosWorkload {
     }
 
     /// Sends a request, and adds it to the history.
-    private func record(_ request: FileRequest, with client: FileClient? = nil) async
+    private func record(_ request: FileAttempt, with client: FileClient? = nil) async
         -> ChaosHistory.Entry
     {
         let began = self.now
-        var (result, reason) = (FileRequest.Result.unknown, String?.none)
+        var (result, reason) = (FileAttempt.Result.unknown, String?.none)
         if let edge = request.edge, client == nil {
             result = await request.send(to: edge, as: self.user, contents: self.contents)
         } else {

@@ -9,7 +9,7 @@ struct WorkloadPlan: Sendable {
 
     /// The drives or buckets.
     let drives: [String]
-    var apis: [FileRequest.API] = [.s3]
+    var apis: [FileAttempt.API] = [.s3]
     /// The time between two requests. They go to each edge and each drive in turn.
     let interval: Duration
     let steps: [(percent: Int, Step)]

@@ -11,13 +11,13 @@ indirect enum FileAction: Hashable {
     /// What a write requires of the file that it would replace.
     enum Condition: Hashable {
         case none, absent
-        case content(FileContent)
+        case content(HashedContent)
     }
 
     case createFolder(Place)
-    case write(Place, FileContent, if: Condition)
+    case write(Place, HashedContent, if: Condition)
     /// The last chunk of an upload, which may be sent more than once.
-    case completeUpload(Place, FileContent)
+    case completeUpload(Place, HashedContent)
     case move(Place, to: Place, replaces: Bool)
     case copy(Place, to: Place, replaces: Bool)
     case delete(Place)
@@ -25,7 +25,7 @@ indirect enum FileAction: Hashable {
     case restore(Place)
     case moveFromTrash(Place, folder: Int, name: String)
     case purge(Place)
-    case restoreVersion(Place, FileContent)
+    case restoreVersion(Place, HashedContent)
     /// Creates an empty file if the place is vacant, and continues with `lockExisting`.
     case lock(Place)
     case lockExisting(Place)

@@ -61,7 +61,7 @@ struct FileRequest {
     }
 
     private func result(in response: APIResponse, root: String) -> FileOutcome? {
-        if case .read = self.action { return .saw([FileContent(response.body).description]) }
+        if case .read = self.action { return .saw([HashedContent(response.body).description]) }
         if self.action == .listRoot { return Self.names(inMultiStatus: response.body) }
         let json = self.isWebDAV ? nil : response.document
         if case .listVersions = self.action {
@@ -71,7 +71,7 @@ struct FileRequest {
             return json?["locks"]?.elements.map { .saw($0.map { _ in "lock" }) }
         }
         if self.action == .listTree {
-            return ListedFile.tree(json).map { .saw($0.map(\.line), ids: $0.map(\.id)) }
+            return TreeItem.tree(json).map { .saw($0.map(\.line), ids: $0.map(\.id)) }
         }
         if self.action == .listTrash {
             // The trash is the whole drive's. One page is a snapshot, several are not.
@@ -98,7 +98,7 @@ struct FileRequest {
 }
 
 /// An item in a response of `/v1/tree`.
-struct ListedFile {
+struct TreeItem {
     let id: String
     let parentID: String
     /// The names below the listed folder.
@@ -110,19 +110,19 @@ struct ListedFile {
     var line: String { "\(self.path) \(self.document.fileSummary)" }
 
     /// Returns the items of a complete listing, sorted by path, or `nil` if it is malformed.
-    static func tree(_ json: JSONValue?) -> [ListedFile]? {
+    static func tree(_ json: JSONValue?) -> [TreeItem]? {
         guard let files = json?["files"]?.elements, json?["next_cursor"] == .null,
             let root = json?["folder"]?["id"]?.text
         else { return nil }
         var paths: [String: [String]] = [root: []]
-        var listed: [ListedFile] = []
+        var listed: [TreeItem] = []
         for file in files {
             guard let id = file["id"]?.text, let name = file["name"]?.text,
                 let parent = file["parent_id"]?.text, let above = paths[parent]
             else { return nil }
             paths[id] = above + [name]
             listed.append(
-                ListedFile(id: id, parentID: parent, names: above + [name], document: file))
+                TreeItem(id: id, parentID: parent, names: above + [name], document: file))
         }
         return listed.sorted { $0.line < $1.line }
     }
@@ -132,8 +132,8 @@ extension JSONValue {
     var elements: [JSONValue]? { if case .array(let elements) = self { elements } else { nil } }
 
     /// The content that a file's or a version's document describes.
-    var fileContent: FileContent {
-        FileContent(
+    var fileContent: HashedContent {
+        HashedContent(
             hash: self["content_hash"]?.text ?? "",
             sizeBytes: self["size"]?.integer(as: Int.self) ?? -1)
     }

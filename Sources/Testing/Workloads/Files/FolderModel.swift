@@ -16,11 +16,11 @@ struct FolderModel: Hashable {
         var folder: Int?
         var name: String
         /// The content, or `nil` for a folder.
-        var content: FileContent?
+        var content: HashedContent?
         /// The server's ID, once a response has shown it.
         var id: String?
         /// Earlier contents, newest first.
-        var versions: [FileContent] = []
+        var versions: [HashedContent] = []
         var isDeleted = false
         var lock: Int?
     }
@@ -37,7 +37,7 @@ struct FolderModel: Hashable {
     /// The items, by the number of the operation that created them.
     private var items: [Int: Item]
     /// The files that uploads have created.
-    private var uploads: [FileContent: Int] = [:]
+    private var uploads: [HashedContent: Int] = [:]
 
     init(rootID: String) { self.items = [Self.root: Item(name: "", id: rootID)] }
 
@@ -94,7 +94,7 @@ struct FolderModel: Hashable {
     // MARK: Changes
 
     private mutating func store(
-        _ content: FileContent?, _ place: FileAction.Place, _ condition: FileAction.Condition,
+        _ content: HashedContent?, _ place: FileAction.Place, _ condition: FileAction.Condition,
         _ number: Int, _ token: Int?
     ) -> Step {
         let found = self.find(place)
@@ -114,7 +114,7 @@ struct FolderModel: Hashable {
         return .changed(item: item)
     }
 
-    private mutating func replaceContent(of item: Int, with content: FileContent?) {
+    private mutating func replaceContent(of item: Int, with content: HashedContent?) {
         if let old = self.items[item]?.content { self.items[item]?.versions.insert(old, at: 0) }
         self.items[item]?.content = content
     }

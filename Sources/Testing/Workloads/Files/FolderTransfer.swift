@@ -16,7 +16,7 @@ struct FolderTransfer {
     private let target: String
     private let isMove: Bool
     /// The contents of each file that was written before, newest first.
-    private var files: [(path: String, contents: [FileContent])] = []
+    private var files: [(path: String, contents: [HashedContent])] = []
     /// The listing's line for the concurrent file, and whether its write was acknowledged.
     private var late = (line: "", isStored: false)
     private var response: APIResponse?
@@ -29,11 +29,11 @@ struct FolderTransfer {
         self.target = "\(users[1].name)/\(clients.name("target"))"
         self.isMove = clients.random.chance(0.7)
         for path in ["a.txt", "d/b.txt", "d/e/c.txt"].prefix(1 + clients.random.below(3)) {
-            var contents: [FileContent] = []
+            var contents: [HashedContent] = []
             for _ in 0...clients.random.below(2) {
                 let bytes = clients.content()
                 guard await self.write(bytes, to: path, as: users[0]) else { return nil }
-                contents.insert(FileContent(bytes), at: 0)
+                contents.insert(HashedContent(bytes), at: 0)
             }
             self.files.append((path, contents))
         }
@@ -43,7 +43,7 @@ struct FolderTransfer {
             try await clients.sleep(upTo: .milliseconds(clients.random.pick([10, 100, 1000]) ?? 0))
             let bytes = clients.content()
             let isStored = await self.write(bytes, to: Self.lateName, as: users[1])
-            self.late = ("\(Self.lateName) \(FileContent(bytes))", isStored)
+            self.late = ("\(Self.lateName) \(HashedContent(bytes))", isStored)
         }
         self.response = await response
         clients.note("\(source.path) to \(self.target): \(self.response?.statusCode ?? 0)")
@@ -92,13 +92,13 @@ struct FolderTransfer {
         guard let source = await get("tree/\(self.source.id)"),
             let folder = await get("files?path=\(self.target)")
         else { return false }
-        var copies: [ListedFile] = []
+        var copies: [TreeItem] = []
         if let id = folder["id"]?.text {
             guard let tree = await get("tree/\(id)") else { return false }
-            copies = ListedFile.tree(tree)?.filter { !$0.isFolder } ?? []
+            copies = TreeItem.tree(tree)?.filter { !$0.isFolder } ?? []
         }
         let hasSource = source["folder"]?["status"] == "uploaded"
-        let originals = ListedFile.tree(source)?.filter { !$0.isFolder } ?? []
+        let originals = TreeItem.tree(source)?.filter { !$0.isFolder } ?? []
         self.check(hasSource ? originals : nil, copies, isFinished: isFinished)
         for copy in copies where !hasSource || isFinished {
             guard let list = await get("files/\(copy.id)/versions"),
@@ -106,7 +106,7 @@ struct FolderTransfer {
                 read.statusCode < 500
             else { return false }
             let found =
-                [FileContent(read.body)] + (list["versions"]?.elements ?? []).map(\.fileContent)
+                [HashedContent(read.body)] + (list["versions"]?.elements ?? []).map(\.fileContent)
             guard let written = self.files.first(where: { $0.path == copy.path })?.contents,
                 found != (self.isMove ? written : [written[0]])
             else { continue }
@@ -115,7 +115,7 @@ struct FolderTransfer {
         return true
     }
 
-    private func check(_ originals: [ListedFile]?, _ copies: [ListedFile], isFinished: Bool) {
+    private func check(_ originals: [TreeItem]?, _ copies: [TreeItem], isFinished: Bool) {
         let early = Set(self.files.map { "\($0.path) \($0.contents[0])" })
         let all = early.union(self.late.isStored ? [self.late.line] : [])
         let copied = Set(copies.map(\.line))

@@ -77,7 +77,7 @@ struct FolderUser {
     private func write() async {
         let (place, bytes) = (self.newPlace(isFolder: false), self.clients.content())
         let isNew = self.clients.random.chance(0.3)
-        let action = FileAction.write(place, FileContent(bytes), if: isNew ? .absent : .none)
+        let action = FileAction.write(place, HashedContent(bytes), if: isNew ? .absent : .none)
         var request = FileRequest(action, "PUT", self.url(place))
         request.headers = isNew ? [("If-None-Match", "*")] : []
         request.body = bytes
@@ -85,13 +85,14 @@ struct FolderUser {
     }
 
     /// Reads a file, and replaces it unless someone else has.
-    private func edit(_ file: ListedFile) async {
+    private func edit(_ file: TreeItem) async {
         let (place, since) = (Place(start: file.id), self.folder.eventCount)
         let target = "/v1/content/\(place)"
         guard let old = await self.send(FileRequest(.read(place), "GET", target)) else { return }
         let bytes = self.clients.content()
         var request = FileRequest(
-            .write(place, FileContent(bytes), if: .content(FileContent(old.body))), "PUT", target)
+            .write(place, HashedContent(bytes), if: .content(HashedContent(old.body))), "PUT",
+            target)
         request.headers = [("If-Match", old.headers.text("etag") ?? "")]
         request.body = bytes
         request.racesSince = since
@@ -103,7 +104,7 @@ struct FolderUser {
         let parent = self.clients.random.pick(self.folder.listing.filter(\.isFolder) + [nil]) ?? nil
         let name = self.clients.random.pick(Self.fileNames + [self.clients.name("u")]) ?? ""
         let place = Place(start: parent?.id ?? self.folder.id, names: [name])
-        let chunkBytes = FileContent.blockBytes
+        let chunkBytes = HashedContent.blockBytes
         let bytes = self.clients.content(
             sizeBytes: self.clients.random.chance(0.03) ? chunkBytes + 5000 : nil)
         let plan: JSONValue = [
@@ -121,13 +122,13 @@ struct FolderUser {
             guard response?.isSuccess == true else { return }
         }
         var request = FileRequest(
-            .completeUpload(place, FileContent(bytes)), "PUT", "/v1/uploads/\(id)/chunks/1")
+            .completeUpload(place, HashedContent(bytes)), "PUT", "/v1/uploads/\(id)/chunks/1")
         request.body = Array(bytes.prefix(chunkBytes))
         request.uploadExpiry = expiry
         if await self.send(request) == nil, !self.folder.isRetired { await self.send(request) }
     }
 
-    private func restoreVersion(of file: ListedFile) async {
+    private func restoreVersion(of file: TreeItem) async {
         let response = await self.send(self.folder.versionsRequest(file))
         guard
             let version = self.clients.random.pick(response?.document?["versions"]?.elements ?? []),
@@ -141,7 +142,7 @@ struct FolderUser {
 
     // MARK: Moving and deleting
 
-    private func transfer(_ item: ListedFile, isMove: Bool, replaces: Bool) async {
+    private func transfer(_ item: TreeItem, isMove: Bool, replaces: Bool) async {
         let (source, target) = (self.place(item), self.newPlace(isFolder: item.isFolder))
         let action: FileAction =
             isMove
@@ -159,7 +160,7 @@ struct FolderUser {
         await self.send(request)
     }
 
-    private func delete(_ item: ListedFile) async {
+    private func delete(_ item: TreeItem) async {
         let place = self.place(item)
         self.folder.deleted.append(item.id)
         await self.send(
@@ -186,7 +187,7 @@ struct FolderUser {
 
     // MARK: Locks
 
-    private func lock(_ item: ListedFile) async {
+    private func lock(_ item: TreeItem) async {
         let place = Place(start: self.folder.id, names: item.names)
         var request = FileRequest(
             item.isFolder ? .lockExisting(place) : .lock(place), "LOCK", self.webDAVURL(place))
@@ -206,7 +207,7 @@ struct FolderUser {
         var place = locked
         if lock.file.isFolder { place.names.append(Self.fileNames[0]) }
         let bytes = self.clients.content()
-        let write = FileAction.write(place, FileContent(bytes), if: .none)
+        let write = FileAction.write(place, HashedContent(bytes), if: .none)
         var request = FileRequest(
             .requireLock(lock.number, on: place, then: write), "PUT", self.webDAVURL(place))
         request.headers = [("If", "(\(lock.token))")]
@@ -220,7 +221,7 @@ struct FolderUser {
     // MARK: Places
 
     /// WebDAV names an item by its path, and the files API by its ID.
-    private func place(_ item: ListedFile) -> Place {
+    private func place(_ item: TreeItem) -> Place {
         self.usesWebDAV ? Place(start: self.folder.id, names: item.names) : Place(start: item.id)
     }
 

@@ -19,7 +19,7 @@ final class SharedFolder: @unchecked Sendable {
     /// A lock whose token is known.
     struct Lock {
         let number: Int
-        let file: ListedFile
+        let file: TreeItem
         let token: String
         let user: APIClient
     }
@@ -34,7 +34,7 @@ final class SharedFolder: @unchecked Sendable {
     let clients: FileClients
     private(set) var history: FolderHistory
     /// The latest listing, which is often out of date.
-    private(set) var listing: [ListedFile] = []
+    private(set) var listing: [TreeItem] = []
     /// The IDs of items that have been deleted, and perhaps restored.
     var deleted: [String] = []
     var locks: [Lock] = []
@@ -87,7 +87,7 @@ final class SharedFolder: @unchecked Sendable {
         }
         self.clients.note("\(name) \(response?.statusCode ?? 0): \(outcome ?? .failed)")
         guard let response, response.isSuccess else { return nil }
-        if request.action == .listTree { self.listing = ListedFile.tree(response.document) ?? [] }
+        if request.action == .listTree { self.listing = TreeItem.tree(response.document) ?? [] }
         return response
     }
 
@@ -129,7 +129,7 @@ final class SharedFolder: @unchecked Sendable {
 
     var locksRequest: FileRequest { FileRequest(.listLocks, "GET", "/v1/files/\(self.id)/locks") }
 
-    func versionsRequest(_ file: ListedFile) -> FileRequest {
+    func versionsRequest(_ file: TreeItem) -> FileRequest {
         FileRequest(.listVersions(.init(start: file.id)), "GET", "/v1/files/\(file.id)/versions")
     }
 }

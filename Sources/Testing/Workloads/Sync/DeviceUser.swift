@@ -38,7 +38,7 @@ final class DeviceUser {
     private var unsynced: [(inode: UInt64, edit: Int)] = []
     private var powerCutCount = 0
     /// The folder as the only writer left it.
-    private var expected: [Item]?
+    private var expected: [SyncItem]?
     private var lastUniqueName = 0
     /// The folded names that the user has moved each edit away from.
     private var formerNames: [Int: Set<[UInt8]>] = [:]
@@ -91,17 +91,17 @@ final class DeviceUser {
     }
 
     /// Returns the folder's items, sorted by path, and checks that somebody wrote each file.
-    func items() -> [Item] {
+    func items() -> [SyncItem] {
         do throws(FileError) {
             let tree = try self.machine.openFolder(self.folder)
             return try self.entries(in: tree).map { entry throws(FileError) in
-                let kind: Item.Kind =
+                let kind: SyncItem.Kind =
                     switch entry.status.kind {
                     case .directory: .folder
                     case .symbolicLink: .link
                     case .file, .special: entry.status.isExecutable ? .executable : .file
                     }
-                return Item(
+                return SyncItem(
                     path: Self.text(entry.path), kind: kind, edit: try self.edit(entry, in: tree))
             }.sorted { $0.path < $1.path }
         } catch {
@@ -137,8 +137,8 @@ final class DeviceUser {
         guard self.machine.hasPower else { return }
         if let expected, case let found = self.items(), found != expected {
             self.model.fail(
-                "the only writer's folder was changed: \(Item.difference(found, from: expected))")
-            self.note("sees a change: \(Item.difference(found, from: expected))")
+                "the only writer's folder changed: \(SyncItem.difference(found, from: expected))")
+            self.note("sees a change: \(SyncItem.difference(found, from: expected))")
         }
         // Only the agent runs out of space.
         let capacity = self.machine.disk.capacityBytes

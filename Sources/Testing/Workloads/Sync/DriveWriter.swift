@@ -8,7 +8,7 @@ import SimulatedRuntime
 ///
 /// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
 final class DriveWriter: @unchecked Sendable {
-    typealias Listing = [(remote: RemoteItem, item: Item)]
+    typealias Listing = [(remote: RemoteItem, item: SyncItem)]
 
     private let drive: RemoteFolder
     private let simulator: Simulator
@@ -34,7 +34,7 @@ final class DriveWriter: @unchecked Sendable {
             for remote in page {
                 let path = (prefixes[remote.place.parent] ?? "") + remote.place.name
                 prefixes[remote.number] = path + "/"
-                let kind: Item.Kind =
+                let kind: SyncItem.Kind =
                     remote.file.map(\.attributes).map {
                         $0.isSymbolicLink ? .link : $0.isExecutable ? .executable : .file
                     } ?? .folder
@@ -42,7 +42,7 @@ final class DriveWriter: @unchecked Sendable {
                 if kind != .folder, edit == nil {
                     self.model.fail("\(path) in the drive has content that nobody wrote")
                 }
-                listing.append((remote, Item(path: path, kind: kind, edit: edit)))
+                listing.append((remote, SyncItem(path: path, kind: kind, edit: edit)))
             }
         }
         return listing.sorted { $0.item.path < $1.item.path }

@@ -2,7 +2,7 @@ import Cryptography
 import Primitives
 
 /// A file, link or folder in one copy of the synced folder.
-struct Item: Equatable, CustomStringConvertible {
+struct SyncItem: Equatable, CustomStringConvertible {
     enum Kind { case file, executable, link, folder }
 
     /// Like a drive, `String` takes all Unicode spellings of a name as equal.
@@ -16,7 +16,7 @@ struct Item: Equatable, CustomStringConvertible {
     }
 
     /// Describes how two listings differ.
-    static func difference(_ found: [Item], from expected: [Item]) -> String {
+    static func difference(_ found: [SyncItem], from expected: [SyncItem]) -> String {
         "extra \(found.filter { !expected.contains($0) }), "
             + "missing \(expected.filter { !found.contains($0) })"
     }
@@ -66,7 +66,7 @@ final class EditModel {
     }
 
     /// Checks that the drive has every required edit.
-    func check(_ items: [Item]) {
+    func check(_ items: [SyncItem]) {
         let present = Set(items.compactMap(\.edit))
         for case (let edit, let origin?) in self.origins.enumerated() where !present.contains(edit)
         {

@@ -121,7 +121,7 @@ package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
         guard let verified = try await self.converge(writer) else { return }
         if verified != items {
             self.model.fail(
-                "verifying changed the drive: \(Item.difference(verified, from: items))")
+                "verifying changed the drive: \(SyncItem.difference(verified, from: items))")
         }
         self.model.check(verified)
         for device in self.devices { try device.checkTrash() }
@@ -129,7 +129,7 @@ package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
 
     /// Waits until all agents are up to date and their folders equal the drive's. Returns all items
     /// of the drive, or `nil` after a timeout.
-    private func converge(_ writer: DriveWriter) async throws -> [Item]? {
+    private func converge(_ writer: DriveWriter) async throws -> [SyncItem]? {
         let end = self.simulator.now + Self.recoveryTimeout
         let prefix = self.scenario.isShared ? Self.sharedFolder + "/" : ""
         while true {
@@ -144,7 +144,8 @@ package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
             }
             let items = try await writer.list().map(\.item)
             let expected = items.filter { $0.path.hasBytePrefix(prefix) }.map {
-                Item(path: String($0.path.dropFirst(prefix.count)), kind: $0.kind, edit: $0.edit)
+                SyncItem(
+                    path: String($0.path.dropFirst(prefix.count)), kind: $0.kind, edit: $0.edit)
             }
             let behind = self.devices.filter {
                 $0.agent?.status.state != .upToDate || $0.user.items() != expected
@@ -154,7 +155,7 @@ package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
             for device in behind {
                 self.model.fail(
                     "\(device.machine.name) didn't converge: \(device.statusText); "
-                        + Item.difference(device.user.items(), from: expected))
+                        + SyncItem.difference(device.user.items(), from: expected))
             }
             return nil
         }

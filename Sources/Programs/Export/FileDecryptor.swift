@@ -8,7 +8,7 @@ import Primitives
 
 /// Decrypts the files of one drive or bucket. Each frame comes from the first copy of its chunk in
 /// which it is authentic.
-@Memberwise struct FileContent: Sendable {
+@Memberwise struct FileDecryptor: Sendable {
     private enum Pieces: Sendable {
         case plain([UInt8])
         case chunks([ChunkReference])

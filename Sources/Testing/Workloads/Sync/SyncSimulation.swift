@@ -5,7 +5,7 @@ import SimulatedRuntime
 import Simulation
 import Telemetry
 
-/// The result of a `SyncRun`.
+/// The result of a `SyncSimulation`.
 package struct SyncRunReport: Sendable {
     /// The failed checks; empty if the run passed.
     package let violations: [String]
@@ -17,7 +17,7 @@ package struct SyncRunReport: Sendable {
 /// One run of the `SyncWorkload` alone, on a small cluster, in which the devices suffer faults too.
 ///
 /// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
-package final class SyncRun: @unchecked Sendable {
+package final class SyncSimulation: @unchecked Sendable {
     package static let defaultSpan: Duration = .seconds(30)
 
     private let simulator: Simulator
@@ -30,7 +30,7 @@ package final class SyncRun: @unchecked Sendable {
     private var devices: [SimulatedDevice] { self.workload.devices }
 
     /// Prepares a run in which users edit for `span` of virtual time.
-    package init(seed: UInt64, span: Duration = SyncRun.defaultSpan) throws {
+    package init(seed: UInt64, span: Duration = SyncSimulation.defaultSpan) throws {
         var random = SeededGenerator(seed: StableHash.mix(seed))
         let scenario = SyncScenario(span: span, &random)
         self.span = span

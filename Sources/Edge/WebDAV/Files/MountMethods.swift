@@ -6,7 +6,7 @@ import ObjectAccess
 import Primitives
 
 /// Renames and removes mount points, without changing the shared items that they show.
-enum MountOperations {
+enum MountMethods {
     /// Removes a share from the user's tree. Its owner and other recipients are unaffected.
     static func hide(_ mount: MountedItem, _ request: DAVRequest) async throws {
         guard mount.origin == .share else {

@@ -6,7 +6,7 @@ import Wire
 /// the page had then, and each later backup adds one if rows have changed.
 ///
 /// Changes are scattered, so storing changed pages whole would store most pages every time.
-@Wire struct Page: WireMessage, Equatable {
+@Wire struct BackupPage: WireMessage, Equatable {
     /// The key of the first row.
     @Limit(RepositoryFormat.maxBlobBytes) let firstKey: [UInt8]
     /// A keyed hash of the rows, by which the next backup recognizes them.
@@ -52,9 +52,9 @@ import Wire
     }
 }
 
-extension [Page] {
+extension [BackupPage] {
     /// Returns the pages that may have rows in `range`.
-    func covering(_ range: KeyRange) -> ArraySlice<Page> {
+    func covering(_ range: KeyRange) -> ArraySlice<BackupPage> {
         let first = self.lastIndex { !range.start.lexicographicallyPrecedes($0.firstKey) } ?? 0
         return self[first...].prefix { page in
             range.end.map { page.firstKey.lexicographicallyPrecedes($0) } ?? true
@@ -64,13 +64,15 @@ extension [Page] {
 
 extension BlobIndex {
     /// Reads the pages of one family of a group, in key order.
-    func pages(of group: BackupRecord.Group, in family: Family) async throws(BackupError) -> [Page]
+    func pages(of group: BackupRecord.Group, in family: Family) async throws(BackupError)
+        -> [BackupPage]
     {
         guard family.index < group.pageLists.count else { return [] }
-        return try await self.read(group.pageLists[family.index], as: Listed<Page>.self).elements
+        return try await self.read(group.pageLists[family.index], as: Listed<BackupPage>.self)
+            .elements
     }
 
-    func rows(of page: Page) async throws(BackupError) -> [KeyValue] {
+    func rows(of page: BackupPage) async throws(BackupError) -> [KeyValue] {
         let layers = await page.layers.concurrentResults { id throws(BackupError) in
             try await self.read(id, as: Listed<RowChange>.self).elements
         }

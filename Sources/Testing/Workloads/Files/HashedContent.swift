@@ -2,9 +2,9 @@ import Cryptography
 import Primitives
 
 /// The content of a file, identified by the files API's `content_hash`.
-struct FileContent: Hashable, CustomStringConvertible {
+struct HashedContent: Hashable, CustomStringConvertible {
     static let blockBytes = 4 << 20
-    static let empty = FileContent([])
+    static let empty = HashedContent([])
 
     /// The beginning of the hash, and the size in bytes.
     let description: String

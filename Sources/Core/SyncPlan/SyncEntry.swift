@@ -35,7 +35,7 @@ package enum Side: Hashable, Sendable {
 }
 
 /// The state of a file or folder in one tree.
-@Memberwise package struct Node: Equatable, Sendable {
+@Memberwise package struct TreeNode: Equatable, Sendable {
     @Label("_") package var place: Place
     /// The content, or `nil` for a folder.
     package var content: Content?
@@ -86,20 +86,20 @@ package struct SentChange: Equatable, Sendable {
     var baseVersion: String?
 
     /// Returns whether `node` has everything that this change sets.
-    func isApplied(to node: Node) -> Bool {
+    func isApplied(to node: TreeNode) -> Bool {
         (self.place ?? node.place) == node.place && (self.content ?? node.content) == node.content
             && (self.content != nil || self.isExecutable ?? node.isExecutable == node.isExecutable)
     }
 }
 
 /// A file or folder in all three trees.
-@Memberwise package struct Entry: Equatable, Sendable {
+@Memberwise package struct SyncEntry: Equatable, Sendable {
     package let id: EntryID
     package let isFolder: Bool
     /// The last state that both sides agreed on. A side that differs from it has changed.
-    package var synced: Node?
-    package var local: Node?
-    package var remote: Node?
+    package var synced: TreeNode?
+    package var local: TreeNode?
+    package var remote: TreeNode?
     /// It outlasts `local` until the deletion is approved, so that a file that returns is
     /// recognized.
     package var localStamp: LocalStamp?
@@ -117,7 +117,7 @@ package struct SentChange: Equatable, Sendable {
     /// After a crash, this is not assumed: the user may have moved the only copy of a file here.
     var mayBeDownloaded = false
 
-    package subscript(side: Side) -> Node? { side == .local ? self.local : self.remote }
+    package subscript(side: Side) -> TreeNode? { side == .local ? self.local : self.remote }
 
     /// Whether the entry needs no work. A settled entry always exists on the server.
     package var isSettled: Bool { self.sent.isEmpty && self.agrees }
@@ -159,7 +159,7 @@ package struct SentChange: Equatable, Sendable {
         self.sent.replaceSubrange(
             ...index,
             with: uploads.map { SentChange(content: $0.content, baseVersion: $0.baseVersion) })
-        guard var node = self.synced ?? change.place.map({ Node($0) }) else { return }
+        guard var node = self.synced ?? change.place.map({ TreeNode($0) }) else { return }
         node.place = change.place ?? node.place
         node.content = change.content ?? node.content
         node.isExecutable = change.isExecutable ?? node.isExecutable

@@ -3,7 +3,7 @@ import Primitives
 
 /// An object's size and modification time. Few programs change a file while preserving both, which
 /// is why rsync(1) compares nothing else by default.
-struct FileStamp: Hashable, Sendable {
+struct SizeAndTime: Hashable, Sendable {
     private let sizeBytes: UInt64
     private let modified: Timestamp
 

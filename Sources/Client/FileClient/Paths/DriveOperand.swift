@@ -2,7 +2,7 @@ import APIDocuments
 import Primitives
 
 /// An existing file or folder that a command's operand names.
-package struct DriveItem: Sendable {
+package struct DriveOperand: Sendable {
     package let file: FileDocument
     /// The path, in the case in which it is stored and without a trailing slash.
     package let path: RemotePath

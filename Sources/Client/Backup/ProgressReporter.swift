@@ -2,7 +2,7 @@ import IORuntime
 import Primitives
 
 /// Passes on the progress of long work, at most one line per period.
-struct Progress: Sendable {
+struct ProgressReporter: Sendable {
     private static let period = Duration.seconds(10)
 
     private let environment: any Environment

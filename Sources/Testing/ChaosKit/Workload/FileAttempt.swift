@@ -7,7 +7,7 @@ import Linearizability
 import Primitives
 
 /// A request to read, write or delete a file.
-@Memberwise package struct FileRequest: Sendable, CustomStringConvertible {
+@Memberwise package struct FileAttempt: Sendable, CustomStringConvertible {
     /// An API, and the prefix of its paths.
     package enum API: String, Sendable {
         case s3 = "/"

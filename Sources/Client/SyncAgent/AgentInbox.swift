@@ -28,7 +28,7 @@ struct Arrivals: Sendable {
 }
 
 /// Carries arrivals from any thread to the run, and its status back.
-final class Inbox: Sendable {
+final class AgentInbox: Sendable {
     /// Beyond this many unprocessed events, a full scan replaces them.
     private static let maxEvents = 200_000
 

@@ -2,7 +2,7 @@ import APIDocuments
 import Primitives
 
 /// A search by name in everything that the user can open.
-package struct DriveSearch: Sendable {
+package struct RemoteSearch: Sendable {
     /// How long to wait for a large drive to be indexed.
     private static let maxWaitSeconds = 30
 
