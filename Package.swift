@@ -277,7 +277,9 @@ let all: [Target] = [
         """),
     module("Sources/Testing/RaftSimulation", "Consensus Primitives"),
     module("Sources/Testing/Linearizability", "Formats Primitives"),
-    module("Sources/Testing/SimulatedRuntime", "Cryptography IORuntime OrderedStorage Primitives"),
+    module(
+        "Sources/Testing/SimulatedRuntime",
+        "CHooks CSimulation Cryptography IORuntime OrderedStorage Primitives"),
     module(
         "Sources/Testing/Simulation",
         """

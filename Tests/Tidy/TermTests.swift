@@ -41,7 +41,9 @@ struct TermTests {
     }
 
     @Test func `each top-level type name names one type`() throws {
-        let keywords: Set<Substring> = ["struct", "class", "enum", "actor", "protocol", "typealias"]
+        let keywords: Set<Substring> = [
+            "struct", "class", "enum", "actor", "protocol", "typealias",
+        ]
         let pattern = #"^(@\w+(\(.*\))? |\w+ )*(\#(keywords.joined(separator: "|"))) \w"#
         var paths: [Substring: [String]] = [:]
         for match in try SourceTree.search(pattern, in: ["Sources"], named: "*.swift") {

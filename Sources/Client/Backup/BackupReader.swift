@@ -20,8 +20,7 @@ package struct BackupReader: Sendable {
     }
 
     /// Returns a chunk as the stores had it. The backup has the chunks whose rows are `referenced`.
-    package func chunk(_ name: ChunkName, checksum: UInt32) async throws(BackupError) -> ChunkBlob
-    {
+    package func chunk(_ name: ChunkName, checksum: UInt32) async throws(BackupError) -> ChunkBlob {
         let chunk: ChunkBlob = try await self.blobs.read(BlobID(name, checksum: checksum))
         guard chunk.frames.checksum == checksum else {
             throw .damaged("chunk \(name) doesn't match its checksum")

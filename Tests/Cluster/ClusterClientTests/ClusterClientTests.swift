@@ -466,8 +466,7 @@ import Wire
         #expect(client.isLive(NodeID(2)))
     }
 
-    @Test func `two runs from one state at one time share no chunk name, stream or nonce`() throws
-    {
+    @Test func `two runs from one state at one time share no chunk name, stream or nonce`() throws {
         var (names, numbers) = (Set<ChunkName>(), Set<UInt64?>())
         for seed: UInt64 in [1, 2] {
             let world = try PlayedWorld(seed: seed)

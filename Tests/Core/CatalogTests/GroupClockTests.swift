@@ -150,8 +150,7 @@ extension DriveWorld {
     }
 
     @Test(arguments: [(0, 400), (400, -400)])
-    func `the backup hold lasts a minute, however the clock jumps`(before: Int, after: Int) throws
-    {
+    func `the backup hold lasts a minute, however the clock jumps`(before: Int, after: Int) throws {
         try self.world.jump(days: before)
         _ = try self.group.propose(SetBackupHold(.acquire, holder: 1))
         try self.world.jump(days: after)

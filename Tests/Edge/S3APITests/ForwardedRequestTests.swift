@@ -7,8 +7,7 @@ import Simulation
 import Testing
 
 @Suite struct ForwardedRequestTests {
-    @Test func `signatures and networks of URLs are checked against what the client sent`() throws
-    {
+    @Test func `signatures and networks of URLs are checked against what the client sent`() throws {
         var settings = SimulatedClusterSettings()
         settings.edge.publicURL = PublicURL("https://files.example.com")
         settings.edge.http.trustedProxies.networks = [try #require(IPNetwork("10.0.1.1"))]

@@ -13,7 +13,7 @@ final class ChangedFolders {
     }
 
     /// The cached folders, by row key.
-    private var folders: [RowKey<Item>: Folder] = [:]
+    private var folders: [[UInt8]: Folder] = [:]
     /// The keys of modified folders, in order of first modification, so that all replicas write
     /// them in the same order.
     private var changed: [RowKey<Item>] = []
@@ -25,7 +25,7 @@ final class ChangedFolders {
 
     /// Returns a cached folder. It is charged to the row budget like a read of its row.
     func folder(at key: RowKey<Item>) throws(StoreError) -> Item? {
-        guard let folder = self.folders[key] else { return nil }
+        guard let folder = self.folders[key.bytes] else { return nil }
         try self.meter.countRow()
         return folder.now
     }
@@ -33,7 +33,7 @@ final class ChangedFolders {
     /// Returns a cached folder that isn't deleted. It is charged as two rows, like the lookup that
     /// it replaces.
     func presentFolder(_ number: ItemNumber) throws(StoreError) -> Item? {
-        guard let key = self.keys[number], let folder = self.folders[key]?.now,
+        guard let key = self.keys[number], let folder = self.folders[key.bytes]?.now,
             folder.number == number, folder.isPresent
         else { return nil }
         self.meter.remainingRows -= 1
@@ -44,30 +44,32 @@ final class ChangedFolders {
     /// Caches a folder that matches its row.
     func remember(_ folder: Item, at key: RowKey<Item>) {
         self.keys[folder.number] = key
-        self.folders[key] = Folder(written: folder, now: folder)
+        self.folders[key.bytes] = Folder(written: folder, now: folder)
     }
 
     /// Records a change, to be written later.
     func change(_ folder: Item, from before: Item, at key: RowKey<Item>) {
-        var known = self.folders[key] ?? Folder(written: before, now: before)
+        var known = self.folders[key.bytes] ?? Folder(written: before, now: before)
         if !known.isChanged { self.changed.append(key) }
         self.meter.remainingRows -= 1
         known.now = folder
         known.isChanged = true
-        self.folders[key] = known
+        self.folders[key.bytes] = known
     }
 
     /// Evicts a folder whose row is about to be written or deleted.
     ///
     /// - Returns: The state that is still in the row, or `nil` if the folder isn't cached.
-    func forget(at key: RowKey<Item>) -> Item? { self.folders.removeValue(forKey: key)?.written }
+    func forget(at key: RowKey<Item>) -> Item? {
+        self.folders.removeValue(forKey: key.bytes)?.written
+    }
 
     /// Returns the modified folders and marks them clean. The caller writes their rows.
     func takeChanged() -> [(written: Item, now: Item)] {
         defer { self.changed = [] }
         return self.changed.compactMap { key in
-            guard let folder = self.folders[key], folder.isChanged else { return nil }
-            self.folders[key] = Folder(written: folder.now, now: folder.now)
+            guard let folder = self.folders[key.bytes], folder.isChanged else { return nil }
+            self.folders[key.bytes] = Folder(written: folder.now, now: folder.now)
             return (folder.written, folder.now)
         }
     }

@@ -3,12 +3,11 @@ import Primitives
 import Wire
 
 /// The key of a row whose value is a `Value`.
-struct RowKey<Value>: Hashable {
+struct RowKey<Value>: Equatable {
     let kind: RowKind
     let bytes: [UInt8]
 
     static func == (a: Self, b: Self) -> Bool { a.bytes == b.bytes }
-    func hash(into hasher: inout Hasher) { hasher.combine(self.bytes) }
 
     /// The row's name in commands and indexes. Its table must have a section.
     var name: SlotRowName { SlotRowName(section: SlotSection(of: self.kind), key: self.bytes) }

@@ -275,7 +275,8 @@ package struct Accounts: Sendable {
         { name in
             let user = try await self.find(UserQuery(name))
             if let user { return (name, user.displayName) }
-            return (name, try await self.find(TeamQuery(name))?.displayName ?? "")
+            let team = try await self.find(TeamQuery(name))
+            return (name, team?.displayName ?? "")
         }
         var found: [UserName: String] = [:]
         for case .success(let (name, text)) in results where !text.isEmpty { found[name] = text }
