@@ -290,9 +290,9 @@ let all: [Target] = [
     module(
         "Sources/Testing/Workloads",
         """
-        APITesting Backup Catalog ClusterClient Cryptography Export FileClient Formats HTTPSyntax
-        Health IORuntime MetaNode Node ObjectAccess Primitives SimulatedRuntime Simulation SyncAgent
-        Telemetry
+        APIDocuments APITesting Backup Catalog ClusterClient Cryptography Export FileClient Formats
+        HTTPSyntax Health IORuntime MetaNode Node ObjectAccess Primitives SimulatedRuntime
+        Simulation SyncAgent Telemetry
         """),
     program(
         "Sources/Testing/holdfast-bench",
@@ -396,10 +396,10 @@ let all: [Target] = [
     tests(
         "Tests/Edge/FilesAPITests",
         """
-        Backup CacheNode Catalog ClusterClient Compression Cryptography Delta DriveAccess EdgeNode
-        FileClient FilesAPI Formats Gateway HTTPSyntax HTTPTransport Health IORuntime MetaNode Node
-        ObjectAccess Primitives Signing SimulatedAPI SimulatedRuntime Simulation Telemetry
-        TestSupport Wire
+        APIDocuments Backup CacheNode Catalog ClusterClient Compression Cryptography Delta
+        DriveAccess EdgeNode FileClient FilesAPI Formats Gateway HTTPSyntax HTTPTransport Health
+        IORuntime MetaNode Node ObjectAccess Primitives Signing SimulatedAPI SimulatedRuntime
+        Simulation Telemetry TestSupport Wire
         """),
     tests(
         "Tests/Edge/GatewayTests",

@@ -1,3 +1,4 @@
+import APIDocuments
 import FileClient
 import HTTPSyntax
 import HTTPTransport

@@ -1,3 +1,4 @@
+import APIDocuments
 import APITesting
 import FileClient
 import IORuntime
