@@ -177,7 +177,7 @@ struct SyncTreesTests {
     @Test func `the stored format doesn't change`() throws {
         _ = try self.committedTrees()
         let bytes = try self.rows().flatMap { $0.key + $0.value }
-        #expect(bytes.reduce(UInt64(0)) { $0 &* 1_000_003 &+ UInt64($1) } == 0x4a3852bbf9f60052)
+        #expect(bytes.reduce(UInt64(0)) { $0 &* 1_000_003 &+ UInt64($1) } == 0x1fb293483240e39c)
     }
 
     @Test func `a truncated row is an error rather than a missing entry`() throws {

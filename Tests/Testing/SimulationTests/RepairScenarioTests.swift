@@ -141,7 +141,7 @@ extension RepairScenarioTests {
         settings.maintenance.copyBytesPerSecond = 64 << 10
         settings.maintenance.repairRoundDuration = .seconds(1)
         try Testbed(seed: 81, settings).run(within: .seconds(900)) { testbed in
-            let objects = try await testbed.putLarge(30)
+            let objects = try await testbed.putLarge(60)
             let held = try await testbed.inventories()
             let left = held[3].union(held[4])
             let victim = testbed.cluster.machines.prefix(3)
