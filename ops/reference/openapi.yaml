@@ -1374,7 +1374,7 @@ paths:
           description: The link's URL
           content:
             application/json:
-              schema: {$ref: "#/components/schemas/ParsedSignedURL"}
+              schema: {$ref: "#/components/schemas/LinkURL"}
         default: {$ref: "#/components/responses/Problem"}
   /v1/files/{id}/links/{link}:
     parameters:
@@ -1426,7 +1426,7 @@ paths:
           description: The link's URL
           content:
             application/json:
-              schema: {$ref: "#/components/schemas/ParsedSignedURL"}
+              schema: {$ref: "#/components/schemas/LinkURL"}
         default: {$ref: "#/components/responses/Problem"}
   /v1/shares/with-me:
     get:
@@ -2482,7 +2482,7 @@ components:
         granted_at: {type: string, format: date-time}
         expires_at: {type: string, format: date-time, nullable: true}
         through: {$ref: "#/components/schemas/File"}
-    ParsedSignedURL:
+    LinkURL:
       type: object
       required: [id, url, path]
       properties:
