@@ -9,7 +9,7 @@ import Synchronization
 enum ClientCommand {
     /// The last lines of each client command's help.
     static let optionsHelp = """
-          --jobs N           number of parallel transfers (default: chosen for the connection)
+          --jobs N           number of parallel transfers (default: automatic)
 
         Connection options: holdfast help connection
         """

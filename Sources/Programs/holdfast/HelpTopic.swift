@@ -21,7 +21,7 @@ struct HelpTopic: Sendable {
                                   Alternatively, set HOLDFAST_SECRET
               --ca FILE           CA certificates for HTTPS, in PEM (default: the system's)
               --jobs N            number of parallel transfers, 1 to 64 (default: 4, up to
-                                  16 for distant edges, and fewer on a slow or lossy connection)
+                                  16 for distant edges, fewer on a slow or lossy network)
               --upload-limit RATE, --download-limit RATE
                                   bytes per second for all transfers together, such as 500K
                                   or 2M, and at least 8K (default: off)
