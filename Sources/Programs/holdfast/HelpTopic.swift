@@ -151,7 +151,7 @@ struct HelpTopic: Sendable {
             ls       {"bucket", "created"}           buckets and drives
                      {"path", "name", "role", "sharedBy"}     shared with you
                      {"folder"}                      a common prefix
-                     {"key", "sizeBytes", "lastModified", "etag"}
+                     {"key", "sizeBytes", "lastModified", "etag"}   drives: the version
             versions {"key", "version", "isLatest", "isDeleted", "sizeBytes", …}
             stat     {"bucket", "key", "sizeBytes", "lastModified", "etag", "contentType",
                       "sha256", "checksums": {"crc64nvme": …}, "headers": {…}}

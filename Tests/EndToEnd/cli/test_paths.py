@@ -151,3 +151,19 @@ def test_no_command_takes_a_mistyped_word_for_an_empty_result(ada, notes):
     ada.run("sync", "folder", notes, "--once")
     ada.stderr(NOT_FOUND, "sync", "resolve", "folder/lsit", "--keep", "copy")
     ada.stderr(NOT_FOUND, "sync", "trash", "folder/lsit")
+
+
+def test_a_folder_is_not_moved_into_itself_under_another_spelling(ada):
+    source = create_tree(ada.home / "source")
+    ada.run("put", "source/.")
+    for words in ("dir/.", "DIR"), ("dir", "DIR/sub/in"):
+        assert "itself" in ada.attempt("mv", "--exclude", "q", *words).stderr
+    ada.run("get", ".", "result")
+    assert snapshot(ada.home / "result") == snapshot(source)
+    assert "no files" not in ada.stderr(0, "get", "dir/empty", "empty")
+
+
+def test_a_stream_that_was_stored_in_parts_is_read_back(ada):
+    text = "0123456789abcdef" * 1_100_000
+    ada.run("put", "-", "stream", stdin=text)
+    assert len(ada.run("cat", "stream")) == len(text)

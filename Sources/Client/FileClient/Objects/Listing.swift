@@ -33,7 +33,7 @@ package struct RemoteObject: Equatable, Sendable {
     package init(_ file: FileDocument, key: String) {
         self.init(
             key: key, sizeBytes: file.isFolder ? 0 : file.sizeBytes, lastModified: file.updated,
-            etag: "")
+            etag: file.version ?? "")
         self.file = file
     }
 }

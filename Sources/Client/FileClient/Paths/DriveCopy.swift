@@ -31,7 +31,7 @@ package struct DriveCopy: Sendable {
         var path = self.destination
         // A rename that only changes case finds the item itself at the destination.
         let changesCase =
-            self.isMove && path != item.path
+            self.isMove && !self.isFiltered && path != item.path
             && FoldedName.of(path.description) == FoldedName.of(item.path.description)
         if !changesCase, try self.target.contains(item.name, isFolder: file.isFolder) {
             path = path.with(key: path.folderPrefix + file.name)

@@ -25,7 +25,7 @@ package enum ContentCheck: Sendable {
         } else if let partBytes, partBytes > 0 {
             if let expected = headers.text("x-amz-checksum-sha256") {
                 self = .sha256OfParts(PartsDigest(partBytes: partBytes), expected: expected)
-            } else if etag.contains("-") {
+            } else if Self.md5(inETag: String(etag.prefix { $0 != "-" })) != nil {
                 self = .md5OfParts(PartsDigest(partBytes: partBytes), expected: etag)
             } else {
                 self = .none

@@ -7,8 +7,11 @@ import Primitives
 
     /// Whether the destination is inside the source folder.
     package var isIntoItself: Bool {
-        self.source.bucket == self.destination.bucket
-            && self.destination.folderPrefix.utf8.starts(with: self.source.folderPrefix.utf8)
+        let bytes = { (path: RemotePath) in
+            path.home == .bucket ? Array(path.folderPrefix.utf8) : FoldedName.of(path.folderPrefix)
+        }
+        return self.source.bucket == self.destination.bucket
+            && bytes(self.destination).starts(with: bytes(self.source))
     }
 
     /// The plan with both paths over S3, if it is between a bucket and the user's own drive.

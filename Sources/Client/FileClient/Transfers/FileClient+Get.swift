@@ -30,12 +30,7 @@ extension FileClient {
                         try await PartialDownload.createFolders(
                             PartialDownload.folders(of: name + "/"), in: directory, self.environment
                         )
-                        // Only in a bucket is a folder an object.
-                        if object.file == nil {
-                            progress.finished()
-                        } else {
-                            progress.excluded(bytes: 0)
-                        }
+                        progress.finished()
                     }
                 }
             }
