@@ -72,6 +72,19 @@ package struct DataDirectory: Sendable {
         return hasLostChunks
     }
 
+    /// Refuses a directory in another format, before its files can be taken for corrupt. Blocks.
+    package static func checkFormat(of directory: String, _ files: any FileSystem) throws(NodeError)
+    {
+        let marker: [UInt8]
+        do throws(FileError) {
+            guard try files.status(directory + "/node") != nil else { return }
+            marker = try files.contents(of: directory + "/node")
+        } catch { throw .file("\(error)") }
+        guard String(decoding: marker, as: UTF8.self).hasSuffix(DirectoryFormat.suffix) else {
+            throw .unknownFormat(directory: directory)
+        }
+    }
+
     private func check(_ found: String?, in directory: String) throws(NodeError) {
         guard let found, found != self.marker else { return }
         throw found.hasSuffix(DirectoryFormat.suffix)

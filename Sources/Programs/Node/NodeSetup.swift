@@ -46,6 +46,7 @@ package struct NodeSetup: Sendable {
             if let token { try await self.join(token) } else { try await self.createCluster() }
         }
         var identity = try await self.onDisk { files throws(NodeError) in
+            try DataDirectory.checkFormat(of: self.options.dataDirectory, files)
             try self.removeMarker(files)
             return try NodeIdentity.read(self.directory, files)
         }

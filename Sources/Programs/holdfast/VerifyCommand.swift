@@ -1,6 +1,7 @@
 import ChunkStore
 import FileClient
 import IORuntime
+import Node
 import OrderedStorage
 import RocksStore
 import Settings
@@ -30,6 +31,11 @@ enum VerifyCommand {
             let directory = options.operands[0]
             let isQuiet = options.flag("quiet") || options.flag("json")
             let files = environment.files
+            do throws(NodeError) {
+                try await environment.blocking(.disk) { () throws(NodeError) in
+                    try DataDirectory.checkFormat(of: directory, files)
+                }
+            } catch { throw CommandError.usage("\(error)") }
             let report: StoreReport
             do throws(StoreVerification.Failure) {
                 report = try await environment.blocking(.disk) {

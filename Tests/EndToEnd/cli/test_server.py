@@ -189,3 +189,12 @@ def on_five_machines(stack, directory):
 if __name__ == "__main__":
     with contextlib.ExitStack() as processes:
         on_five_machines(processes, pathlib.Path(sys.argv[1]))
+
+
+def test_a_directory_in_another_format_is_not_called_corrupt(tmp_path):
+    (tmp_path / "identity").mkdir()
+    (tmp_path / "identity/node.conf").write_text("unknown")
+    (tmp_path / "node").write_text("cluster 0 node 1 format 999")
+    for command in ["server", "--data"], ["verify"]:
+        result = subprocess.run([PROGRAM, *command, tmp_path], capture_output=True, text=True, timeout=60)
+        assert result.returncode != 0 and "was left unchanged" in result.stderr
