@@ -258,7 +258,7 @@ package struct DriveHandle {
         }
     }
 
-    /// Replaces an item's encoded WebDAV properties.
+    /// Replaces a folder's encoded WebDAV properties.
     @discardableResult
     package func setProperties(
         _ properties: [UInt8], of path: ItemPath, precondition: ItemPrecondition = .none

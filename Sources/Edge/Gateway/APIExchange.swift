@@ -278,7 +278,7 @@ package final class APIExchange {
     /// Streams ranges of an object. An error after the response has started aborts the connection,
     /// so that the client can't mistake a truncated body for a complete one.
     ///
-    /// - Parameter use: How the request came by its content lease, if it has one.
+    /// - Parameter use: Whether the request's content lease, if any, was reused or newly issued.
     /// - Throws: `Refusal` if the first bytes can't be read.
     package func stream(
         _ status: Status, _ headers: consuming HeaderBlock, _ body: OutgoingRanges,

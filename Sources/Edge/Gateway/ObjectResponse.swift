@@ -88,7 +88,7 @@ package struct ObjectResponse: Sendable {
     ///
     /// - Parameters:
     ///   - headers: The initial headers.
-    ///   - use: How the request came by its content lease, if it has one.
+    ///   - use: Whether the request's content lease, if any, was reused or newly issued.
     ///   - open: Returns a reader of the version. It is called only if the content is needed.
     func send(
         _ head: ObjectHead, _ part: RequestedPart? = nil, to exchange: APIExchange,

@@ -7,9 +7,9 @@ import Wire
 /// beside its predecessor, and be replaced by it. The version rises when the operator confirms an
 /// upgrade, and never falls. CONTRIBUTING.md explains how to add one.
 @Wire package struct ClusterVersion: WireMessage, Hashable, Comparable, CustomStringConvertible {
-    /// The formats of the first release.
+    /// The base formats.
     package static let first = Self(1)
-    /// Adds `BucketSetting.publicAccessBlock`.
+    /// Adds `BucketSetting.publicAccessBlock`. It is a separate version for the upgrade test.
     package static let publicAccessBlock = Self(2)
 
     /// The versions of a cluster in which this release can run.
