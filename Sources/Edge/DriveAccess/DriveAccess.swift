@@ -194,7 +194,7 @@ package final class DriveAccess: Sendable {
         let isOwn = bucket.bucket.owner == upload.subject.user.owner
         let size = upload.declared.sizeBytes
         let isInline = size.map { $0 <= self.objects.bodies.inlineBytes } ?? false
-        let isTrusted = isOwn && size ?? 0 <= Self.largeFileBytes
+        let isTrusted = isOwn && size ?? 0 < Self.largeFileBytes
         // An old version doesn't count against the quota for files.
         if upload.imported == nil, !isTrusted, !isInline {
             try await self.preflight(for: upload, deadline: deadline)
@@ -270,7 +270,7 @@ package final class DriveAccess: Sendable {
         return min(free, .max - replacedBytes) + replacedBytes
     }
 
-    private static let largeFileBytes: UInt64 = 8 << 20
+    private static let largeFileBytes: UInt64 = 256 << 10
 
     /// Stores a file's content, without committing it to the tree.
     func write(

@@ -89,6 +89,23 @@ package struct ClientQuirks {
 }
 
 extension DAVRequest {
+    /// The largest chunk that desktop clients send by default, rounded up.
+    private static let maxDiscardedBytes: UInt64 = 1 << 30
+
+    /// Runs `receive`, and discards the rest of a desktop client's body if it throws. These clients
+    /// read no response while they send, and end the whole sync if the connection closes.
+    package func discardingRefusedBody(_ receive: () async throws -> Void) async throws {
+        do { try await receive() } catch {
+            if ClientQuirks(self.head).isDesktopSync, !self.head.headers.contains("expect"),
+                self.head.contentLength ?? .max <= Self.maxDiscardedBytes
+            {
+                let body = ExchangeBody(self.exchange, limitBytes: Self.maxDiscardedBytes)
+                while let bytes = try? await body.next(upTo: 256 << 10), !bytes.isEmpty {}
+            }
+            throw error
+        }
+    }
+
     var hasConditions: Bool {
         Conditions(self.head.headers)?.isEmpty == false || self.head.headers.contains("if")
     }

@@ -48,7 +48,9 @@ package enum FileMethods {
                 .notImplemented, "The client is too old to upload large files. Update it")
         }
         guard let small = SmallUpload(request.head) else {
-            return try await self.put(ExchangeBody(request.exchange), at: path, request)
+            return try await request.discardingRefusedBody {
+                try await self.put(ExchangeBody(request.exchange), at: path, request)
+            }
         }
         let bytes = try await request.body()
         if try await small.store(bytes, at: path, request) { return }
