@@ -205,30 +205,19 @@ package struct DriveObjects: ObjectStore {
         _ complete: CompleteUpload, of contents: UploadContents, on loop: any EventLoop,
         deadline: Instant
     ) async throws -> CompletedObject? {
-        var checksums = complete.checksums
-        if !checksums.contains(where: { $0.algorithm == .crc32 }) {
-            let parts = contents.parts.filter { !complete.leftOut.contains($0.number) }
-            if let sum = ObjectChecksum.crc32(ofParts: parts) { checksums.append(sum) }
-        }
-        let reader = try await self.objects.read(
-            complete.parts, of: complete.upload, on: loop, deadline: deadline)
-        var details = FileDetails()
-        details.read(contents.upload.attributes.metadata)
-        details.contentHash = try await FileBlocks(reader).contentHash()
-        // Hashing a large file takes its own time.
-        let deadline = max(deadline, self.objects.callDeadline)
-        let file = NewFile(
-            size: complete.parts.sizeBytes, etag: complete.etag, checksums: checksums,
-            attributes: contents.upload.attributes, details: details)
-        let content = FileContent.upload(
-            complete.upload.id, revision: complete.revision, complete.parts,
+        let parts = UploadParts(
+            name: complete.upload, revision: complete.revision,
+            kept: contents.parts.filter { !complete.leftOut.contains($0.number) },
             leftOut: complete.leftOut)
         return try await self.withDrive(complete.upload.bucket, deadline) { drive in
-            let put = PutFile(
-                file, content, to: try complete.key.newFilePath(), in: drive.name,
-                by: drive.subject,
-                missingFolders: .implicit, precondition: complete.precondition.onItem)
-            let item = try await self.drives.commit(put, in: drive.name, deadline: deadline)
+            var upload = DriveAccess.Upload(
+                to: try complete.key.newFilePath(), in: drive.name, by: drive.subject)
+            upload.attributes = contents.upload.attributes
+            upload.details.read(upload.attributes.metadata)
+            upload.missingFolders = .implicit
+            upload.precondition = complete.precondition.onItem
+            let item = try await FileUploads(self.drives).complete(
+                parts, as: upload, checksums: complete.checksums, on: loop)
             return try await self.object(stored: item, as: complete.key, in: drive)
         }
     }

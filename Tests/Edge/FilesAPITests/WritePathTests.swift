@@ -51,15 +51,7 @@ import Testing
             let begun = try await user.request("POST uploads", ["path": .text(path), "size": size])
             guard begun.status.isSuccess else { return begun }
             return try await put("uploads/\(begun.string("id"))/chunks/1")
-        case .s3Multipart:
-            let begun = try await user.expect(200, "POST /\(path)?uploads")
-            let id = try #require(try XMLElement.read(begun.body).first("UploadId")?.text)
-            let part = try await put("/\(path)?uploadId=\(id)&partNumber=1")
-            guard part.status.isSuccess else { return part }
-            let list =
-                "<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>"
-                + part.requiredHeader("etag") + "</ETag></Part></CompleteMultipartUpload>"
-            return try await user.request("POST /\(path)?uploadId=\(id)", text: list)
+        case .s3Multipart: return try await self.uploadS3Parts(to: path, as: user)
         case .textbookForm:
             let form = Form.body(files: [(name, self.content)])
             return try await user.request("POST /files", body: form, headers: Form.headers)
@@ -74,6 +66,23 @@ import Testing
             return try await put("uploads/\(begun.string("upload_id"))/chunks/1")
         case .textbookParts: return try await self.uploadParts(to: name, as: user)
         }
+    }
+
+    private static func uploadS3Parts(
+        _ parts: [[UInt8]] = [Self.content], to path: String, as user: APIClient
+    ) async throws -> APIResponse {
+        let begun = try await user.expect(200, "POST /\(path)?uploads")
+        let id = try #require(try XMLElement.read(begun.body).first("UploadId")?.text)
+        var list = "<CompleteMultipartUpload>"
+        for (number, bytes) in zip(1..., parts) {
+            let part = try await user.request(
+                "PUT /\(path)?uploadId=\(id)&partNumber=\(number)", body: bytes)
+            guard part.status.isSuccess else { return part }
+            let etag = part.requiredHeader("etag")
+            list += "<Part><PartNumber>\(number)</PartNumber><ETag>\(etag)</ETag></Part>"
+        }
+        return try await user.request(
+            "POST /\(path)?uploadId=\(id)", text: list + "</CompleteMultipartUpload>")
     }
 
     private static func uploadParts(
@@ -338,6 +347,61 @@ import Testing
         }
     }
 
+    @Test func `chunks without a destination share the room of a writable mount`() throws {
+        try APIClient.run { ada, ben in
+            try await ada.expect(204, "PATCH users/ben", ["quota_bytes": 1_000])
+            try await ada.call("PATCH", "/v1/users/ada", ["quota_bytes": 50_000])
+            let id = try await ada.expect(201, "POST folders", ["path": "ada/plans"]).string("id")
+            try await ada.grant("editor", on: id, to: "ben")
+            try await ben.accept(id)
+            for (path, status) in [
+                ("plans%20(ada)/a", Status.created), ("own", .insufficientStorage),
+            ] {
+                let response = try await Self.uploadChunks(
+                    to: path, as: ben, announcesDestination: false)
+                expectEqual(response.status, status)
+                try await ben.get("me").has(["drive": ["file_bytes": 0, "upload_bytes": 0]])
+            }
+            for status in [201, 507] {
+                let folder = "/remote.php/dav/uploads/ben/\(status)"
+                try await ben.expect(201, "MKCOL \(folder)")
+                try await ben.expect(status, "PUT \(folder)/1", body: Self.content)
+            }
+        }
+    }
+
+    @Test func `an upload can start again after its destination left the share`() throws {
+        try APIClient.run { ada, ben in
+            try await ada.create("ada/plans/a")
+            let id = try await ada.id("ada/plans")
+            try await ada.grant("editor", on: id, to: "ben")
+            try await ben.accept(id)
+            let folder = "/remote.php/dav/uploads/ben/u"
+            let headers = ["Destination": "/remote.php/dav/files/ben/plans%20(ada)/a"]
+            try await ben.expect(201, "MKCOL \(folder)", headers: headers)
+            try await ada.expect(
+                201, "MOVE /dav/ada/plans/a", headers: ["Destination": "/dav/ada/a"])
+            try await ben.expect(404, "PROPFIND \(folder)")
+            try await ben.expect(201, "MKCOL \(folder)", headers: headers)
+            try await ben.expect(201, "PUT \(folder)/1", body: Self.content)
+        }
+    }
+
+    @Test func `every block is known after an upload in unaligned parts`() throws {
+        try APIClient.run { _, ben in
+            let content = [UInt8].large(9 << 20)
+            _ = try await Self.uploadS3Parts(content.chunks(of: 5 << 20), to: "ben/a", as: ben)
+            _ = try await Self.uploadChunks(content.chunks(of: 3 << 20), to: "b", as: ben)
+            let blocks: [JSONValue] = content.chunks().map {
+                ["id": .text($0.sha256), "status": "uploaded"]
+            }
+            for path in ["ben/a", "ben/b"] {
+                let id = try await ben.id(path)
+                try await ben.expect(200, "PATCH /files/\(id)/chunks", ["chunks": .array(blocks)])
+            }
+        }
+    }
+
     @Test func `a body that exceeds the quota is refused before it ends`() throws {
         try APIClient.run { ada, ben in
             try await ada.expect(204, "PATCH users/ben", ["quota_bytes": 1_000])
@@ -348,6 +412,7 @@ import Testing
             let form = Array(Form.body(files: [("a", Self.content)]).dropLast(100))
             let table: [(APIClient, String, [String], [UInt8])] = [
                 (ben, "PUT content/ben/a", [long], []),
+                (ben, "PUT content/ben/a", ["Content-Length: \(256 << 10)"], []),
                 (ben, "PUT /ben/a", [long, "Expect: 100-continue"], []),
                 (ben, "PUT content/ben/a", [chunked], chunk),
                 (ben, "PUT /dav/ben/a", [chunked], chunk),

@@ -7,7 +7,11 @@ import Testing
     private func sent(
         _ chunks: KeyValuePairs<String, UInt64>, _ plan: ChunkPlan
     ) throws -> [ChunkPlan.Chunk] {
-        try chunks.map { ChunkPlan.Chunk(try #require(plan.number(of: $0.key)), size: $0.value) }
+        try chunks.map { name, size in
+            ChunkPlan.Chunk(
+                try #require(plan.number(of: name)), label: try #require(ChunkPlan.label(of: name)),
+                size: size)
+        }
     }
 
     private let plan = ChunkPlan(for: 25_000_000)

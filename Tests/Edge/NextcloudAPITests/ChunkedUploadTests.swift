@@ -29,6 +29,46 @@ import Testing
         }
     }
 
+    @Test func `chunks of 256 KiB can be named by offset`() throws {
+        try DAVClient.run(.nextcloud) { dora, _ in
+            let file = content(1_200_000)
+            try await dora.create(upload + "/")
+            for offset in stride(from: 0, to: file.count, by: 256 << 10) {
+                try await dora.expect(
+                    201, "PUT \(upload)/\(offset)", body: Array(file[offset...].prefix(256 << 10)))
+            }
+            try await dora.expect(201, Self.assemble, to: "a")
+            try await dora.expectFile("a", body: file)
+        }
+    }
+
+    @Test func `chunks with different names never share a part or swap places`() throws {
+        try DAVClient.run(.nextcloud) { dora, _ in
+            try await dora.create(upload + "/")
+            for (name, status) in [
+                (2, 201), (10_000, 400), (300_000, 201), (300_001, 412), (1, 412),
+            ] {
+                try await dora.expect(status, "PUT \(upload)/\(name)", "x")
+            }
+            try await dora.expect(400, Self.assemble, to: "a", headers: ["OC-Total-Length": "2"])
+        }
+    }
+
+    @Test func `assembling checks the announced length and an MD5`() throws {
+        try DAVClient.run(.nextcloud) { dora, _ in
+            try await dora.expect(201, "MKCOL \(upload)", headers: ["OC-Total-Length": "2"])
+            try await dora.expect(201, "PUT \(upload)/1", "a")
+            try await dora.expect(400, Self.assemble, to: "a")
+            try await dora.expect(201, "PUT \(upload)/2", "b")
+            let md5 = "187ef4436122d1cc2f40dc2b92f0eba0"
+            for (sum, status) in [(String(md5.reversed()), 400), (md5, 201)] {
+                try await dora.expect(
+                    status, Self.assemble, to: "a",
+                    headers: ["OC-Checksum": "MD5:\(sum)"])
+            }
+        }
+    }
+
     @Test func `chunks replace a locked file only once it is unlocked`() throws {
         try DAVClient.run(.nextcloud) { dora, _ in
             try await dora.create(upload + "/", upload + "/0")

@@ -8,7 +8,7 @@ import pytest
 
 from support.cluster import wait_for
 from support.sync_client import CONFLICT, Device, OwnCloudDevice
-from support.webdav import home
+from support.webdav import home, share, top_level
 
 
 def sync(*devices):
@@ -37,6 +37,24 @@ def test_nextcloudcmd_merges_the_edits_of_two_devices(user, tmp_path, rounds, la
     shutil.rmtree(one.folder / "folder 1")
     sync(one, two)
     assert one.contents() == two.contents() and "folder 1" not in two.paths()
+
+
+@pytest.mark.parametrize("size", [8_000_000, 25_000_000])
+def test_nextcloudcmd_is_held_to_the_quota_of_the_destination(cluster, user, tmp_path, size):
+    sender = cluster.add_user("--quota", "1000000")
+    device, content = Device(tmp_path, "device", sender), os.urandom(size)
+    os.utime(device.write("large", content), (1e9, 1e9))
+    assert not device.try_sync() and "exceeds the quota" in device.output()
+
+    user.send("POST", "folders", {"path": f"{user.name}/plans"}, status=201)
+    share(user, "plans", sender)
+    mount = f"plans ({user.name})"
+    wait_for("the share is mounted", lambda: mount in top_level(sender))
+    (device.folder / "large").unlink()
+    device.sync()
+    os.utime(device.write(f"{mount}/large", content), (1e9, 1e9))
+    device.sync()
+    assert user.send("GET", f"files?path={user.name}/plans/large")["size"] == size
 
 
 @pytest.mark.parametrize("kind, root", [

@@ -11,6 +11,8 @@ import Wire
     @Limit(CatalogLimits.checksumsPerObject) package let checksums: [ObjectChecksum]
     package let modified: Timestamp
     package internal(set) var content: PartContent
+    /// The client's name for the part, in an API where several names map to one number.
+    package var label: UInt64?
 }
 
 /// The location of a part's data.

@@ -59,6 +59,8 @@ import Wire
         /// takes parts of any size, which count against the quota as they arrive. Its `item` and
         /// `folder` are the item whose editors may send them.
         package var isOpenEnded = false
+        /// Whether an open-ended upload may be meant for any drive that its user has mounted.
+        package var isForAnyDrive = false
         /// Whether the client has named each chunk by its hash, and so can't resume an upload with
         /// another chunk size.
         package var namesChunks = false

@@ -15,6 +15,10 @@ import Wire
     @Limit(CatalogLimits.checksumsPerObject)
     package private(set) var checksums: [ObjectChecksum] = []
     package let source: PartSource
+    /// See `ManifestPart.label`.
+    package var label: UInt64?
+    /// What the drive's uploads may hold together even if that exceeds its quota.
+    package var creditBytes: UInt64 = 0
 
     @Wire package enum Outcome: CommandOutcome {
         @Tag(42) case partStored(revision: UInt64, at: Timestamp)
@@ -29,6 +33,7 @@ import Wire
         /// See `PutObject.Outcome.chunkMarkedForDeletion`.
         @Tag(128) case chunkMarkedForDeletion(ChunkName)
         /// The upload is itself implicit, so it can't contain another, or plans another size.
+        /// Or the part would replace the data of one with another label.
         @Tag(1) case malformed
     }
 
@@ -42,11 +47,17 @@ import Wire
         if let plan = file?.plan, !plan.isOpenEnded, plan.size(of: self.number) != self.size {
             return .malformed
         }
+        let key = Tables.parts[bucket, self.upload.id.manifest, self.number.rawValue]
+        if let label, let old = try entry.view.get(key), old.size > 0, old.label != label {
+            return .malformed
+        }
         let held = progress.heldBytes
         let willHold = try self.heldBytes(after: held, of: file, entry.view)
         let growth = Int64(clamping: willHold) - Int64(clamping: held)
         let replaced = file?.plan.isOpenEnded == true ? file?.item : nil
-        guard try entry.quotas.hasQuota(for: growth, in: open, replacing: replaced) else {
+        if try !entry.quotas.hasQuota(for: growth, in: open, replacing: replaced),
+            try !self.hasCredit(for: growth, entry)
+        {
             return .quotaExceeded
         }
         let content: PartContent
@@ -81,6 +92,15 @@ import Wire
         return .partStored(revision: progress.revision, at: entry.now)
     }
 
+    private func hasCredit(for growth: Int64, _ entry: OpenEntry) throws(StoreError) -> Bool {
+        guard self.creditBytes > 0, let tree = try entry.tree(of: self.upload.bucket) else {
+            return false
+        }
+        let buckets = try entry.view.bucketCharges(of: tree.name).totalBytes
+        return tree.drive.reservedBytes.adding(-Int64(clamping: buckets)).adding(growth)
+            <= self.creditBytes
+    }
+
     /// Returns the bytes that the upload will count against the quota with this part.
     private func heldBytes(after held: UInt64, of file: FileUpload?, _ view: CatalogView)
         throws(StoreError) -> UInt64
@@ -101,7 +121,7 @@ import Wire
         let replaced = try entry.view.get(key)
         let part = ManifestPart(
             number: self.number, size: self.size, etag: self.etag, sha256: self.sha256,
-            checksums: self.checksums, modified: entry.now, content: content)
+            checksums: self.checksums, modified: entry.now, content: content, label: self.label)
         entry.put(key, part)
         if let replaced { try entry.manifests.release(replaced.content, in: bucket) }
     }

@@ -29,10 +29,11 @@ package typealias UploadPage = ListPage<ListedUpload, MemberListStart<UploadID>>
     @Limit(32...32) package let sha256: [UInt8]?
     @Limit(CatalogLimits.checksumsPerObject) package let checksums: [ObjectChecksum]
     package let modified: Timestamp
+    package var label: UInt64?
 
     package init(_ part: ManifestPart) {
         self.init(
             number: part.number, size: part.size, etag: part.etag, sha256: part.sha256,
-            checksums: part.checksums, modified: part.modified)
+            checksums: part.checksums, modified: part.modified, label: part.label)
     }
 }

@@ -229,9 +229,14 @@ package struct FileUploads: Sendable {
 
     /// Stores a part of any size, which is cut off at the drive's free quota.
     ///
-    /// - Parameter label: The label of the upload's plan.
+    /// - Parameters:
+    ///   - partLabel: See `ManifestPart.label`.
+    ///   - label: The label of the upload's plan.
+    ///   - mounts: Other possible destinations. The drive's uploads may together hold as much as
+    ///     any of them can take.
     package func store(
-        _ part: PartNumber, of name: UploadName, label: String, _ source: any BodySource,
+        _ part: PartNumber, labeled partLabel: UInt64? = nil, of name: UploadName, label: String,
+        mounts: [DriveItem] = [], _ source: any BodySource,
         declared: DeclaredBody, by subject: Subject, on loop: any EventLoop, deadline: Instant
     ) async throws -> ObjectETag {
         let upload = try await self.upload(name, label: label, of: subject, deadline: deadline)
@@ -239,9 +244,19 @@ package struct FileUploads: Sendable {
         let target = DriveAccess.Upload(
             to: ItemPath(from: upload.item), in: name.bucket, by: subject)
         let free = try await self.drives.quotaBytes(for: target, deadline: deadline)
+        let credits = await DriveAccess.concurrently(free == .max ? [] : mounts) {
+            mount -> UInt64 in
+            let there = DriveAccess.Upload(
+                to: ItemPath(from: mount.number), in: mount.drive, by: subject)
+            let drive = self.drives.drive(mount.drive, for: subject, deadline: deadline)
+            guard try await drive.refusalOfUpload(to: there.path) == nil else { return 0 }
+            return try await self.drives.quotaBytes(for: there, deadline: deadline)
+        }
+        // An unavailable drive must not stop uploads to the others.
+        let credit = credits.compactMap { try? $0.get() }.max() ?? 0
         return try await self.drives.objects.putPart(
             part, of: name.id, of: OpenFileUpload.key, in: name.bucket, source, declared: declared,
-            freeBytes: free, on: loop, deadline: deadline
+            freeBytes: free, creditBytes: credit, label: partLabel, on: loop, deadline: deadline
         ).etag
     }
 
@@ -253,6 +268,7 @@ package struct FileUploads: Sendable {
         on loop: any EventLoop
     ) async throws -> LocatedItem {
         let (table, drive) = (try parts.table(), parts.name.bucket)
+        let sender = LiveSubject(target.subject, self.drives)
         // Hashing may read gigabytes. The parts count against the quota already.
         var unsized = target
         unsized.declared.sizeBytes = nil
@@ -260,12 +276,15 @@ package struct FileUploads: Sendable {
         let blocks = FileBlocks(try await parts.read(from: self.drives.objects, on: loop))
         var details = target.details
         details.contentHash = try await blocks.contentHash(maxReads: SpanningBlocks.maxCount)
+        let hasCRC = checksums.contains { $0.algorithm == .crc32 }
         let file = NewFile(
             size: table.sizeBytes, etag: .combining(parts.kept),
-            checksums: parts.checksums + checksums, attributes: target.attributes, details: details)
+            checksums: checksums + (hasCRC ? [] : parts.checksums), attributes: target.attributes,
+            details: details)
+        let subject = try await sender.current(deadline: self.drives.objects.callDeadline)
         var put = PutFile(
             file, .upload(parts.name.id, revision: parts.revision, table, leftOut: parts.leftOut),
-            to: target.path, in: drive, by: target.subject, missingFolders: target.missingFolders,
+            to: target.path, in: drive, by: subject, missingFolders: target.missingFolders,
             precondition: target.precondition)
         put.blocks = blocks.spanning
         return try await self.drives.commit(
@@ -336,10 +355,12 @@ extension FileUpload.Plan {
     ///
     /// - Parameters:
     ///   - label: The name by which the client's later requests refer to the upload.
+    ///   - sizeBytes: The size that the client has announced, or 0. It isn't enforced.
     ///   - chunkBytes: The smallest chunk that the API expects. It isn't enforced.
-    package init(label: String, chunkBytes: UInt64 = 1) {
+    package init(label: String, sizeBytes: UInt64 = 0, chunkBytes: UInt64 = 1) {
         self.init(
-            sizeBytes: 0, chunkBytes: chunkBytes, fingerprint: SHA256.hash(Array(label.utf8)),
+            sizeBytes: min(sizeBytes, CatalogLimits.objectBytes), chunkBytes: chunkBytes,
+            fingerprint: SHA256.hash(Array(label.utf8)),
             isOpenEnded: true)
     }
 

@@ -1,4 +1,5 @@
 import Catalog
+import Cryptography
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -10,6 +11,16 @@ import WebDAV
 extension ChunkedUploads {
     /// Assembles the chunks into the file at `Destination`.
     func complete(_ folder: Folder) async throws {
+        do {
+            try await self.assemble(folder)
+        } catch DriveRefusal.quotaExceeded where folder.announced.isForAnyDrive {
+            // The chunks may exceed the user's own quota, and would block all their writes.
+            try? await self.abort(folder)
+            throw DriveRefusal.quotaExceeded
+        }
+    }
+
+    private func assemble(_ folder: Folder) async throws {
         let target = try await self.request.prepareForFile(
             at: self.request.target(CopyMoveMethods.destination(self.request)))
         guard target.item?.isFolder != true else { throw DAVProblem(DriveRefusal.nameTaken) }
@@ -21,8 +32,9 @@ extension ChunkedUploads {
         let precondition = try self.request.precondition(forBytesAt: target)
         let sums = try ClientChecksums(self.request.head.headers)
         var parts = try await self.parts(of: folder)
-        guard let chunks = folder.plan.file(of: parts.kept.map(\.chunk), size: self.declaredSize)
-        else {
+        let size =
+            self.declaredSize ?? (folder.announced.sizeBytes > 0 ? folder.announced.sizeBytes : nil)
+        guard let chunks = folder.plan.file(of: parts.kept.map(\.chunk), size: size) else {
             throw DAVProblem.malformed("Some chunks of the file are missing")
         }
         parts.keep(only: chunks.map(\.number))
@@ -30,13 +42,20 @@ extension ChunkedUploads {
         file.details.modifiedNanoseconds = try FileMethods.modified(self.request.head.headers)
         file.precondition = precondition
         file.declared.sizeBytes = chunks.reduce(0) { $0 + $1.size }
+        file.declared.md5 = sums.md5
         let loop = self.request.exchange.loop
         let source = ObjectBody(try await parts.read(from: self.request.drives.objects, on: loop))
         let body = SHA1Body(source, expected: sums.sha1)
         let located: LocatedItem
         if target.drive == folder.upload.bucket {
-            // No edge has seen the whole file, so its SHA-1 is verified by reading it back.
-            while sums.sha1 != nil, try await !body.next(upTo: Self.readBytes).isEmpty {}
+            // No edge has seen the whole file, so its checksums are verified by reading it back.
+            var md5 = MD5Digest()
+            while sums.sha1 != nil || sums.md5 != nil {
+                let bytes = try await body.next(upTo: Self.readBytes)
+                if bytes.isEmpty { break }
+                if sums.md5 != nil { md5.update(bytes) }
+            }
+            if let sum = sums.md5, sum != md5.finish() { throw ClientChecksums.mismatch }
             located = try await self.uploads.complete(
                 parts, as: file, checksums: body.verifiedChecksums, on: loop)
         } else {

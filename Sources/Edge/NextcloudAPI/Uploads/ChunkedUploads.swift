@@ -15,7 +15,7 @@ import WebDAV
 ///
 /// Chunks count against the quota of the drive that has the upload. That is the drive of the
 /// destination if `MKCOL` names one, and otherwise the user's. A file at that destination counts
-/// as free space.
+/// as free space. Without a destination, chunks may exceed the user's quota if a mount has room.
 struct ChunkedUploads {
     /// The virtual file that represents the concatenated chunks.
     private static let wholeFile = ".file"
@@ -23,7 +23,10 @@ struct ChunkedUploads {
     struct Folder {
         let name: String
         let upload: UploadName
-        let plan: ChunkPlan
+        /// What `MKCOL` said about the file.
+        let announced: FileUpload.Plan
+
+        var plan: ChunkPlan { ChunkPlan(unit: self.announced.chunkBytes) }
     }
 
     let request: DAVRequest
@@ -46,9 +49,14 @@ struct ChunkedUploads {
         }
         switch (self.request.head.method.description, chunk) {
         case ("MKCOL", nil): try await self.open(folder)
-        case ("PROPFIND", nil): try await self.list(try await self.find(folder))
+        case ("PROPFIND", nil):
+            guard let found = try await self.resumable(folder) else { throw Self.noFolder }
+            try await self.list(found)
         case ("DELETE", nil): try await self.cancel(try await self.find(folder))
-        case ("PUT", let chunk?): try await self.store(chunk, in: try await self.find(folder))
+        case ("PUT", let chunk?):
+            try await self.request.discardingRefusedBody {
+                try await self.store(chunk, in: try await self.find(folder))
+            }
         case ("DELETE", let chunk?): try await self.delete(chunk, in: try await self.find(folder))
         case ("MOVE", Self.wholeFile): try await self.complete(try await self.find(folder))
         default:
@@ -73,7 +81,7 @@ struct ChunkedUploads {
                 return all.first { $0.plan.has(label: name) }.map {
                     Folder(
                         name: name, upload: UploadName(bucket: drive, id: $0.id),
-                        plan: ChunkPlan(unit: $0.plan.chunkBytes))
+                        announced: $0.plan)
                 }
             } catch DriveRefusal.noSuchDrive { return nil }
         }
@@ -93,6 +101,21 @@ struct ChunkedUploads {
         return folder
     }
 
+    /// Returns a folder that still accepts chunks. If its destination has moved out of the user's
+    /// reach, it is deleted, so that the client starts again.
+    private func resumable(_ name: String) async throws -> Folder? {
+        guard let folder = try await self.known(name) else { return nil }
+        do {
+            _ = try await self.uploads.upload(
+                folder.upload, label: name, of: self.request.subject,
+                deadline: self.request.deadline)
+            return folder
+        } catch DriveRefusal.noSuchUpload, DriveRefusal.forbidden {
+            try await self.abort(folder)
+            return nil
+        }
+    }
+
     /// The declared size of the whole file in bytes, if any.
     var declaredSize: UInt64? {
         self.request.head.headers.nonEmptyText("oc-total-length").flatMap { UInt64($0) }
@@ -105,8 +128,12 @@ struct ChunkedUploads {
     }
 
     private func open(_ name: String) async throws {
-        guard try await self.known(name) == nil else { throw DAVProblem(DriveRefusal.nameTaken) }
+        guard try await self.resumable(name) == nil else {
+            throw DAVProblem(DriveRefusal.nameTaken)
+        }
         let unit = ChunkPlan(for: self.declaredSize ?? self.assumedSize).unit
+        var plan = FileUpload.Plan(label: name, sizeBytes: self.declaredSize ?? 0, chunkBytes: unit)
+        plan.isForAnyDrive = !self.request.head.headers.contains("destination")
         var item = DriveItem(.root, in: self.request.user.drive)
         // `Destination` is only a hint here. `MOVE` reports what is wrong with it.
         if let path = try? await CopyMoveMethods.destination(self.request),
@@ -117,7 +144,7 @@ struct ChunkedUploads {
             item = DriveItem(located.item.number, in: target.drive)
         }
         _ = try await self.uploads.open(
-            FileUpload.Plan(label: name, chunkBytes: unit), to: ItemPath(from: item.number),
+            plan, to: ItemPath(from: item.number),
             in: item.drive, by: self.request.subject, createsParents: false,
             deadline: self.request.deadline)
         await self.request.respond(.created)
@@ -171,15 +198,20 @@ struct ChunkedUploads {
     private func put(
         _ body: SHA1Body, _ declared: DeclaredBody, as name: String, in folder: Folder
     ) async throws -> ObjectETag {
-        guard let number = folder.plan.number(of: name) else {
-            throw DAVProblem.malformed(
-                "Name each chunk by its number, offset or range. Chunks must have at least "
-                    + "\(folder.plan.unit) bytes, and the file at most 10,000 times that")
-        }
-        return try await self.uploads.store(
-            number, of: folder.upload, label: folder.name, body, declared: declared,
-            by: self.request.subject,
-            on: self.request.exchange.loop, deadline: self.request.deadline)
+        let rule =
+            "Name each chunk by its number, offset or range. Chunks must have at least "
+            + "\(folder.plan.unit) bytes, and the file at most 10,000 times that"
+        guard let number = folder.plan.number(of: name) else { throw DAVProblem.malformed(rule) }
+        let (subject, deadline) = (self.request.subject, self.request.deadline)
+        let mounts =
+            folder.announced.isForAnyDrive
+            ? try? await self.request.mounts.list(of: subject, deadline: deadline) : nil
+        do {
+            return try await self.uploads.store(
+                number, labeled: ChunkPlan.label(of: name), of: folder.upload, label: folder.name,
+                mounts: mounts?.items.map(\.item) ?? [], body, declared: declared, by: subject,
+                on: self.request.exchange.loop, deadline: deadline)
+        } catch AccessError.preconditionFailed { throw DAVProblem(.preconditionFailed, rule) }
     }
 
     func parts(of folder: Folder) async throws -> UploadParts {
@@ -190,5 +222,7 @@ struct ChunkedUploads {
 }
 
 extension ListedPart {
-    var chunk: ChunkPlan.Chunk { ChunkPlan.Chunk(self.number, size: self.size) }
+    var chunk: ChunkPlan.Chunk {
+        ChunkPlan.Chunk(self.number, label: self.label ?? 0, size: self.size)
+    }
 }

@@ -68,10 +68,14 @@ package final class FileBlocks {
         }
     }
 
-    /// Returns the recorded SHA-256s among the first `maxBlocks` blocks.
+    /// Returns the recorded SHA-256s among the first `maxBlocks` blocks. The last block is read if
+    /// it has none, since it may end in the chunk that has its predecessor's digest.
     package func recordedHashes() async throws -> [[UInt8]] {
-        try await self.page(of: 0..<min(self.count, Self.maxBlocks), maxReads: .max)
-            .compactMap { $0 }
+        var page = try await self.page(of: 0..<min(self.count, Self.maxBlocks), maxReads: .max)
+        if page.count > 1, page[page.count - 1] == nil {
+            page.append(try await self.completing([nil], from: page.count - 1))
+        }
+        return page.compactMap { $0 }
     }
 
     private func digest(of index: Int) async throws -> BlockDigest? {
@@ -97,7 +101,7 @@ package final class FileBlocks {
 
     /// Returns the file's content hash, or `nil` if that takes more than `maxBlocks` blocks or
     /// `maxReads` reads.
-    package func contentHash(maxReads: Int = FileBlocks.maxReadBlocks) async throws -> [UInt8]? {
+    package func contentHash(maxReads: Int) async throws -> [UInt8]? {
         guard self.count <= Self.maxBlocks else { return nil }
         let page = try await self.page(of: 0..<self.count, maxReads: maxReads)
         guard page.count == self.count else { return nil }

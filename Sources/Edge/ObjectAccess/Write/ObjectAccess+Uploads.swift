@@ -81,12 +81,15 @@ extension ObjectAccess {
     /// - Parameters:
     ///   - chunks: See `PutOptions.declaredChunks`.
     ///   - freeBytes: The free quota, if it is known. A body that can't fit is cut off.
+    ///   - creditBytes: See `PutPart.creditBytes`.
+    ///   - label: See `ManifestPart.label`. A conflict throws `.preconditionFailed`.
     ///   - didRead: Receives the body's SHA-256 once the source is used up, before the commit.
     /// - Throws: `.noSuchUpload` if the upload isn't open, or the errors of `put`.
     package func putPart(
         _ number: PartNumber, of id: UploadID, of key: ObjectKey, in bucket: BucketName,
         _ source: any BodySource, declared: DeclaredBody, chunks: [DeclaredChunk] = [],
-        freeBytes: UInt64? = nil, on loop: any EventLoop, deadline: Instant,
+        freeBytes: UInt64? = nil, creditBytes: UInt64 = 0, label: UInt64? = nil,
+        on loop: any EventLoop, deadline: Instant,
         didRead: ([UInt8]?) -> Void = { _ in }
     ) async throws -> StoredPart {
         try self.bodies.checkSize(declared)
@@ -98,7 +101,8 @@ extension ObjectAccess {
             throw AccessError.noSuchUpload
         }
         // The part may replace one that the upload holds.
-        let quotaBytes = min(freeBytes ?? .max, .max - progress.heldBytes) + progress.heldBytes
+        let quotaBytes = max(
+            creditBytes, min(freeBytes ?? .max, .max - progress.heldBytes) + progress.heldBytes)
         guard declared.sizeBytes ?? 0 <= quotaBytes else { throw AccessError.quotaExceeded }
         let open = try await self.buckets.open(bucket, deadline: deadline)
         let destination = BodyDestination(
@@ -110,7 +114,11 @@ extension ObjectAccess {
             PutPart(
                 upload: UploadName(bucket: bucket, id: id), number: number, size: body.sizeBytes,
                 etag: body.etag, sha256: body.sha256, checksums: body.checksums,
-                source: source)
+                source: source, label: label, creditBytes: creditBytes)
+        }
+        func time(of outcome: PutPart.Outcome) throws -> Timestamp {
+            if case .malformed = outcome, label != nil { throw AccessError.preconditionFailed }
+            return try self.partTime(of: outcome, in: open)
         }
         let modified: Timestamp
         switch body.content {
@@ -118,12 +126,12 @@ extension ObjectAccess {
             let outcome = try await self.bodies.submit(
                 referencing: row, in: open, on: loop, deadline: body.commitDeadline
             ) { part(.content($0)) }
-            modified = try self.partTime(of: outcome, in: open)
+            modified = try time(of: outcome)
         case .upload(let upload):
             let source = PartSource.upload(upload.name.id, revision: upload.revision, upload.parts)
             modified = try await self.bodies.submit(
                 part(source), referencing: upload, on: loop, deadline: body.commitDeadline
-            ) { outcome in try self.partTime(of: outcome, in: open) }
+            ) { outcome in try time(of: outcome) }
         }
         self.counters.writes.partsPut.add()
         self.counters.writes.bytesPut.add(body.sizeBytes)

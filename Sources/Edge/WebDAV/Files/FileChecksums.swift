@@ -26,7 +26,7 @@ package struct ClientChecksums {
     package private(set) var md5: [UInt8]?
 
     /// Sync clients retry the upload when they receive exactly this message.
-    static let mismatch = DAVProblem.malformed(
+    package static let mismatch = DAVProblem.malformed(
         "The computed checksum does not match the one received from the client.")
 
     /// Parses `Content-MD5` and `OC-Checksum`.
