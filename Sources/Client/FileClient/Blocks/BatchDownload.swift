@@ -71,8 +71,9 @@ struct BatchDownload: Sendable {
                 restoreGeneration: wanted.first?.remote.restoreGeneration, about: self.subject,
                 through: self.client.edges,
                 &attempts)
-            for _ in wanted {
-                guard let result = try await response.smallFile() else { break }
+            for file in wanted {
+                let maxBytes = max(file.sizeBytes, UInt64(RemoteFolder.maxSmallFileBytes))
+                guard let result = try await response.file(maxBytes: maxBytes) else { break }
                 results.append(result)
                 attempts.progressed()
             }

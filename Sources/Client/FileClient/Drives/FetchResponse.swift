@@ -41,10 +41,10 @@ final class FetchResponse {
     }
 
     /// Reads the next file into memory.
-    func smallFile() async throws(FileClientError) -> Result<[UInt8], EdgeRefusal>? {
+    func file(maxBytes: UInt64) async throws(FileClientError) -> Result<[UInt8], EdgeRefusal>? {
         guard let line = try await self.line() else { return nil }
         guard case .success(let file) = line else { return line.map { _ in [] } }
-        guard file.length <= RemoteFolder.maxSmallFileBytes else { throw self.malformed() }
+        guard file.length <= maxBytes else { throw self.malformed() }
         let length = Int(file.length)
         var content: [UInt8] = []
         content.reserveCapacity(length)
