@@ -121,9 +121,11 @@ struct ChunkedUploads {
         self.request.head.headers.nonEmptyText("oc-total-length").flatMap { UInt64($0) }
     }
 
-    /// The file size to plan for if the client states none. rclone names its chunks by byte range.
+    /// The file size to plan for if the client declares none. rclone names its chunks by byte
+    /// range. So do some of Nextcloud's apps, whose chunks have at least 1 MB.
     private var assumedSize: UInt64? {
         let agent = self.request.head.headers.text("user-agent") ?? ""
+        if agent.hasBytePrefix("Mozilla/") { return 9_999_000_000 }
         return agent.hasBytePrefix("rclone/") ? 50_000_000_000 : nil
     }
 
