@@ -7,8 +7,8 @@ struct SizeTests {
     private static let storedProperties = 25
     /// The lines of code that each layer may have. A commit that raises one says why.
     private static let lineBudgets = [
-        "C": 2_650, "Base": 3_950, "Core": 41_300, "Runtime": 14_700, "Cluster": 18_400,
-        "Web": 11_900, "Edge": 42_800, "Client": 19_250, "Programs": 14_750, "Testing": 22_050,
+        "C": 2_650, "Base": 3_950, "Core": 40_200, "Runtime": 14_700, "Cluster": 18_150,
+        "Web": 11_900, "Edge": 41_950, "Client": 18_700, "Programs": 14_650, "Testing": 21_650,
     ]
 
     private static let modifiers =
