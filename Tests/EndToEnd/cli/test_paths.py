@@ -156,8 +156,8 @@ def test_no_command_takes_a_mistyped_word_for_an_empty_result(ada, notes):
 def test_a_folder_is_not_moved_into_itself_under_another_spelling(ada):
     source = create_tree(ada.home / "source")
     ada.run("put", "source/.")
-    for words in ("dir/.", "DIR"), ("dir", "DIR/sub/in"):
-        assert "itself" in ada.attempt("mv", "--exclude", "q", *words).stderr
+    for *words, reason in ("dir/.", "DIR", "the same"), ("dir", "DIR/sub/in", "itself"):
+        assert reason in ada.attempt("mv", "--exclude", "q", *words).stderr
     ada.run("get", ".", "result")
     assert snapshot(ada.home / "result") == snapshot(source)
     assert "no files" not in ada.stderr(0, "get", "dir/empty", "empty")

@@ -39,7 +39,7 @@ package struct DriveCopy: Sendable {
         let present = changesCase ? nil : try await self.drives.file(at: path)
         guard present?.id != file.id else { throw .copyOntoItself(item.path) }
         let plan = CopyPlan(from: item.path, to: path)
-        guard !file.isFolder || !plan.isIntoItself else {
+        guard changesCase || !file.isFolder || !plan.isIntoItself else {
             throw .copyIntoItself(item.path, into: path)
         }
         let merges = file.isFolder && present?.isFolder == true
