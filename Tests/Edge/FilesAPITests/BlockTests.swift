@@ -25,9 +25,7 @@ import Testing
     }
 
     @Test(arguments: [5 << 20, 8 << 20])
-    func `a file from S3 has hashes, and keeps the blocks that its parts didn't split`(
-        partBytes: Int
-    ) throws {
+    func `a file from S3 has hashes, and its blocks can be kept`(partBytes: Int) throws {
         try APIClient.run { _, ben in
             let file = try await ben.putMultipart("ben/a", Self.content.chunks(of: partBytes))
             file.has(["content_hash": .text(Self.content.contentHash)])
@@ -35,8 +33,12 @@ import Testing
                 "blocks": Self.hashes(Self.content), "next_offset": .null,
                 "size": .integer(Self.content.count), "version_id": file.value("version_id"),
             ])
-            try await ben.expect(201, "POST uploads", Self.plan(Self.content + [1], over: file))
-                .has(["missing": [[partBytes == 8 << 20 ? 3 : 2, 3]], "file": .null])
+            let content = Self.content + [1]
+            let upload = try await ben.expect(201, "POST uploads", Self.plan(content, over: file))
+            upload.has(["missing": [[3, 3]], "file": .null])
+            try await ben.expect(
+                200, "PUT uploads/\(upload.string("id"))/chunks/3", body: content.chunks()[2])
+            expectTrue(try await ben.get("content/ben/a").body == content)
         }
     }
 

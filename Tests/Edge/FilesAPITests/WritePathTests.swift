@@ -347,7 +347,7 @@ import Testing
         }
     }
 
-    @Test func `chunks without a destination share the room of a writable mount`() throws {
+    @Test func `chunks without a destination share the quota of a writable mount`() throws {
         try APIClient.run { ada, ben in
             try await ada.expect(204, "PATCH users/ben", ["quota_bytes": 1_000])
             try await ada.call("PATCH", "/v1/users/ada", ["quota_bytes": 50_000])

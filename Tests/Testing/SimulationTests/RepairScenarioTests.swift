@@ -143,8 +143,12 @@ extension RepairScenarioTests {
         try Testbed(seed: 81, settings).run(within: .seconds(900)) { testbed in
             let objects = try await testbed.putLarge(60)
             let held = try await testbed.inventories()
-            let left = held[3].union(held[4])
-            let victim = testbed.cluster.machines.prefix(3)
+            // The survivors are the two stores that have the fewest chunks between them.
+            let pairs = held.indices.flatMap { one in (0..<one).map { [one, $0] } }
+            let chunks = { (pair: [Int]) in held[pair[0]].union(held[pair[1]]) }
+            let survivors = pairs.min { chunks($0).count < chunks($1).count } ?? []
+            let left = chunks(survivors)
+            let victim = held.indices.filter { !survivors.contains($0) }.map { testbed[$0] }
             for machine in victim { machine.crash() }
             for machine in victim {
                 for path in machine.disk.filePaths where path.hasSuffix(".segment") {
@@ -161,8 +165,7 @@ extension RepairScenarioTests {
             while testbed.pendingCopies > 0, testbed.simulator.now < end {
                 try await testbed.simulator.loop.sleep(for: .seconds(1))
             }
-            testbed[3].crash()
-            testbed[4].crash()
+            for index in survivors { testbed[index].crash() }
             try await testbed.expect(whole)
         }
     }

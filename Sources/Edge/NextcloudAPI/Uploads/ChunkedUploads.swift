@@ -15,7 +15,7 @@ import WebDAV
 ///
 /// Chunks count against the quota of the drive that has the upload. That is the drive of the
 /// destination if `MKCOL` names one, and otherwise the user's. A file at that destination counts
-/// as free space. Without a destination, chunks may exceed the user's quota if a mount has room.
+/// as free space. Without a destination, chunks may also use the free space of a mount.
 struct ChunkedUploads {
     /// The virtual file that represents the concatenated chunks.
     private static let wholeFile = ".file"
