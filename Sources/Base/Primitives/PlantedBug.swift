@@ -36,6 +36,8 @@ package enum PlantedBug: UInt32, CaseIterable, Sendable {
     case ignoreLock
     /// Followers never time out while they know a leader. It violates only liveness.
     case waitForSilentLeader
+    /// Shared resources are first come, first served.
+    case ignoreTenants
 
     /// Whether the bug is switched on. Always `false` outside the simulator.
     package var isPlanted: Bool { holdfast_hook_is_on(self.rawValue) }

@@ -12,12 +12,12 @@ import Synchronization
 final class RequestMemory {
     /// The budgets that all requests of an edge share.
     struct Budgets: Sendable {
-        fileprivate let bodies: FairBudget
-        fileprivate let work: FairBudget
+        fileprivate let bodies: UserBudget
+        fileprivate let work: UserBudget
 
         init(eachBytes: Int) {
-            self.bodies = FairBudget(totalBytes: eachBytes)
-            self.work = FairBudget(totalBytes: eachBytes)
+            self.bodies = UserBudget(totalBytes: eachBytes)
+            self.work = UserBudget(totalBytes: eachBytes)
         }
     }
 
@@ -31,7 +31,7 @@ final class RequestMemory {
 
     private let budgets: Budgets
     private let exchange: APIExchange
-    private var reservations: [FairBudget.Reservation] = []
+    private var reservations: [UserBudget.Reservation] = []
 
     init(_ budgets: Budgets, for exchange: APIExchange) {
         self.budgets = budgets
@@ -59,7 +59,7 @@ final class RequestMemory {
     }
 
     private func reserve(
-        _ sizeBytes: Int, from budget: FairBudget, by user: UserName
+        _ sizeBytes: Int, from budget: UserBudget, by user: UserName
     ) async throws {
         let loop = self.exchange.loop
         guard
@@ -78,29 +78,29 @@ final class RequestMemory {
 }
 
 /// A memory budget of which each user can hold only a quarter, or enough for the largest request.
-private final class FairBudget: Sendable {
+private final class UserBudget: Sendable {
     private static let minShareBytes = 48 << 20
 
     struct Reservation {
-        let budget: FairBudget
+        let budget: UserBudget
         let user: UserName
-        let share: ByteBudget
-        var ofShare: ByteBudget.Ticket?
-        var ofTotal: ByteBudget.Ticket?
+        let share: FairBudget
+        var ofShare: FairBudget.Ticket?
+        var ofTotal: FairBudget.Ticket?
     }
 
     private struct Share {
-        let budget: ByteBudget
+        let budget: FairBudget
         /// The reservations that are held or awaited. The share is dropped with the last one.
         var reservationCount = 0
     }
 
-    private let total: ByteBudget
+    private let total: FairBudget
     private let shareBytes: Int
     private let shares = Mutex<[UserName: Share]>([:])
 
     init(totalBytes: Int) {
-        self.total = ByteBudget(limitBytes: totalBytes)
+        self.total = FairBudget(capacity: totalBytes)
         self.shareBytes = max(totalBytes / 4, Self.minShareBytes)
     }
 
@@ -110,7 +110,7 @@ private final class FairBudget: Sendable {
         _ sizeBytes: Int, for user: UserName, on loop: any EventLoop, by deadline: Instant
     ) async -> Reservation? {
         let share = self.shares.withLock { shares in
-            var share = shares[user] ?? Share(budget: ByteBudget(limitBytes: self.shareBytes))
+            var share = shares[user] ?? Share(budget: FairBudget(capacity: self.shareBytes))
             share.reservationCount += 1
             shares[user] = share
             return share.budget

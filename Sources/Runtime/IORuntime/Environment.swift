@@ -108,9 +108,15 @@ extension EventLoop {
     ///
     /// Always use this instead of `Task`. Other tasks run on the global pool, which escapes the
     /// simulator and costs two thread switches per wakeup.
+    ///
+    /// - Parameter context: On whose behalf the task works.
     @discardableResult
-    package func spawn(_ work: @escaping @Sendable () async -> Void) -> SpawnedTask {
-        SpawnedTask(task: Task(executorPreference: self) { await work() })
+    package func spawn(
+        for context: TenantContext = .system, _ work: @escaping @Sendable () async -> Void
+    ) -> SpawnedTask {
+        let start = { SpawnedTask(task: Task(executorPreference: self) { await work() }) }
+        if context === TenantContext.current { return start() }
+        return TenantContext.$current.withValue(context, operation: start)
     }
 }
 

@@ -19,11 +19,19 @@ package final class OneShot<Value: Sendable>: Sendable {
 
     /// Waits for the value, and returns `nil` on timeout or cancellation. Call it only once.
     ///
-    /// - Parameter loop: The caller's loop.
-    package func receive(on loop: any EventLoop, by deadline: Instant) async -> Value? {
+    /// - Parameters:
+    ///   - loop: The caller's loop.
+    ///   - isAbandoned: Ends the wait early. It is asked after each `interval`.
+    package func receive(
+        on loop: any EventLoop, by deadline: Instant, checkingEvery interval: Duration? = nil,
+        unless isAbandoned: @escaping @Sendable () -> Bool = { false }
+    ) async -> Value? {
         if case .closed(let value) = self.state.withLock({ $0 }) { return value }
         let timer = loop.spawn {
-            do { try await loop.sleep(for: deadline - loop.now) } catch { return }
+            repeat {
+                let rest = deadline - loop.now
+                do { try await loop.sleep(for: min(rest, interval ?? rest)) } catch { return }
+            } while loop.now < deadline && !isAbandoned()
             self.close(with: nil)
         }
         defer { timer.cancel() }

@@ -5,7 +5,7 @@ import Wire
 extension CallClient {
     /// Handles a frame from the server. Frames of abandoned calls are ignored.
     mutating func receive(
-        _ frame: Frame, now: Instant, budget: ByteBudget, into effects: inout ClientEffects
+        _ frame: Frame, now: Instant, budget: FairBudget, into effects: inout ClientEffects
     ) throws(PeerLinkError) {
         switch frame.kind {
         case .responseHead: try self.receiveHead(frame, budget: budget, into: &effects)
@@ -29,7 +29,7 @@ extension CallClient {
     }
 
     private mutating func receiveHead(
-        _ frame: Frame, budget: ByteBudget, into effects: inout ClientEffects
+        _ frame: Frame, budget: FairBudget, into effects: inout ClientEffects
     ) throws(PeerLinkError) {
         guard let call = self.calls[frame.call] else { return }
         guard call.response == nil else { throw .unexpected(frame.kind) }
@@ -81,7 +81,7 @@ extension CallClient {
     ///
     /// - Returns: False if the call has ended, in which case the claim must be released.
     mutating func granted(
-        _ ticket: ByteBudget.Ticket, to id: UInt64, into effects: inout ClientEffects
+        _ ticket: FairBudget.Ticket, to id: UInt64, into effects: inout ClientEffects
     ) -> Bool {
         guard self.calls[id]?.response?.ticket == ticket else { return false }
         self.calls[id]?.response?.hasCredit = true

@@ -12,8 +12,8 @@ struct ClientEffects {
     var dial = false
     /// The time at which to call `deadlinePassed`.
     var armDeadline: Instant?
-    var claims: [(ticket: ByteBudget.Ticket, sizeBytes: Int, call: UInt64)] = []
-    var releases: [ByteBudget.Ticket] = []
+    var claims: [(ticket: FairBudget.Ticket, sizeBytes: Int, call: UInt64)] = []
+    var releases: [FairBudget.Ticket] = []
     var finished: [(caller: CallContinuation, result: CallResult)] = []
 }
 
@@ -57,7 +57,7 @@ struct CallClient: Sendable {
         var head: [UInt8]
         var body: [[UInt8]] = []
         var missingBytes: Int
-        var ticket: ByteBudget.Ticket?
+        var ticket: FairBudget.Ticket?
         /// Whether the body may be sent. Parts that arrive earlier violate the protocol.
         var hasCredit: Bool
     }

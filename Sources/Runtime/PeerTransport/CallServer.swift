@@ -5,8 +5,8 @@ import Wire
 /// The actions that a `CallServer` requests. They are performed outside its lock, in this order.
 struct ServerEffects {
     var wakeWriter: UnsafeContinuation<Void, Never>?
-    var claims: [(ticket: ByteBudget.Ticket, sizeBytes: Int, call: UInt64)] = []
-    var releases: [ByteBudget.Ticket] = []
+    var claims: [(ticket: FairBudget.Ticket, sizeBytes: Int, call: UInt64)] = []
+    var releases: [FairBudget.Ticket] = []
     var cancels: [SpawnedTask] = []
     var messages: [(kind: UInt16, bytes: [UInt8])] = []
     var starts: [(call: UInt64, request: PeerRequest)] = []
@@ -22,7 +22,7 @@ struct CallServer: Sendable {
         var body: [[UInt8]] = []
         var missingBytes: Int
         let eagerBytes: Int
-        let ticket: ByteBudget.Ticket?
+        let ticket: FairBudget.Ticket?
         /// Whether the body may be sent. Parts that arrive earlier violate the protocol.
         var hasCredit: Bool
     }
@@ -31,7 +31,7 @@ struct CallServer: Sendable {
         /// The responder's task, or `nil` until it has been spawned.
         var task: SpawnedTask?
         let eagerBytes: Int
-        let ticket: ByteBudget.Ticket?
+        let ticket: FairBudget.Ticket?
     }
 
     private let limits: PeerLimits
@@ -58,7 +58,7 @@ struct CallServer: Sendable {
 
     /// Handles a frame from the client.
     mutating func receive(
-        _ frame: Frame, now: Instant, budget: ByteBudget, into effects: inout ServerEffects
+        _ frame: Frame, now: Instant, budget: FairBudget, into effects: inout ServerEffects
     ) throws(PeerLinkError) {
         switch frame.kind {
         case .requestHead: try self.receiveHead(frame, now: now, budget: budget, into: &effects)
@@ -76,7 +76,7 @@ struct CallServer: Sendable {
     }
 
     private mutating func receiveHead(
-        _ frame: Frame, now: Instant, budget: ByteBudget, into effects: inout ServerEffects
+        _ frame: Frame, now: Instant, budget: FairBudget, into effects: inout ServerEffects
     ) throws(PeerLinkError) {
         let id = frame.call
         guard self.incoming[id] == nil, self.running[id] == nil else {
@@ -178,7 +178,7 @@ struct CallServer: Sendable {
     ///
     /// - Returns: False if the call has ended, in which case the claim must be released.
     mutating func granted(
-        _ ticket: ByteBudget.Ticket, to id: UInt64, into effects: inout ServerEffects
+        _ ticket: FairBudget.Ticket, to id: UInt64, into effects: inout ServerEffects
     ) -> Bool {
         guard self.incoming[id]?.ticket == ticket else { return false }
         self.incoming[id]?.hasCredit = true

@@ -10,13 +10,13 @@ import Wire
 final class IncomingPeerLink: Sendable {
     let caller: Caller
     private let context: PeerContext
-    private let budget: ByteBudget
+    private let budget: FairBudget
     private let responder: any PeerResponder
     private let channel: any SecureChannel
     private let end: Mutex<CallServer>
 
     init(
-        peer: NodeID, channel: any SecureChannel, context: PeerContext, budget: ByteBudget,
+        peer: NodeID, channel: any SecureChannel, context: PeerContext, budget: FairBudget,
         responder: any PeerResponder
     ) {
         self.caller = Caller(peer, roles: channel.peer.roles)
@@ -78,7 +78,7 @@ final class IncomingPeerLink: Sendable {
         if !isWanted { task.cancel() }
     }
 
-    private func granted(_ ticket: ByteBudget.Ticket, to call: UInt64) {
+    private func granted(_ ticket: FairBudget.Ticket, to call: UInt64) {
         let isWanted = self.change { $0.granted(ticket, to: call, into: &$1) }
         if !isWanted { self.budget.release(ticket) }
     }

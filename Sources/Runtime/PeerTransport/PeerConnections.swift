@@ -60,8 +60,8 @@ package final class PeerConnections: Peers {
     private let responder: any PeerResponder
     private let local: LocalLane
     private let events: @Sendable (PeerEvent) -> Void
-    private let requestBudget: ByteBudget
-    private let responseBudget: ByteBudget
+    private let requestBudget: FairBudget
+    private let responseBudget: FairBudget
     private let state = Mutex(State())
 
     /// Creates the transport. Call `listen` to serve peers, and `setAddresses` to call them.
@@ -88,8 +88,8 @@ package final class PeerConnections: Peers {
         self.responder = responder
         self.local = LocalLane(context: self.context, responder: responder)
         self.events = events
-        self.requestBudget = ByteBudget(limitBytes: limits.requestBudgetBytes)
-        self.responseBudget = ByteBudget(limitBytes: limits.responseBudgetBytes)
+        self.requestBudget = FairBudget(capacity: limits.requestBudgetBytes)
+        self.responseBudget = FairBudget(capacity: limits.responseBudgetBytes)
     }
 
     // MARK: Client

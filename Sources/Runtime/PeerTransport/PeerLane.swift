@@ -14,7 +14,7 @@ final class PeerLane: Sendable {
     let node: NodeID
     let lane: Lane
     private let context: PeerContext
-    private let budget: ByteBudget
+    private let budget: FairBudget
     private let timer: DeadlineTimer
     private let events: @Sendable (PeerEvent) -> Void
     private let mayCall: @Sendable (_ process: UInt64) -> Bool
@@ -34,7 +34,7 @@ final class PeerLane: Sendable {
     }
 
     init(
-        node: NodeID, lane: Lane, address: SocketAddress, context: PeerContext, budget: ByteBudget,
+        node: NodeID, lane: Lane, address: SocketAddress, context: PeerContext, budget: FairBudget,
         events: @escaping @Sendable (PeerEvent) -> Void,
         mayCall: @escaping @Sendable (_ process: UInt64) -> Bool
     ) {
@@ -147,7 +147,7 @@ final class PeerLane: Sendable {
         self.change { $0.deadlinePassed(now: now, into: &$1) }
     }
 
-    private func granted(_ ticket: ByteBudget.Ticket, to call: UInt64) {
+    private func granted(_ ticket: FairBudget.Ticket, to call: UInt64) {
         let isWanted = self.change { $0.granted(ticket, to: call, into: &$1) }
         if !isWanted { self.budget.release(ticket) }
     }

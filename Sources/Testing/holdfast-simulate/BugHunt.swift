@@ -66,7 +66,7 @@ extension PlantedBug {
         case .commitWithoutQuorum, .applyRetryTwice: (["--workload", "objects"], 100)
         case .deleteReferencedChunk: (["--workload", "objects", "--nodes", "1"], 100)
         case .loseRowsInSlotMove: (["--workload", "objects", "--nodes", "1"], 300)
-        case .acknowledgeOneCopy, .waitForSilentLeader:
+        case .acknowledgeOneCopy, .waitForSilentLeader, .ignoreTenants:
             (["--workload", "objects", "--nodes", "5"], 300)
         }
     }

@@ -8,11 +8,11 @@ import Synchronization
 import Telemetry
 import Testing
 
-struct ByteBudgetTests {
+struct FairBudgetTests {
     @Test(arguments: 1...8 as ClosedRange<UInt64>)
     func `the limit is never exceeded and every waiter is served`(seed: UInt64) {
         let simulator = Simulator(seed: seed)
-        let budget = ByteBudget(limitBytes: 100)
+        let budget = FairBudget(capacity: 100)
         let peak = Mutex((held: 0, served: 0))
         for number in 0..<40 {
             let bytes = 1 + (number * 37 + Int(seed)) % 100
@@ -21,7 +21,7 @@ struct ByteBudgetTests {
                 do { try await loop.sleep(for: .milliseconds(number)) } catch {}
                 let ticket = await budget.take(bytes, on: loop, by: loop.now + .seconds(60))
                 peak.withLock {
-                    $0.held = max($0.held, budget.heldBytes)
+                    $0.held = max($0.held, budget.held)
                     $0.served += ticket == nil ? 0 : 1
                 }
                 do { try await loop.sleep(for: .milliseconds(50)) } catch {}
@@ -33,12 +33,12 @@ struct ByteBudgetTests {
             #expect($0.held <= 100 && $0.held > 50)
             #expect($0.served == 40)
         }
-        #expect(budget.heldBytes == 0, "everything was released")
+        #expect(budget.held == 0, "everything was released")
     }
 
     @Test func `a small request does not overtake a large one that is waiting`() {
         let simulator = Simulator(seed: 1)
-        let budget = ByteBudget(limitBytes: 100)
+        let budget = FairBudget(capacity: 100)
         let served = Mutex<[Int]>([])
         simulator.spawn("scenario") {
             let loop = simulator.loop
@@ -57,14 +57,14 @@ struct ByteBudgetTests {
             budget.release(first)
             do { try await loop.sleep(for: .seconds(1)) } catch {}
             #expect(served.withLock { $0.sorted() } == [10, 60])
-            #expect(budget.heldBytes == 70 && !budget.hasWaiters)
+            #expect(budget.held == 70 && !budget.hasWaiters)
         }
         #expect(simulator.run().ending == .finished)
     }
 
     @Test func `a wait ends at its deadline or on cancellation, and holds nothing`() {
         let simulator = Simulator(seed: 1)
-        let budget = ByteBudget(limitBytes: 100)
+        let budget = FairBudget(capacity: 100)
         simulator.spawn("scenario") {
             let loop = simulator.loop
             let begun = loop.now
@@ -82,9 +82,9 @@ struct ByteBudgetTests {
             cancelled.cancel()
             await cancelled.finished()
             #expect(loop.now - begun < .seconds(7))
-            #expect(!budget.hasWaiters && budget.heldBytes == 100)
+            #expect(!budget.hasWaiters && budget.held == 100)
             budget.release(first)
-            #expect(budget.heldBytes == 0)
+            #expect(budget.held == 0)
         }
         #expect(simulator.run().ending == .finished)
     }

@@ -42,7 +42,7 @@ final class ThumbnailDecoder: Sendable {
     }
 
     /// The processes that may run at a time. A caller of `decode` holds one.
-    let slots = ByteBudget(limitBytes: 2)
+    let slots = FairBudget(capacity: 2)
     private let environment: any Environment
     private let logger: Logger
     private let skippedUntil = Mutex<[Format: Instant]>([:])

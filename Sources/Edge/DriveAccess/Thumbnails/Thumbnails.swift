@@ -12,7 +12,7 @@ extension DriveAccess {
     /// and only while no request is generating any. A failure is left to the file's first view.
     package func generateThumbnailsAhead(on loop: any EventLoop) async {
         while let file = await self.newFiles.next(on: loop) {
-            while self.thumbnails.slots.heldBytes > 0 {
+            while self.thumbnails.slots.held > 0 {
                 do { try await loop.sleep(for: Self.idlePollInterval) } catch { return }
             }
             do {

@@ -2,7 +2,6 @@ import Catalog
 import Cryptography
 import IORuntime
 import Primitives
-import Synchronization
 
 /// Hashes passwords one at a time.
 ///
@@ -10,19 +9,13 @@ import Synchronization
 /// Running one at a time keeps a flood of wrong passwords from delaying other work, and round-robin
 /// scheduling keeps it from delaying other clients' sign-ins.
 package final class PasswordHashing: Sendable {
-    private struct State {
-        var isBusy = false
-        /// Each waiter is resumed with whether it may proceed.
-        var waiting = FairQueue<ClientNetwork, UnsafeContinuation<Bool, Never>>(
-            maxCount: PasswordHashing.maxWaiting)
-    }
-
     /// The queue's length. The last waiter waits about three seconds.
     private static let maxWaiting = 32
+    private static let timeout: Duration = .seconds(10)
     private static let saltBytes = 16
 
     private let environment: any Environment
-    private let state = Mutex(State())
+    private let turns = FairBudget(.passwords, capacity: 1, maxWaiting: PasswordHashing.maxWaiting)
 
     package init(_ environment: any Environment) { self.environment = environment }
 
@@ -54,33 +47,14 @@ package final class PasswordHashing: Sendable {
     package func key(of password: String, salt: [UInt8], costBits: UInt8, from address: String?)
         async -> [UInt8]?
     {
-        guard await self.begin(ClientNetwork(address ?? "")) else { return nil }
-        defer { self.end() }
+        let loop = self.environment.loops[0]
+        guard let turn = await self.turns.take(1, on: loop, by: loop.now + Self.timeout) else {
+            return nil
+        }
+        defer { self.turns.release(turn) }
         let cost = Scrypt.Cost(costBits: costBits, blockSize: 8, parallelism: 1)
         return await self.environment.blocking(.compute) {
             Scrypt.derive(password: Array(password.utf8), salt: salt, cost: cost)
         }
-    }
-
-    private func begin(_ client: ClientNetwork) async -> Bool {
-        await withUnsafeContinuation { (continuation: UnsafeContinuation<Bool, Never>) in
-            let (isFirst, dropped) = self.state.withLock {
-                state -> (Bool, UnsafeContinuation<Bool, Never>?) in
-                defer { state.isBusy = true }
-                guard state.isBusy else { return (true, nil) }
-                return (false, state.waiting.append(continuation, of: client))
-            }
-            if isFirst { continuation.resume(returning: true) }
-            dropped?.resume(returning: false)
-        }
-    }
-
-    private func end() {
-        let next = self.state.withLock { state -> UnsafeContinuation<Bool, Never>? in
-            if let next = state.waiting.popFirst() { return next }
-            state.isBusy = false
-            return nil
-        }
-        next?.resume(returning: true)
     }
 }

@@ -30,7 +30,7 @@ extension LeaseTable {
     /// Serves a cache node's request below `/_/`.
     package func respond(to exchange: APIExchange, of node: NodeID) async {
         let body: [UInt8]
-        var ticket: ByteBudget.Ticket?
+        var ticket: FairBudget.Ticket?
         defer { ticket.map(self.frameBudget.release) }
         do {
             guard exchange.head.method == .post else { throw Refusal.methodNotAllowed(but: "POST") }

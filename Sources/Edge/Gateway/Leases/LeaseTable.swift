@@ -36,7 +36,7 @@ package final class LeaseTable: Sendable {
     let streams: GroupStreams
     let state: Mutex<State>
     /// The memory for frames on their way to cache nodes, which may read them slowly.
-    let frameBudget = ByteBudget(limitBytes: 64 << 20)
+    let frameBudget = FairBudget(capacity: 64 << 20)
     private let urls: SignedURLAuthenticator
     private let count = Atomic<UInt64>(0)
     private let issued: Counter

@@ -21,7 +21,7 @@ package struct DiskCacheSettings: Sendable, Equatable {
 final class DiskCache: Sendable {
     private enum Job {
         case load
-        case write(DiskIndex.Entry, SealedFrames, ByteBudget.Ticket)
+        case write(DiskIndex.Entry, SealedFrames, FairBudget.Ticket)
         case remove(DiskIndex.Entry)
         case purge
     }
@@ -59,7 +59,7 @@ final class DiskCache: Sendable {
     private let files: BlockFiles
     private let logger: Logger
     private let metrics: DiskCacheMetrics
-    private let queueBudget = ByteBudget(limitBytes: DiskCache.maxQueuedBytes)
+    private let queueBudget = FairBudget(capacity: DiskCache.maxQueuedBytes)
     private let state: Mutex<State>
 
     /// Opens the cache, or returns `nil` if it is off. The index is loaded in the background.

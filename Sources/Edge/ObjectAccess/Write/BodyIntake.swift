@@ -41,7 +41,7 @@ struct BodyIntake {
         let draft: TakeOnce<ChunkDraft>
         let plainBytes: Int
         /// The draft's reservation, to be released with it, or `nil` if the draft is empty.
-        let ticket: ByteBudget.Ticket?
+        let ticket: FairBudget.Ticket?
         let isLast: Bool
     }
 
@@ -87,7 +87,7 @@ struct BodyIntake {
 
     /// Reads until the chunk ends, and returns whether the body has ended too.
     private mutating func fill(
-        _ draft: inout ChunkDraft, under ticket: ByteBudget.Ticket, from source: any BodySource
+        _ draft: inout ChunkDraft, under ticket: FairBudget.Ticket, from source: any BodySource
     ) async throws -> Bool {
         let begun = self.loop.now
         var stepBegun = begun

@@ -269,7 +269,7 @@ struct BodyUpload {
     }
 }
 
-extension ByteBudget {
+extension FairBudget {
     /// Releases the ticket if there is one. An empty chunk has none.
     fileprivate func release(_ ticket: Ticket?) { if let ticket { self.release(ticket) } }
 }

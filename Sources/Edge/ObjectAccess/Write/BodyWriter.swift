@@ -17,7 +17,7 @@ package struct BodyWriter: Sendable {
     let settings: ObjectAccessSettings
     let counters: WriteCounters
     /// The memory budget for bodies in flight.
-    let budget: ByteBudget
+    let budget: FairBudget
     var buckets: Buckets
     private let chunkWriter: ChunkWriter
     private let chunkReader: ChunkReader
@@ -30,7 +30,7 @@ package struct BodyWriter: Sendable {
         self.cluster = buckets.metadata.cluster
         self.settings = settings
         self.counters = counters.writes
-        self.budget = ByteBudget(limitBytes: settings.intakeBudgetBytes)
+        self.budget = FairBudget(capacity: settings.intakeBudgetBytes)
         self.buckets = buckets
         self.chunkWriter = ChunkWriter(
             environment: environment, cluster: buckets.metadata.cluster, counters: counters.stores)
@@ -46,7 +46,7 @@ package struct BodyWriter: Sendable {
     package var inlineBytes: Int { self.settings.inlineBytes }
 
     /// The memory currently held by all uploads.
-    package var heldBytes: Int { self.budget.heldBytes }
+    package var heldBytes: Int { self.budget.held }
 
     // MARK: Bodies
 

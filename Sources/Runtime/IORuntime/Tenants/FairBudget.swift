@@ -1,0 +1,158 @@
+import Primitives
+import Synchronization
+
+/// Shares a limited amount of something, such as bytes of memory or running jobs, among tenants.
+/// Callers claim an amount under a ticket, and release the whole ticket.
+///
+/// Claims are granted in full, in the order of a `FairQueue`. A granted ticket can grow, but never
+/// waits to grow, because tickets that wait while they hold something could deadlock.
+package final class FairBudget: Sendable {
+    /// Identifies a claim. Tickets are never reused.
+    package typealias Ticket = UInt64
+    private typealias Verdict = @Sendable (_ isGranted: Bool) -> Void
+
+    private struct State {
+        var queue: FairQueue
+        var held: [Ticket: (tenant: Tenant, size: Int)] = [:]
+        var waiting: [Ticket: (claim: FairQueue.Claim, verdict: Verdict)] = [:]
+
+        mutating func grantAtOnce(_ claim: FairQueue.Claim) -> Bool {
+            guard self.queue.grantAtOnce(claim) else { return false }
+            self.held[claim.ticket, default: (claim.tenant, 0)].size += claim.size
+            return true
+        }
+    }
+
+    /// How often a waiting claim checks that somebody still wants it.
+    private static let pollInterval: Duration = .milliseconds(250)
+
+    private let resource: SharedResource?
+    private let lastTicket = Atomic<UInt64>(0)
+    private let state: Mutex<State>
+
+    /// - Parameters:
+    ///   - resource: What the use is recorded as, or `nil` to record nothing.
+    ///   - reserve: See `FairQueue`. At most `capacity + reserve` is held in all.
+    ///   - maxWaiting: By default, only the callers bound the queue.
+    package init(
+        _ resource: SharedResource? = nil, capacity: Int, reserve: Int = 0, maxWaiting: Int = .max
+    ) {
+        self.resource = resource
+        self.state = Mutex(
+            State(queue: FairQueue(capacity: capacity, reserve: reserve, maxWaiting: maxWaiting)))
+    }
+
+    package var held: Int { self.state.withLock { $0.queue.held } }
+
+    /// Whether any claim is waiting. Holders should then release what they don't need.
+    package var hasWaiters: Bool { self.state.withLock { !$0.waiting.isEmpty } }
+
+    package func newTicket() -> Ticket {
+        self.lastTicket.wrappingAdd(1, ordering: .relaxed).newValue
+    }
+
+    /// Takes an amount for a tenant, or returns `nil` if it would have to wait.
+    ///
+    /// - Parameter cost: What the tenant is charged. By default, the size.
+    package func takeNow(
+        _ size: Int, cost: Int? = nil, for context: TenantContext = .current
+    ) -> Ticket? {
+        let claim = FairQueue.Claim(
+            ticket: self.newTicket(), tenant: context.tenant, size: size, cost: cost ?? size)
+        guard self.state.withLock({ $0.grantAtOnce(claim) }) else { return nil }
+        self.record(.used(cost: claim.cost), in: context)
+        return claim.ticket
+    }
+
+    /// Waits for a tenant's turn, and takes an amount.
+    ///
+    /// - Parameter loop: The caller's loop.
+    /// - Returns: `nil` at the deadline, on cancellation, if the work is abandoned, or if the queue
+    ///   overflows and this tenant has most of it.
+    package func take(
+        _ size: Int, cost: Int? = nil, for context: TenantContext = .current,
+        on loop: any EventLoop, by deadline: Instant
+    ) async -> Ticket? {
+        if let ticket = self.takeNow(size, cost: cost, for: context) { return ticket }
+        let claim = FairQueue.Claim(
+            ticket: self.newTicket(), tenant: context.tenant, size: size, cost: cost ?? size)
+        let (verdict, began) = (OneShot<Bool>(), loop.now)
+        self.enqueue(claim) { verdict.send($0) }
+        let isGranted = await verdict.receive(
+            on: loop, by: deadline, checkingEvery: Self.pollInterval, unless: context.isAbandoned)
+        self.record(.waited(loop.now - began), in: context)
+        if isGranted == true, !context.isAbandoned() {
+            self.record(.used(cost: claim.cost), in: context)
+            return claim.ticket
+        }
+        if !Task.isCancelled, !context.isAbandoned() { self.record(.refused, in: context) }
+        // The claim may have been granted just after the deadline.
+        self.release(claim.ticket)
+        return nil
+    }
+
+    /// Calls `grant` once an amount is available to the system, possibly before returning. The
+    /// budget must have no `maxWaiting`.
+    package func claim(_ size: Int, as ticket: Ticket, grant: @escaping @Sendable () -> Void) {
+        let claim = FairQueue.Claim(ticket: ticket, tenant: .system, size: size, cost: size)
+        if self.state.withLock({ $0.grantAtOnce(claim) }) { return grant() }
+        self.enqueue(claim) { isGranted in
+            invariant(isGranted, "an unbounded queue drops nothing")
+            grant()
+        }
+    }
+
+    /// Adds to a granted ticket, or returns `false` if that would have to wait.
+    package func extend(_ ticket: Ticket, by size: Int) -> Bool {
+        let isGranted = self.state.withLock { state in
+            guard let tenant = state.held[ticket]?.tenant else { return false }
+            return state.grantAtOnce(
+                FairQueue.Claim(ticket: ticket, tenant: tenant, size: size, cost: size))
+        }
+        if isGranted { self.record(.used(cost: size), in: .current) }
+        return isGranted
+    }
+
+    /// Releases what a ticket holds, or cancels its waiting claim. An unknown ticket is ignored.
+    ///
+    /// - Parameter cost: What the work turned out to cost beyond the first charge.
+    package func release(_ ticket: Ticket, charging cost: Int = 0) {
+        if cost > 0 { self.record(.used(cost: cost), in: .current) }
+        self.update { state in
+            if let (tenant, size) = state.held.removeValue(forKey: ticket) {
+                if cost > 0 { state.queue.charge(cost, to: tenant) }
+                state.queue.release(size, of: tenant)
+            } else if let waiter = state.waiting.removeValue(forKey: ticket) {
+                state.queue.remove(waiter.claim)
+            }
+        }
+    }
+
+    private func enqueue(_ claim: FairQueue.Claim, verdict: @escaping Verdict) {
+        var refuse: Verdict?
+        self.update { state in
+            state.waiting[claim.ticket] = (claim, verdict)
+            guard let dropped = state.queue.append(claim) else { return }
+            refuse = state.waiting.removeValue(forKey: dropped.ticket)?.verdict
+        }
+        refuse?(false)
+    }
+
+    /// Changes the state, then grants what fits. Waiters are told outside the lock.
+    private func update(_ change: (inout State) -> Void) {
+        let verdicts = self.state.withLock { state in
+            change(&state)
+            var verdicts: [Verdict?] = []
+            while let claim = state.queue.popFirst() {
+                state.held[claim.ticket] = (claim.tenant, claim.size)
+                verdicts.append(state.waiting.removeValue(forKey: claim.ticket)?.verdict)
+            }
+            return verdicts
+        }
+        for verdict in verdicts { verdict?(true) }
+    }
+
+    private func record(_ event: UsageEvent, in context: TenantContext) {
+        if let resource { context.meter?.record(event, of: resource, by: context.tenant) }
+    }
+}

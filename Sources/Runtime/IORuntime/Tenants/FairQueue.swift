@@ -1,0 +1,208 @@
+import Primitives
+
+/// Decides which tenant gets a shared resource next. A pure value.
+///
+/// **Order** is hierarchical start-time fair queuing (Goyal, Vin and Cheng, SIGCOMM 1996): the
+/// tenant that has been served least, by cost, goes first, and likewise among its divisions.
+///
+/// **Holding.** A lone tenant may hold the whole capacity, and order alone would make others wait
+/// until it releases some. So a *reserve* beyond the capacity is open only to tenants that hold
+/// little: nothing, or with the claim at most a quarter of it. Each level of divisions has half of
+/// the reserve of the level above, by the same rule.
+package struct FairQueue: Sendable {
+    @Memberwise package struct Claim: Equatable, Sendable {
+        /// The caller's identifier.
+        package let ticket: UInt64
+        package let tenant: Tenant
+        /// How much of the capacity is held from the grant until `release`.
+        package let size: Int
+        /// What the tenant is charged at the grant. `charge` adds what is known only later.
+        package let cost: Int
+    }
+
+    /// A tenant, one of its divisions, or at the root all tenants.
+    private struct Flow: Sendable {
+        /// The number of divisions above which idle ones are forgotten, with their debts.
+        static let minRemembered = 256
+
+        /// The parent's virtual time at which this flow is due.
+        var start = 0.0
+        /// The virtual time of the divisions.
+        var clock = 0.0
+        var held = 0
+        var waitingCount = 0
+        var claims: [Claim] = []
+        var divisions: [String: Flow] = [:]
+        /// The divisions that are waiting, by ascending start.
+        var backlog: [(name: String, start: Double)] = []
+        var maxRemembered = Flow.minRemembered
+
+        var isIdle: Bool { self.held == 0 && self.waitingCount == 0 }
+
+        mutating func apply(_ change: Change, along path: ArraySlice<String>) {
+            self.held += change.held
+            self.waitingCount += change.waitingCount
+            guard let name = path.first else {
+                if let claim = change.added { self.claims.append(claim) }
+                if let ticket = change.removed { self.claims.removeAll { $0.ticket == ticket } }
+                return
+            }
+            var flow = self.divisions.removeValue(forKey: name) ?? Flow()
+            // Time without demand earns no credit.
+            if flow.waitingCount == 0 { flow.start = max(flow.start, self.clock) }
+            if change.isGrant {
+                // The clock must advance even if every claim comes from a new tenant, but by less
+                // than the cost, so that a newcomer precedes the flow that has just been served.
+                let step = Double(change.cost) / Double(self.backlog.count + 2)
+                self.clock = max(self.clock, self.backlog.first?.start ?? flow.start) + step
+            }
+            flow.start += Double(change.cost)
+            let wasWaiting = flow.waitingCount > 0
+            flow.apply(change, along: path.dropFirst())
+            if change.cost != 0 || wasWaiting != (flow.waitingCount > 0) {
+                if wasWaiting { self.backlog.removeAll { $0.name == name } }
+                if flow.waitingCount > 0 {
+                    let before = self.backlog.lastIndex { $0.start <= flow.start } ?? -1
+                    self.backlog.insert((name, flow.start), at: before + 1)
+                }
+            }
+            self.divisions[name] = flow.isIdle ? Flow(start: flow.start) : flow
+            guard self.divisions.count > self.maxRemembered else { return }
+            self.divisions = self.divisions.filter { !$0.value.isIdle }
+            self.maxRemembered = Self.minRemembered + 2 * self.divisions.count
+        }
+
+        /// Returns the first match among the oldest claims of the flows, in their order.
+        func first(where matches: (Claim) -> Bool) -> Claim? {
+            if let claim = self.claims.first, matches(claim) { return claim }
+            for (name, _) in self.backlog {
+                if let claim = self.divisions[name]?.first(where: matches) { return claim }
+            }
+            return nil
+        }
+
+        /// The newest claim of the longest queue. Of equal queues, it takes the one due last.
+        var excess: Claim? {
+            let flows = self.backlog.reversed().compactMap { self.divisions[$0.name] }
+            return flows.max { $0.waitingCount < $1.waitingCount }?.excess ?? self.claims.last
+        }
+    }
+
+    private struct Change {
+        var added: Claim?
+        var removed: UInt64?
+        var held = 0
+        var cost = 0
+        var isGrant = false
+
+        var waitingCount: Int { self.added != nil ? 1 : self.removed != nil ? -1 : 0 }
+    }
+
+    private let capacity: Int
+    private let reserve: Int
+    private let maxWaiting: Int
+    private var root = Flow()
+
+    /// - Parameter capacity: In the unit of the claims' sizes, like `reserve`. A larger claim is
+    ///   granted when nothing else is held.
+    package init(capacity: Int, reserve: Int = 0, maxWaiting: Int) {
+        invariant(capacity > 0 && reserve >= 0, "a resource has a capacity")
+        self.capacity = capacity
+        self.reserve = reserve
+        self.maxWaiting = maxWaiting
+    }
+
+    /// The total size of the granted claims.
+    package var held: Int { self.root.held }
+    package var waitingCount: Int { self.root.waitingCount }
+
+    /// Queues a claim.
+    ///
+    /// - Returns: If the queue was full, the claim that it dropped: the newest one of the tenant
+    ///   that has the most. That may be `claim` itself.
+    package mutating func append(_ claim: Claim) -> Claim? {
+        self.apply(Change(added: claim), to: claim.tenant)
+        guard self.waitingCount > self.maxWaiting, let excess = self.root.excess else { return nil }
+        self.remove(excess)
+        return excess
+    }
+
+    /// Withdraws a claim, which must be waiting.
+    package mutating func remove(_ claim: Claim) {
+        self.apply(Change(removed: claim.ticket), to: claim.tenant)
+    }
+
+    /// The claim whose turn it is, or `nil` if none can be granted now.
+    ///
+    /// A claim that doesn't fit is overtaken only by claims that may use more of the reserve, so
+    /// small claims can't starve a large one.
+    package var first: Claim? {
+        var blocked = -1
+        let found = self.root.first { claim in
+            let allowance = self.allowance(of: claim)
+            guard allowance > blocked else { return false }
+            if self.fits(claim, allowance) { return true }
+            blocked = allowance
+            return blocked == self.reserve
+        }
+        return blocked == self.reserve ? nil : found
+    }
+
+    /// Grants `first`.
+    package mutating func popFirst() -> Claim? {
+        guard let claim = self.first else { return nil }
+        let grant = Change(removed: claim.ticket, held: claim.size, cost: claim.cost, isGrant: true)
+        self.apply(grant, to: claim.tenant)
+        return claim
+    }
+
+    /// Grants a claim if it needn't wait. Otherwise nothing is queued.
+    package mutating func grantAtOnce(_ claim: Claim) -> Bool {
+        guard self.fits(claim, 0) || self.fits(claim, self.allowance(of: claim)) else {
+            return false
+        }
+        if self.waitingCount > 0 {
+            self.apply(Change(added: claim), to: claim.tenant)
+            let isFirst = self.first?.ticket == claim.ticket
+            self.remove(claim)
+            guard isFirst else { return false }
+        }
+        self.apply(Change(held: claim.size, cost: claim.cost, isGrant: true), to: claim.tenant)
+        return true
+    }
+
+    /// Returns what granted claims held.
+    package mutating func release(_ size: Int, of tenant: Tenant) {
+        self.apply(Change(held: -size), to: tenant)
+    }
+
+    /// Delays a tenant's next turn by a cost that wasn't known at the grant. Call it before
+    /// `release`, because an idle tenant's divisions are forgotten.
+    package mutating func charge(_ cost: Int, to tenant: Tenant) {
+        self.apply(Change(cost: cost), to: tenant)
+    }
+
+    private mutating func apply(_ change: Change, to tenant: Tenant) {
+        self.root.apply(change, along: Self.path(of: tenant))
+    }
+
+    private func fits(_ claim: Claim, _ allowance: Int) -> Bool {
+        self.held == 0 || self.held + claim.size - allowance <= self.capacity
+    }
+
+    /// Returns how much of the reserve a claim may use.
+    private func allowance(of claim: Claim) -> Int {
+        var (flow, reserve) = (self.root, self.reserve)
+        for name in Self.path(of: claim.tenant) where reserve > 0 {
+            guard let inner = flow.divisions[name], inner.held > 0,
+                inner.held + claim.size > reserve / 4
+            else { return reserve }
+            (flow, reserve) = (inner, reserve / 2)
+        }
+        return 0
+    }
+
+    private static func path(of tenant: Tenant) -> ArraySlice<String> {
+        PlantedBug.ignoreTenants.isPlanted ? [] : tenant.path[...]
+    }
+}

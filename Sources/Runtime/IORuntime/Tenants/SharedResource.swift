@@ -1,0 +1,35 @@
+/// What tenants wait for. The raw values are labels of metrics.
+package enum SharedResource: String, CaseIterable, Sendable {
+    case commands
+    case queries
+    case searches
+    case thumbnails
+    case compression
+    case passwords
+    case handshakes
+    case connections
+    case uploadMemory = "upload_memory"
+    case requestMemory = "request_memory"
+    case readMemory = "read_memory"
+}
+
+/// A tenant has waited for its share of a resource in vain. The work was not done.
+package struct OverloadError: Error, Equatable, Sendable {
+    package let resource: SharedResource
+
+    package init(_ resource: SharedResource) { self.resource = resource }
+}
+
+/// What happened to a claim on a resource.
+package enum UsageEvent: Equatable, Sendable {
+    /// The cost is in the resource's own unit: rows, bytes or a fixed weight.
+    case used(cost: Int)
+    /// The claim was queued for this long, whatever came of it.
+    case waited(Duration)
+    case refused
+}
+
+/// Records the use of shared resources for the operator.
+package protocol UsageMeter: Sendable {
+    func record(_ event: UsageEvent, of resource: SharedResource, by tenant: Tenant)
+}

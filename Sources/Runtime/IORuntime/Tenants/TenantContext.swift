@@ -1,0 +1,41 @@
+import Synchronization
+
+/// On whose behalf the current task works.
+///
+/// An edge binds a context to each request, so that no path to a shared resource can forget its
+/// tenant. Child tasks inherit it. Spawned tasks don't, because they may outlive the request.
+package final class TenantContext: Sendable {
+    @TaskLocal package static var current = TenantContext.system
+
+    /// The context of tasks that serve no tenant.
+    package static let system = TenantContext(.system)
+
+    package let meter: (any UsageMeter)?
+    /// Returns whether nobody waits for the work any more.
+    package let isAbandoned: @Sendable () -> Bool
+    private let identity: Mutex<Tenant>
+
+    package init(
+        _ tenant: Tenant, meter: (any UsageMeter)? = nil,
+        isAbandoned: @escaping @Sendable () -> Bool = { false }
+    ) {
+        self.identity = Mutex(tenant)
+        self.meter = meter
+        self.isAbandoned = isAbandoned
+    }
+
+    package var tenant: Tenant { self.identity.withLock { $0 } }
+
+    /// A context of the same tenant, for work that continues when the client has gone.
+    package var detached: TenantContext { TenantContext(self.tenant, meter: self.meter) }
+
+    /// Charges further work to the tenant that authentication has found. `system` never changes.
+    package func identify(as tenant: Tenant) {
+        if self !== Self.system { self.identity.withLock { $0 = tenant } }
+    }
+
+    /// Runs `work` with this context as the current one.
+    package func run<Value>(_ work: () async throws -> Value) async rethrows -> Value {
+        try await Self.$current.withValue(self) { try await work() }
+    }
+}
