@@ -101,4 +101,7 @@ package struct Status: RawRepresentable, Hashable, Sendable, CustomStringConvert
         default: ""
         }
     }
+
+    /// Whether the status is no verdict on the request, which may succeed a moment later.
+    package var isTransient: Bool { self.rawValue >= 500 || self == .tooManyRequests }
 }

@@ -147,7 +147,7 @@ final class CacheResponder: HTTPResponder {
             try await self.serve(lease, as: use, site, exchange, transport)
             return .leased
         case .response(let response):
-            if isReload, response.head.status == .unavailable,
+            if isReload, [.unavailable, .tooManyRequests].contains(response.head.status),
                 let found = self.fallback(for: exchange)
             {
                 response.close()

@@ -162,8 +162,3 @@ final class LeaseTransfer: ChunkSource {
         throw AccessError.unavailable("no edge is reachable")
     }
 }
-
-extension Status {
-    /// Whether the same request may succeed a moment later.
-    fileprivate var isTransient: Bool { self.rawValue >= 500 || self == .tooManyRequests }
-}

@@ -139,14 +139,14 @@ package final class APIExchange {
 
     /// Requires that the request's credential stays valid for as long as the request runs.
     ///
-    /// - Parameter check: Authenticates again. `false` or a client error revokes the authorization.
+    /// - Parameter check: Authenticates again. `false` or a lasting error revokes the authorization.
     package func requireCredential(
         hasGracePeriod: Bool = false,
         _ check: @escaping @Sendable (_ deadline: Instant) async throws -> Bool
     ) {
         self.authorization.require(.credential, hasGracePeriod: hasGracePeriod) { deadline in
             do { return try await check(deadline) } catch
-                where Refusal(of: error).status.rawValue < 500
+                where !Refusal(of: error).status.isTransient
             {
                 return false
             }
@@ -226,7 +226,7 @@ package final class APIExchange {
     /// If it returns `false`, the response must be withheld, and the router sends `replacement`.
     private func mayRespond(_ status: Status) async -> Bool {
         let revealsNothing =
-            status == .unauthorized || status == .forbidden || status.rawValue >= 500
+            status == .unauthorized || status == .forbidden || status.isTransient
         // A read may also have written, for example to count a download.
         if revealsNothing
             || (self.authorization.hasWritten && !Self.reads.contains(self.head.method))

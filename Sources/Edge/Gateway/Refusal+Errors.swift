@@ -2,6 +2,7 @@ import Catalog
 import ClusterClient
 import DriveAccess
 import HTTPSyntax
+import IORuntime
 import ObjectAccess
 import Signing
 
@@ -15,6 +16,7 @@ extension AccountError: RefusalConvertible { package var refusal: Refusal { Refu
 extension BodyError: RefusalConvertible { package var refusal: Refusal { Refusal(of: self) } }
 extension ClusterError: RefusalConvertible { package var refusal: Refusal { Refusal(of: self) } }
 extension DriveRefusal: RefusalConvertible { package var refusal: Refusal { Refusal(of: self) } }
+extension OverloadError: RefusalConvertible { package var refusal: Refusal { .init(.overloaded) } }
 extension SigV4Refusal: RefusalConvertible { package var refusal: Refusal { Refusal(of: self) } }
 
 extension DriveObjectError: RefusalConvertible {

@@ -36,6 +36,7 @@ extension Refusal {
         case internalError
         case notImplemented
         case unavailable
+        /// The tenant has waited for its share of a resource in vain. Nothing was applied.
         case overloaded
         case diskFull
         case quotaExceeded
@@ -57,7 +58,8 @@ extension Refusal {
             case .noSuchPart, .unsatisfiableRange: .rangeNotSatisfiable
             case .internalError: .internalError
             case .notImplemented: .notImplemented
-            case .unavailable, .overloaded: .unavailable
+            case .unavailable: .unavailable
+            case .overloaded: .tooManyRequests
             case .diskFull, .quotaExceeded: .insufficientStorage
             }
         }
@@ -78,7 +80,8 @@ extension Refusal {
             case .unsatisfiableRange: "unsatisfiable-range"
             case .internalError: "internal"
             case .notImplemented: "not-implemented"
-            case .unavailable, .overloaded: "unavailable"
+            case .unavailable: "unavailable"
+            case .overloaded: "overloaded"
             case .quotaExceeded: "quota-exceeded"
             case .diskFull: "disk-full"
             case .protocolSpecific: "refused"
@@ -131,7 +134,8 @@ extension Refusal {
                 "A header or parameter you provided implies functionality that is not implemented"
             case .unavailable:
                 "Too few nodes are reachable, or this node is still starting; try again"
-            case .overloaded: "This node is handling too many uploads; try again"
+            case .overloaded:
+                "The server is busy. Wait a moment, then send fewer or smaller requests at a time"
             case .quotaExceeded:
                 "The owner's quota is exceeded. Delete files or unfinished uploads, or ask an "
                     + "administrator for more space"

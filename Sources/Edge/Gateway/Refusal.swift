@@ -47,6 +47,7 @@ package struct Refusal: Error, Equatable, Sendable {
         self.status = status ?? kind.status
         self.message = message ?? kind.message
         self.cause = cause
+        if kind == .overloaded { self.retryAfterSeconds = 1 }
     }
 
     /// Creates a refusal with an error code of its own.

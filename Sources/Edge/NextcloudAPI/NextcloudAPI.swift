@@ -92,7 +92,7 @@ package struct NextcloudAPI: EdgeAPI {
             if !WebDAVAPI.implements(request.head.method) { self.unknown.note(request.head) }
             try await WebDAVAPI.perform(request, at: path)
         } catch {
-            if DAVProblem(of: error).status.rawValue < 500 {
+            if !DAVProblem(of: error).status.isTransient {
                 try await self.noteRefusal(of: request, at: path)
             }
             throw error
@@ -130,9 +130,7 @@ package struct NextcloudAPI: EdgeAPI {
                 }
             }
         }
-        let isTemporary =
-            problem.status == .preconditionFailed || problem.status == .tooManyRequests
-            || problem.status.rawValue >= 500
+        let isTemporary = problem.status == .preconditionFailed || problem.status.isTransient
         guard isTemporary, head.method == Method("PROPFIND"), head.headers.text("depth") == "1"
         else { return await WebDAVAPI.refuse(problem, exchange) }
         // If a listing fails with a status above 402, the client skips the folder but records the

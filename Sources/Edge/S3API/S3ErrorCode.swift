@@ -160,6 +160,8 @@ package enum S3ErrorCode: String, CaseIterable, Sendable {
 
     package var status: Status {
         switch self.definition {
+        // The SDKs expect 503 where the other APIs have 429.
+        case .shared(.overloaded): .unavailable
         case .shared(let kind): kind.status
         case .own(let status, _): status
         }

@@ -21,6 +21,7 @@ package struct S3Refusal: RefusalConvertible, Equatable, Sendable {
         let code = refusal == .reauthenticationRequired ? refusal.code : refusal.signature?.code
         self.code = code ?? S3ErrorCode(refusal.kind).rawValue
         self.refusal = refusal
+        if refusal.kind == .overloaded { self.refusal.status = S3ErrorCode.slowDown.status }
     }
 
     /// Converts whatever a handler throws.

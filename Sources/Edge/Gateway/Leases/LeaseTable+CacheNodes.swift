@@ -40,7 +40,7 @@ extension LeaseTable {
                 ticket = await self.frameBudget.take(
                     min(request.frames.count * FrameCodec.frameBytes, Self.maxFramesBytes),
                     on: exchange.loop, by: exchange.deadline)
-                guard ticket != nil else { throw Refusal(.unavailable, cause: "out of memory") }
+                guard ticket != nil else { throw OverloadError(.readMemory) }
                 body = try await self.frames(request, node, exchange).encoded
             case CachePath.chunks:
                 let request: ChunksRequest = try await Self.read(exchange)

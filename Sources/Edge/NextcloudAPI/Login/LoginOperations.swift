@@ -121,6 +121,9 @@ struct LoginOperations {
         do { try await submit(signIn) } catch {
             let refusal = Refusal(of: error)
             guard refusal.status.rawValue < 500 else { throw error }
+            if let wait = refusal.retryAfterSeconds {
+                exchange.extendHeaders { $0.add("Retry-After", number: wait) }
+            }
             let page = LoginPage.form(for: app, isRemote: isRemote, problem: refusal.message)
             await Self.respond(exchange, page, refusal.status)
         }

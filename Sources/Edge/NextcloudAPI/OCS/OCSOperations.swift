@@ -47,7 +47,7 @@ enum OCSOperations {
         } catch {
             let problem = DAVProblem(of: error)
             if problem == .unknownEndpoint { api.unknown.note(request.head) }
-            guard problem.status.rawValue < 500 else { throw error }
+            guard !problem.status.isTransient else { throw error }
             (status, message) = (problem.status, problem.message)
         }
         // OCS v1 always responds with HTTP 200, and has its own status codes.

@@ -88,7 +88,9 @@ struct BulkUpload {
                     batch.append(try await self.file(part, at: path, after: batch.last))
                 } catch {
                     let problem = DAVProblem(of: error)
-                    if problem.status == .unavailable { outage = problem }
+                    if [.unavailable, .tooManyRequests].contains(problem.status) {
+                        outage = problem
+                    }
                     members.append(.init(path, Self.describe(problem)))
                 }
                 let batchBytes = batch.reduce(0) { $0 + $1.content.bytes.count }

@@ -138,12 +138,16 @@ struct ChunkedUploads {
         plan.isForAnyDrive = !self.request.head.headers.contains("destination")
         var item = DriveItem(.root, in: self.request.user.drive)
         // `Destination` is only a hint here. `MOVE` reports what is wrong with it.
-        if let path = try? await CopyMoveMethods.destination(self.request),
-            let target = try? await self.request.target(path),
-            let located = target.located ?? target.folder, located.role >= .editor,
-            path.mount != nil || !located.item.isFolder
-        {
-            item = DriveItem(located.item.number, in: target.drive)
+        do {
+            let path = try await CopyMoveMethods.destination(self.request)
+            let target = try await self.request.target(path)
+            if let located = target.located ?? target.folder, located.role >= .editor,
+                path.mount != nil || !located.item.isFolder
+            {
+                item = DriveItem(located.item.number, in: target.drive)
+            }
+        } catch {
+            if Refusal(of: error).kind == .overloaded { throw error }
         }
         _ = try await self.uploads.open(
             plan, to: ItemPath(from: item.number),
@@ -205,9 +209,14 @@ struct ChunkedUploads {
             + "\(folder.plan.unit) bytes, and the file at most 10,000 times that"
         guard let number = folder.plan.number(of: name) else { throw DAVProblem.malformed(rule) }
         let (subject, deadline) = (self.request.subject, self.request.deadline)
-        let mounts =
-            folder.announced.isForAnyDrive
-            ? try? await self.request.mounts.list(of: subject, deadline: deadline) : nil
+        var mounts: MountList?
+        if folder.announced.isForAnyDrive {
+            do {
+                mounts = try await self.request.mounts.list(of: subject, deadline: deadline)
+            } catch {
+                if Refusal(of: error).kind == .overloaded { throw error }
+            }
+        }
         do {
             return try await self.uploads.store(
                 number, labeled: ChunkPlan.label(of: name), of: folder.upload, label: folder.name,

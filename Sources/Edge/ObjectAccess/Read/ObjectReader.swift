@@ -59,7 +59,7 @@ package final class ObjectReader {
     /// Returns the next bytes, or `nil` at the end. The caller must be done with the previous part.
     ///
     /// - Throws: `.unreadable` if no copy of a chunk can be read or the version was deleted;
-    ///   `.unavailable` if no memory becomes available in time.
+    ///   `OverloadError` if no memory becomes available in time.
     package func next() async throws -> ArraySlice<UInt8>? {
         self.reservation = nil
         self.ahead.asked(at: self.loop.now)
@@ -87,7 +87,7 @@ package final class ObjectReader {
     ///
     /// - Returns: `false` if there is no disk tier, if it fails or is smaller than the range, or if
     ///   the content must not be stored.
-    /// - Throws: The errors of `next`, or `.overloaded` if readers hold too much memory.
+    /// - Throws: The errors of `next`, or `OverloadError` if readers hold too much memory.
     @discardableResult
     package func warm() async throws -> Bool {
         guard self.mayStore, let disk = self.blocks.disk, self.rest.count <= disk.capacityBytes
@@ -111,7 +111,9 @@ package final class ObjectReader {
                     }
                     continue
                 }
-                guard let isStored = try await group.next() else { throw AccessError.overloaded }
+                guard let isStored = try await group.next() else {
+                    throw OverloadError(.readMemory)
+                }
                 guard isStored else { return false }
                 running -= 1
             }
@@ -166,7 +168,7 @@ package final class ObjectReader {
         guard
             let reservation = await self.blocks.budget.acquireFrame(
                 by: self.blocks.deadline, on: self.loop)
-        else { throw AccessError.unavailable("timed out waiting for read buffer memory") }
+        else { throw OverloadError(.readMemory) }
         self.reservation = reservation
         let restOfFrame = SealedLayout.frameBytes - location.offsetInFrame(of: wanted.lowerBound)
         let part = wanted.prefix(restOfFrame)
