@@ -51,3 +51,16 @@ test("a huge paragraph stays plain text instead of taking minutes to parse", asy
     const text = `*a* ${"[a](".repeat(5_000)}`;
     assert.equal(await render(text), `<p>'${text}'</>`);
 });
+
+for (const [name, text] of [
+    ["a table of millions of implied cells", `${"|a".repeat(5_000)}\n${"|-".repeat(5_000)}\n${"a|\n".repeat(5_000)}`],
+    ["deeply nested emphasis", `${"*".repeat(1_000)}a${"*".repeat(1_000)}`],
+]) {
+    test(`${name} stays plain text`, async () => assert.equal(await render(text), `<pre tabindex=0>'${text}'</>`));
+}
+
+test("a file that takes too long stays plain text", async context => {
+    let now = 0;
+    context.mock.method(performance, "now", () => now += 100);
+    assert.match(await render("*a* ".repeat(100)), /^<pre/);
+});

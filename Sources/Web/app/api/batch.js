@@ -1,6 +1,6 @@
 // Batches file operations, so that they don't take one round trip each.
 
-import {problem, send} from "./client.js";
+import {backOff, maxBusyRetries, problem, scaled, send} from "./client.js";
 
 /** Small enough that a slow server responds within seconds and progress keeps moving. */
 const maxBatchSize = 200;
@@ -30,17 +30,27 @@ function flush() {
     }
 }
 
-async function sendBatch(batch) {
-    let results;
-    try {
-        ({results} = await send("POST", "batch", {body: {changes: batch.map(({change}) => change)}}));
-    } catch (error) {
-        for (const {reject} of batch) reject(error);
-        return;
+/** Sends the operations in as many parts as the server's load requires, and repeats those that it was too busy for. */
+async function sendBatch(left) {
+    for (let retries = 0; left.length > 0;) {
+        const batch = left.splice(0, scaled(maxBatchSize));
+        let results;
+        try {
+            ({results} = await send("POST", "batch", {body: {changes: batch.map(({change}) => change)}}));
+        } catch (error) {
+            for (const {reject} of [...batch, ...left]) reject(error);
+            return;
+        }
+        const refused = [];
+        batch.forEach((entry, index) => {
+            const result = results[index];
+            const error = result.problem && problem(result.problem.status, result.problem);
+            if (error?.isBusy && retries < maxBusyRetries) refused.push(entry);
+            else if (error) entry.reject(error);
+            else entry.resolve(result);
+        });
+        if (results.some(result => !result.problem)) retries = 0;
+        left.unshift(...refused);
+        if (refused.length > 0) await backOff({}, retries++);
     }
-    batch.forEach(({resolve, reject}, index) => {
-        const result = results[index];
-        if (result.problem) reject(problem(result.problem.status, result.problem));
-        else resolve(result);
-    });
 }

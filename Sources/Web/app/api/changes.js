@@ -6,6 +6,7 @@
 
 import {Problem, sleep, send} from "./client.js";
 
+const pageSize = 1_000;
 const longPollSeconds = 50;
 const maxBackoffMilliseconds = 3_000;
 /** The timeout of requests that aren't long polls. It doubles after each failure, for slow networks. */
@@ -117,7 +118,7 @@ export class ChangeFeed extends EventTarget {
                 this.#mayHaveMissed = true;
                 mayWait = false;
                 failures += 1;
-                if (failures > 1 || error.kind === "no-response") this.#setConnected(false);
+                if ((failures > 1 && !error.isBusy) || error.kind === "no-response") this.#setConnected(false);
                 await sleep(Math.min(500 * 2 ** failures, maxBackoffMilliseconds));
             }
             onReady();
@@ -154,8 +155,9 @@ export class ChangeFeed extends EventTarget {
             this.#broadcast({reset: this.#mayHaveMissed, changes: [], cursor, role});
             return;
         }
-        const query = {folder: this.#folder, since: this.#cursor, wait: waitSeconds};
-        const {cursor, ...message} = await send("GET", "changes", {query, signal, waitSeconds, timeoutMilliseconds});
+        const query = {folder: this.#folder, since: this.#cursor, wait: waitSeconds, limit: pageSize};
+        const {cursor, ...message} =
+            await send("GET", "changes", {query, signal, waitSeconds, timeoutMilliseconds, isPaged: true});
         // The feed has no entry for the shared folder itself, which its owner may have renamed.
         if (this.#folder && cursor !== this.#cursor && message.changes.length === 0) message.reset = true;
         this.#cursor = cursor;

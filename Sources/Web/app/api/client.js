@@ -17,6 +17,11 @@ export class Problem extends Error {
         this.retryAfterSeconds = retryAfterSeconds;
     }
 
+    /** Whether the user is over their share of the server, so that nothing was applied. */
+    get isBusy() {
+        return this.status === 429 && this.kind !== "too-many-attempts";
+    }
+
     /** Whether a retry may succeed. */
     get isTransient() {
         return this.status === 0 || [408, 429, 500, 502, 503, 504].includes(this.status);
@@ -46,6 +51,51 @@ const healthCheckAfterMilliseconds = 5_000;
 /** The delays between retries of a read, to ride out an edge's restart. */
 const readRetryDelaysMilliseconds = [300, 1500];
 
+/** The retries of a request that the server is too busy for. They take about five minutes. */
+export const maxBusyRetries = 25;
+const maxBackoffSeconds = 10;
+const maxRetryAfterSeconds = 60;
+/** Overload halves the load at most once per `intervalMilliseconds`, and it doubles again after some `successes`. */
+const scaling = {maxHalvings: 6, intervalMilliseconds: 1_000, successes: 8};
+let halvings = 0;
+let lastHalved = -Infinity;
+
+/** Scales a page size, a batch size or a concurrency to what the server has lately kept up with. */
+export function scaled(count) {
+    return Math.ceil(count / 2 ** Math.ceil(halvings));
+}
+
+function reduceLoad() {
+    if (performance.now() - lastHalved < scaling.intervalMilliseconds) return;
+    lastHalved = performance.now();
+    halvings = Math.min(Math.ceil(halvings) + 1, scaling.maxHalvings);
+}
+
+export function noteSuccess() {
+    halvings = Math.max(halvings - 1 / scaling.successes, 0);
+}
+
+/** Waits for the error's `Retry-After` or an exponential backoff, whichever is longer, plus jitter. */
+export function backOff({retryAfterSeconds}, retries) {
+    const seconds = Math.max(Math.min(retryAfterSeconds ?? 0, maxRetryAfterSeconds),
+        Math.min(2 ** retries, maxBackoffSeconds));
+    return sleep(seconds * (1_000 + 500 * Math.random()));
+}
+
+/** Repeats `attempt` while the server is busy. */
+export async function whileBusy(attempt, {signal, onBusy} = {}) {
+    for (let retries = 0; ; retries += 1) {
+        try {
+            return await attempt();
+        } catch (error) {
+            if (!error.isBusy || retries === maxBusyRetries) throw error;
+            onBusy?.();
+            await backOff(error, retries);
+            signal?.throwIfAborted();
+        }
+    }
+}
+
 /** CSRF protection: other sites can't send `X-Requested-With`, which the server requires along with the cookie. */
 export const defaultHeaders = {"X-Requested-With": "holdfast", "Accept": "application/json"};
 
@@ -53,16 +103,18 @@ export const defaultHeaders = {"X-Requested-With": "holdfast", "Accept": "applic
  * Sends a request and returns the response's JSON, or null if it has no body.
  *
  * @param options `waitSeconds`: how long the server may hold the request; `timeoutMilliseconds`: a custom timeout,
- * which also disables retries; `mayPrompt`: false for a background request, which must not ask for the password
+ * which disables most retries; `mayPrompt`: false for a background request, which must not ask for the password;
+ * `onBusy()`: called before each wait for a busy server; `isPaged`: `query.limit` may be lowered
  * @throws {Problem}
  */
 export async function send(method, operation, options = {}) {
     const {query = {}, body, headers = {}, signal, waitSeconds = 0, timeoutMilliseconds = null} = options;
     const isRead = method === "GET";
     const delays = isRead && waitSeconds === 0 && timeoutMilliseconds === null ? [...readRetryDelaysMilliseconds] : [];
-    const path = `/v1/${operation}${queryString(query)}`;
     const timeout = timeoutMilliseconds ?? responseTimeoutMilliseconds + waitSeconds * 1000;
     const attempt = async edge => {
+        const page = options.isPaged && {limit: scaled(query.limit)};
+        const path = `/v1/${operation}${queryString({...query, ...page})}`;
         const healthCheck = setTimeout(() => checkEdge(edge), healthCheckAfterMilliseconds + waitSeconds * 1000);
         const signals = [AbortSignal.timeout(timeout), edge.abandoned, signal].filter(Boolean);
         try {
@@ -81,14 +133,15 @@ export async function send(method, operation, options = {}) {
     let mayReauthenticate = options.mayPrompt ?? true;
     for (;;) {
         try {
-            return await withFailover(attempt, {isIdempotent: isRead});
+            return await whileBusy(() => withFailover(attempt, {isIdempotent: isRead}), options);
         } catch (error) {
             if (signal?.aborted || !(error instanceof Problem)) throw error;
             if (error.kind === "reauthentication-required" && mayReauthenticate) {
                 mayReauthenticate = false;
                 if (await reauthenticate()) continue;
             }
-            if (!error.isTransient || delays.length === 0) throw error;
+            if (options.isPaged && (error.kind === "no-response" || error.status >= 500)) reduceLoad();
+            if (!error.isTransient || error.isBusy || delays.length === 0) throw error;
             await sleep(delays.shift());
         }
     }
@@ -108,14 +161,17 @@ async function sendOnce(url, options, prefetched) {
     }
     if (!response.ok) throw problem(response.status, json, response.headers.get("Retry-After"));
     noteCacheNode(response);
+    noteSuccess();
     return json;
 }
 
 /** Creates a `Problem` from an error response, which may come from a proxy. */
 export function problem(status, json, retryAfter = null) {
-    const cause = [502, 503, 504].includes(status) ? "The server is unavailable" : "Something went wrong";
+    const cause = status === 429 ? "The server is busy"
+        : [502, 503, 504].includes(status) ? "The server is unavailable" : "Something went wrong";
     const fallback = {detail: `${cause} (error ${status}). Try again later`};
     const found = new Problem(status, json?.detail ? json : fallback, Number(retryAfter) || null);
+    if (found.isBusy) reduceLoad();
     // An incorrect password is also a 401, but leaves the session valid.
     if (found.kind === "not-signed-in") sessionEvents.dispatchEvent(new Event("signed-out"));
     if (found.kind === "two-factor-required") sessionEvents.dispatchEvent(new Event(found.kind));
@@ -124,12 +180,12 @@ export function problem(status, json, retryAfter = null) {
 
 /** Fetches a path from `contentURL`, and returns the result of `read(response)`. */
 export function readContent(path, read, {signal, ...options} = {}) {
-    return withFailover(async ({origin, abandoned}) => {
+    return whileBusy(() => withFailover(async ({origin, abandoned}) => {
         const response = await fetch(origin + path,
             {...options, credentials: "include", signal: AbortSignal.any([abandoned, signal].filter(Boolean))});
-        if (!response.ok) throw problem(response.status, null);
+        if (!response.ok) throw problem(response.status, null, response.headers.get("Retry-After"));
         return read(response);
-    }, {isIdempotent: true});
+    }, {isIdempotent: true}), {signal});
 }
 
 /** The URL of a file's content, without an origin. */

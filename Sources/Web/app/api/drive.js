@@ -43,7 +43,7 @@ export function get(id) {
 export async function* pagesOf(folder, {signal, page: first = null, more = null} = {}) {
     const query = {fields: more ? `${fields},${more}` : fields};
     const fetchPage = (limit, cursor) =>
-        send("GET", `files/${folder.id}/children`, {query: {limit, cursor, ...query}, signal})
+        send("GET", `files/${folder.id}/children`, {query: {limit, cursor, ...query}, signal, isPaged: true})
             .then(page => withParentFields(page, folder));
     let response = first ?? fetchPage(firstPageSize);
     while (response) {
@@ -149,7 +149,7 @@ export function nestedLinksOf(file) {
 export async function* pagesOfTrash(drive, {signal} = {}) {
     let cursor;
     do {
-        const page = await send("GET", "trash", {query: {drive, limit: trashPageSize, cursor}, signal});
+        const page = await send("GET", "trash", {query: {drive, limit: trashPageSize, cursor}, signal, isPaged: true});
         yield page.files;
         cursor = page.next_cursor;
     } while (cursor);

@@ -2,7 +2,7 @@
 
 import {maxTextBytes} from "../files/text-encoding.js";
 import {sendBytes} from "../uploads/transfer.js";
-import {contentURL, readContent} from "./client.js";
+import {contentURL, readContent, whileBusy} from "./client.js";
 import * as drive from "./drive.js";
 import {withFailover} from "./edges.js";
 import {queryString} from "./queries.js";
@@ -60,7 +60,7 @@ async function put(url, bytes, headers) {
         headers, usesSession: true, attempts: 1, signal: new AbortController().signal, onProgress() {},
         onResponse: request => { etag = request.getResponseHeader("ETag")?.replace(/^W\//, ""); },
     };
-    const file = await withFailover(edge => sendBytes(bytes, edge, url, options), {isIdempotent: true});
+    const file = await whileBusy(() => withFailover(edge => sendBytes(bytes, edge, url, options), {isIdempotent: true}));
     return {file, bytes, etag};
 }
 

@@ -5,6 +5,8 @@ import {loadLibraries} from "../vendor/load.js";
 
 /** Longer paragraphs stay plain text, because markdown-it's inline rules take quadratic time on hostile input. */
 const maxParagraphLength = 10_000;
+/** A file that exceeds one of these is shown as plain text, so that it can't freeze the tab. */
+const limits = {milliseconds: 1_000, tokens: 100_000, depth: 100};
 
 /**
  * @param path the file's path; relative links and images are resolved against its folder
@@ -12,12 +14,23 @@ const maxParagraphLength = 10_000;
  */
 export async function renderMarkdown(content, path, urls) {
     const {MarkdownIt} = await loadLibraries();
-    const tokens = createParser(MarkdownIt).parse(content, {});
-    const context = {...urls, folder: path.split("/").slice(0, -1), isInLink: false};
-    return element("article", {class: "markdown", tabindex: 0}, render(tokens.values(), context));
+    const deadline = performance.now() + limits.milliseconds;
+    let count = 0;
+    const spend = (tokens, depth = 0) => {
+        count += tokens;
+        if (count > limits.tokens || depth > limits.depth || performance.now() > deadline) throw new RangeError();
+    };
+    const context = {...urls, folder: path.split("/").slice(0, -1), isInLink: false, spend};
+    const article = children => element("article", {class: "markdown", tabindex: 0}, children);
+    try {
+        return article(render(createParser(MarkdownIt, spend).parse(content, {}).values(), context));
+    } catch (error) {
+        if (!(error instanceof RangeError)) throw error;
+        return article(element("pre", {tabindex: 0}, content));
+    }
 }
 
-function createParser(MarkdownIt) {
+function createParser(MarkdownIt, spend) {
     const parser = new MarkdownIt({html: false, linkify: true});
     // Only text that begins with http:// or https:// becomes a link by itself.
     parser.linkify.set({fuzzyLink: false, fuzzyEmail: false}).add("ftp:", null).add("//", null).add("mailto:", null);
@@ -25,6 +38,15 @@ function createParser(MarkdownIt) {
     parser.validateLink = () => true;
     parser.normalizeLink = parser.normalizeLinkText = url => url;
     parser.core.ruler.before("inline", "holdfast", ({tokens}) => tokens.forEach(prepare));
+    for (const [stage, first] of [[parser.block, "table"], [parser.inline, "text"]]) {
+        stage.ruler.before(first, "deadline", () => spend(0), {alt: ["paragraph", "reference", "blockquote"]});
+        stage.State = class extends stage.State {
+            push(...token) {
+                spend(1);
+                return super.push(...token);
+            }
+        };
+    }
     return parser;
 }
 
@@ -48,6 +70,7 @@ function prepare(token, index, tokens) {
 function render(tokens, context) {
     const nodes = [];
     for (let token = tokens.next().value; token && token.nesting >= 0; token = tokens.next().value) {
+        context.spend(0, token.level);
         nodes.push(token.nesting > 0 ? renderContainer(token, tokens, context) : renderLeaf(token, context));
     }
     return nodes.flat().filter(node => node !== "");
@@ -111,7 +134,7 @@ function createLink(url, children, {folder, linkURL, isInLink}) {
 function resolve(url, folder) {
     if (/^([a-z][a-z\d+.-]*:|[/#?]|$)/i.test(url)) return null;
     const names = [...folder];
-    for (const name of url.replace(/[?#].*$/, "").split("/").flatMap(part => decodeName(part).split("/"))) {
+    for (const name of url.split(/[?#]/, 1)[0].split("/").flatMap(part => decodeName(part).split("/"))) {
         if (name === "..") names.pop();
         else if (name !== "." && name !== "") names.push(name);
     }

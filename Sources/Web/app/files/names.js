@@ -16,9 +16,9 @@ const maxNameBytes = 255;
 /** Shortens the stem until the name fits into `maxNameBytes`. */
 function truncated(stem, suffix) {
     const characters = [...stem];
-    while (characters.length > 1 && new TextEncoder().encode(characters.join("") + suffix).length > maxNameBytes) {
-        characters.pop();
-    }
+    const sizeOf = text => new TextEncoder().encode(text).length;
+    let size = sizeOf(stem + suffix);
+    while (characters.length > 1 && size > maxNameBytes) size -= sizeOf(characters.pop());
     return characters.join("") + suffix;
 }
 

@@ -2,6 +2,7 @@
 
 import {avoidCacheNode, hasCacheNode, stallMilliseconds} from "../api/cache-node.js";
 import {signForCacheNode} from "../api/cached-content.js";
+import {backOff, noteSuccess, problem, scaled} from "../api/client.js";
 import {driveOf} from "../api/drive.js";
 import {currentEdge, edgeURL} from "../api/edges.js";
 import {queryString} from "../api/queries.js";
@@ -13,9 +14,8 @@ const maxLoadsFromEdge = performance.getEntriesByType("navigation")[0]?.nextHopP
 const maxLoadsFromCacheNode = 32;
 /** Skips rows that the user scrolls past. */
 const debounceMilliseconds = 120;
-/** An image doesn't tell its status. One that fails this slowly was waiting for a busy edge. */
-const busyMilliseconds = 5000;
-const maxRetries = 5;
+const statusTimeoutMilliseconds = 30_000;
+const maxRetries = 8;
 
 /** Queued thumbnails: `{placeholder, file, size, signed, retries}`, the last a promise of the URL at the cache node. */
 let waiting = [];
@@ -74,7 +74,7 @@ function sign() {
 
 function start() {
     waiting = waiting.filter(({placeholder}) => placeholder.isConnected);
-    const limit = hasCacheNode() ? maxLoadsFromCacheNode : maxLoadsFromEdge;
+    const limit = scaled(hasCacheNode() ? maxLoadsFromCacheNode : maxLoadsFromEdge);
     // With a cache node, rows that were added since the last batch wait for the next one.
     while (running < limit && waiting.length > 0 && (waiting[0].signed || !hasCacheNode() || timer === null)) {
         load(waiting.shift());
@@ -88,20 +88,31 @@ async function load(entry) {
     const signed = await entry.signed;
     const isCached = Boolean(signed) && hasCacheNode();
     let image = isCached ? await decode(createImage(signed, url), stallMilliseconds) : null;
-    const began = performance.now();
     if (!image) {
         image = await decode(createImage(url, url));
         // Otherwise the file may just have no thumbnail.
         if (image && isCached) avoidCacheNode();
     }
-    known.set(url, image?.getAttribute("src") ?? null);
+    const refusal = image ? null : await temporaryRefusal(url, entry.retries);
+    if (!refusal) known.set(url, image?.getAttribute("src") ?? null);
+    if (image) noteSuccess();
     if (image) entry.placeholder.replaceWith(image);
-    else if (performance.now() - began > busyMilliseconds && entry.retries++ < maxRetries) wait(entry);
+    else if (refusal && entry.retries < maxRetries) backOff(refusal, entry.retries++).then(() => wait(entry));
     // The edge may be down. Retry after a failover.
     else if (abandoned.aborted) wait(entry);
     else abandoned.addEventListener("abort", () => wait(entry));
     running -= 1;
     start();
+}
+
+/** An image doesn't tell why it failed, so this asks again. Returns null unless a retry may succeed. */
+async function temporaryRefusal(url, retries) {
+    // Only a temporary refusal leads to retries, and a busy server needs no second request for each.
+    if (retries > 0) return {};
+    const options = {credentials: "include", signal: AbortSignal.timeout(statusTimeoutMilliseconds)};
+    const response = await fetch(url, options).catch(() => null);
+    if (![200, 429, 503].includes(response?.status)) return null;
+    return problem(response.status, null, response.headers.get("Retry-After"));
 }
 
 /** Returns the image once it has loaded, or null if it fails or times out. */

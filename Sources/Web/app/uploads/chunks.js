@@ -1,6 +1,6 @@
 // Uploads a large file in chunks. The server keeps them, so an interrupted upload can resume.
 
-import {sleep, send} from "../api/client.js";
+import {scaled, sleep, send} from "../api/client.js";
 import * as drive from "../api/drive.js";
 import {checkEdge, currentEdge, edgeForChunks} from "../api/edges.js";
 import {modifiedAt, sendBytes} from "./transfer.js";
@@ -81,7 +81,7 @@ class ChunkSender {
                 isFinished ||= Boolean(response.file);
             }
         };
-        await Promise.allSettled(Array.from({length: maxConcurrentChunks}, work));
+        await Promise.allSettled(Array.from({length: scaled(maxConcurrentChunks)}, work));
         if (this.#problem) throw this.#problem;
         return isFinished;
     }
@@ -102,7 +102,7 @@ class ChunkSender {
                 this.#progressed(chunk, 0);
                 if (error.status === 0) await checkEdge(edge);
                 const isOnFallback = edgeForChunks() !== currentEdge();
-                const isExhausted = attempts >= (isOnFallback ? maxAttemptsOnFallback : maxAttempts);
+                const isExhausted = error.isBusy || attempts >= (isOnFallback ? maxAttemptsOnFallback : maxAttempts);
                 if (signal.aborted || !error.isTransient || isExhausted) {
                     this.#problem ??= error;
                     if (!error.isTransient) this.#lifetime.abort();

@@ -26,7 +26,9 @@ export async function uploadThroughLink(url, file, sender, onProgress) {
     body.append("file", file);
     let sentBytes = 0;
     // The body includes the multipart framing.
-    await request("POST", url, {}, body, bytes => onProgress(Math.min(sentBytes += bytes, file.size), bytes));
+    const onSent = bytes => onProgress(Math.min(sentBytes += bytes, file.size), bytes);
+    // After any other failure, the file may have been stored.
+    await retrying(() => request("POST", url, {}, body, onSent).finally(() => { sentBytes = 0; }), [429]);
 }
 
 async function sendChunks(url, file, sender, onProgress) {
@@ -74,14 +76,15 @@ function browserKey() {
     }
 }
 
-async function retrying(attempt) {
+async function retrying(attempt, statuses = [0, 408, 429, 500, 502, 503, 504]) {
     for (const seconds of retrySeconds) {
         try {
             return await attempt();
         } catch (error) {
-            if (![0, 408, 429, 500, 502, 503, 504].includes(error.status)) throw error;
+            if (!statuses.includes(error.status)) throw error;
+            const wait = Math.max(seconds, Math.min(error.retryAfterSeconds, retrySeconds.at(-1)));
+            await new Promise(resolve => setTimeout(resolve, wait * (1_000 + 500 * Math.random())));
         }
-        await new Promise(resolve => setTimeout(resolve, seconds * 1_000));
     }
     return attempt();
 }
@@ -108,7 +111,9 @@ function request(method, url, headers, body, onSent = () => {}) {
             if (status === 200) return resolve(responseText);
             // A proxy may answer with a page of its own.
             const isOurs = request.getResponseHeader("Content-Type")?.startsWith("text/plain");
-            reject({status, message: isOurs ? `${responseText.trim().replace(/\.$/, "")}.` : "Connection lost."});
+            const fallback = status === 429 ? "The server is busy." : "Connection lost.";
+            reject({status, message: isOurs ? `${responseText.trim().replace(/\.$/, "")}.` : fallback,
+                retryAfterSeconds: Number(request.getResponseHeader("Retry-After")) || 0});
         });
         watch();
         request.send(body);

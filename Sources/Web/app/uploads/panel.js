@@ -229,7 +229,7 @@ function describeState({state, sentBytes, size, problem, serverID, destination, 
     case "interrupted":
         return [`${percent}% of ${format.size(size)}`, destination].filter(Boolean).join(" · ");
     case "retrying":
-        return "Connection lost. Retrying…";
+        return problem?.isBusy ? "The server is busy. Retrying…" : "Connection lost. Retrying…";
     case "failed":
         return problem.message;
     case "cancelled":

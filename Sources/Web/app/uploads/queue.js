@@ -1,6 +1,6 @@
 // The tab's upload queue: scheduling, retries and progress.
 
-import {Problem, sleep} from "../api/client.js";
+import {backOff, Problem, scaled, sleep} from "../api/client.js";
 import * as drive from "../api/drive.js";
 import {toast} from "../components/toasts.js";
 import {rootOf} from "../core/locations.js";
@@ -16,7 +16,7 @@ import {UnsentRecord} from "./unsent.js";
 /** Browsers open six connections per host. Two remain for listings and thumbnails. */
 const maxConnections = 4;
 const maxConcurrentUploads = 3;
-/** Applies to server errors. While the server is unreachable, uploads retry indefinitely. */
+/** Applies to server errors. While the server is unreachable or busy, uploads retry indefinitely. */
 const maxAttempts = 15;
 /** No response, or a proxy's report that the edge is down. */
 const unreachableStatuses = [0, 502, 503, 504];
@@ -286,7 +286,7 @@ export class UploadQueue extends EventTarget {
     }
 
     #start() {
-        while (!this.isPaused && !this.isSuspended && this.#running.size < maxConcurrentUploads
+        while (!this.isPaused && !this.isSuspended && this.#running.size < scaled(maxConcurrentUploads)
             && this.#waiting.length > 0) {
             const upload = this.#waiting.shift();
             if (upload.state !== "waiting") continue;
@@ -315,8 +315,8 @@ export class UploadQueue extends EventTarget {
             } catch (error) {
                 const isReadable = await isReadableFile(upload.file);
                 if (signal.aborted) return;
-                const isUnreachable = unreachableStatuses.includes(error.status);
-                const isFinal = !error.isTransient || (!isUnreachable && upload.attempts >= maxAttempts);
+                const mustWait = error.isBusy || unreachableStatuses.includes(error.status);
+                const isFinal = !error.isTransient || (!mustWait && upload.attempts >= maxAttempts);
                 if (isFinal || !isReadable) {
                     this.#fail(upload, isReadable ? error : new Problem(0, {detail: unreadable}));
                     return;
@@ -410,7 +410,8 @@ export class UploadQueue extends EventTarget {
         const seconds = error.retryAfterSeconds ?? Math.min(2 ** (upload.attempts - 1), maxBackoffSeconds);
         const isOnline = new Promise(resolve => addEventListener("online", resolve, {once: true}));
         const isCancelled = new Promise(resolve => signal.addEventListener("abort", resolve, {once: true}));
-        await Promise.race([sleep(seconds * 1000), isOnline, isCancelled]);
+        const pause = error.isBusy ? backOff(error, upload.attempts - 1) : sleep(seconds * 1000);
+        await Promise.race([pause, isOnline, isCancelled]);
         upload.problem = null;
     }
 

@@ -1,6 +1,6 @@
 // Sends file content with XMLHttpRequest, because `fetch` doesn't report upload progress.
 
-import {contentURL, networkErrorMessage, problem, Problem, defaultHeaders} from "../api/client.js";
+import {contentURL, networkErrorMessage, noteSuccess, problem, Problem, defaultHeaders} from "../api/client.js";
 import {withFailover} from "../api/edges.js";
 import {queryString} from "../api/queries.js";
 
@@ -60,6 +60,7 @@ export function sendBytes(bytes, edge, path, options) {
             onResponse?.(request);
             const {status} = request;
             const json = parse(request.responseText);
+            if (status >= 200 && status < 300) noteSuccess();
             if (signal.aborted) reject(signal.reason);
             else if (status === 0) reject(new Problem(0, {detail: networkErrorMessage}));
             else if (status < 300) resolve(json);

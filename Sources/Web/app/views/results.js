@@ -113,7 +113,10 @@ class ResultsView {
     search(query, limit, onResults) {
         return this.load(async signal => {
             for (let retries = 0; retries < indexingRetries.count; retries += 1) {
-                const results = await findFiles(query, limit, signal);
+                const results = await findFiles(query, limit, signal, () => {
+                    this.status.textContent = "The server is busy. Retrying…";
+                    this.#message.replaceChildren();
+                });
                 onResults(results);
                 if (results.indexing.length === 0) return;
                 await sleep(indexingRetries.delayMilliseconds);
@@ -129,7 +132,7 @@ class ResultsView {
         this.status.replaceChildren(...summary, summary.some(Boolean) && indexing.length + missing.length > 0 ? " ·" : "",
             indexing.length > 0 ? ` Still searching ${names(indexing)}…` : "",
             missing.length > 0 ? element("strong", {}, ` Couldn’t include ${names(missing)}. Try again later.`) : "");
-        this.#message.replaceChildren(...(files.length > 0 || indexing.length > 0 ? []
+        this.#message.replaceChildren(...(files.length > 0 || indexing.length + missing.length > 0 ? []
             : [icon(iconName), element("h2", {}, title), element("p", {}, text)]));
     }
 
@@ -269,12 +272,12 @@ export class SearchView extends ResultsView {
 }
 
 /** Returns the last page's response, with the files of all pages. */
-async function findFiles(query, limit, signal) {
+async function findFiles(query, limit, signal, onBusy) {
     // A file that changes between two pages can be on both.
     const files = new Map();
     let page = null;
     do {
-        page = await send("GET", "search", {signal,
+        page = await send("GET", "search", {signal, onBusy, isPaged: true,
             query: {...query, limit: Math.min(limit - files.size, maxResultsPerRequest), cursor: page?.next_cursor}});
         for (const file of page.files) files.set(file.id, file);
     } while (page.next_cursor && files.size < limit);
