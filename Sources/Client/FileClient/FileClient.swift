@@ -43,8 +43,9 @@ package final class FileClient: Sendable {
             security: security)
         self.objects = ObjectClient(edges: self.edges)
         self.versions = VersionClient(objects: self.objects)
-        self.slots = TransferSlots { [network = self.edges.network, jobs = options.jobs] in
-            jobs ?? network.transferLimits.requestsInFlight
+        self.slots = TransferSlots { [edges = self.edges, jobs = options.jobs] in
+            let count = jobs ?? edges.network.transferLimits.requestsInFlight
+            return edges.concurrency.withLock { $0.scaled(count) }
         }
         self.signedURLs = SignedURLClient(
             edges: self.edges, environment: environment, jobs: self.slots.count)
@@ -64,7 +65,10 @@ package final class FileClient: Sendable {
 
     /// How to divide transfers into requests, according to the connection's recent speed.
     package func transferLimits(for direction: NetworkEstimator.Direction) -> TransferLimits {
-        self.edges.network.estimate { $0.transferLimits(for: [direction], at: $1) }
+        var limits = self.edges.network.estimate { $0.transferLimits(for: [direction], at: $1) }
+        limits.requestsInFlight = self.edges.concurrency.withLock { $0 }.scaled(
+            limits.requestsInFlight)
+        return limits
     }
 
     /// The sizes of all bodies so far, as they were on the wire.

@@ -40,6 +40,7 @@ extension SyncError: CustomStringConvertible {
             "the sync state has unsupported format version \(version); use the holdfast release "
                 + "that wrote it, or run 'holdfast sync remove' and sync the folder again"
         case .outdatedState(let reason): "\(reason); comparing all files again"
+        case .remote(.retriesExhausted(_, _, .overloaded, _, _)): "the server is busy"
         case .remote(.retriesExhausted(_, let edge, let last, let reason, let attempts)):
             FileClientError.retriesExhausted(
                 subject: "can't reach the drive", edge: edge, last: last, reason: reason,

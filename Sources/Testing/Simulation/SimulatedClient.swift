@@ -246,7 +246,7 @@ extension AccessError {
         switch error {
         case .retriesExhausted(_, _, let last, _, _):
             switch last {
-            case .unreachable, .overloaded: self = .unavailable("\(error)")
+            case .unreachable, .unavailable, .overloaded: self = .unavailable("\(error)")
             case .broken, .timedOut, .failed: self = .outcomeUnknown("\(error)")
             case .corrupted, .untrusted: self = .broken("\(error)")
             }

@@ -33,13 +33,13 @@ import Testing
 
     @Test func `the Retry-After header is honored up to a limit`() {
         var attempts = EdgeAttempts(edgeCount: 2, first: 0)
-        _ = attempts.failed(.overloaded(retryAfter: .seconds(7)), at: self.start, jitter: 0)
+        _ = attempts.failed(.unavailable(retryAfter: .seconds(7)), at: self.start, jitter: 0)
         #expect(
-            attempts.failed(.overloaded(retryAfter: .seconds(4)), at: self.start, jitter: 0)
+            attempts.failed(.unavailable(retryAfter: .seconds(4)), at: self.start, jitter: 0)
                 == .again(edge: 0, after: .seconds(4)))
         var alone = EdgeAttempts(edgeCount: 1, first: 0)
         #expect(
-            alone.failed(.overloaded(retryAfter: .seconds(3600)), at: self.start, jitter: 0)
+            alone.failed(.unavailable(retryAfter: .seconds(3600)), at: self.start, jitter: 0)
                 == .again(edge: 0, after: .seconds(10)))
     }
 

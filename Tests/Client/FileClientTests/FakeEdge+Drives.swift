@@ -32,6 +32,8 @@ extension FakeEdge {
         }
     }
 
+    private var capacity: Int { self.store.state.withLock { $0.capacity } }
+
     // MARK: - Names
 
     static func id(_ key: String) -> String { "\(self.drive):f\(Hex.encode(Array(key.utf8)))" }
@@ -111,6 +113,9 @@ extension FakeEdge {
     private func tree(
         below folder: String, _ head: RequestHead, _ exchange: HTTPExchange
     ) async throws(HTTPExchangeError) {
+        guard Int(Self.value("limit", head)) ?? 0 <= max(self.capacity, 100) else {
+            return try await exchange.respond(OutgoingResponse(.unavailable))
+        }
         let prefix = folder.isEmpty ? "" : folder + "/"
         let names = Set(
             self.keys(below: folder).flatMap { key in
@@ -139,7 +144,8 @@ extension FakeEdge {
             return try await exchange.respond(OutgoingResponse(.badRequest))
         }
         var rest = body.dropFirst(line.count + 1)
-        let results = changes.map { change -> JSONValue in
+        let results = changes.enumerated().map { place, change -> JSONValue in
+            guard place < self.capacity else { return ["problem": Self.problem(429, "overloaded")] }
             let content = Array(rest.prefix(change["size"]?.integer(as: Int.self) ?? 0))
             rest.removeFirst(content.count)
             let key = Self.key(change["path"]?.text ?? "")
@@ -158,6 +164,10 @@ extension FakeEdge {
         }
         var body: [UInt8] = []
         for (place, file) in files.enumerated() {
+            guard place < self.capacity else {
+                body += (["problem": Self.problem(429, "overloaded")] as JSONValue).line
+                continue
+            }
             var content = self.store.content(Self.drive, Self.key(file["id"]?.text ?? "")) ?? []
             if case .corrupt = trouble, place == 1 { content[0] ^= 1 }
             let size = UInt64(content.count)

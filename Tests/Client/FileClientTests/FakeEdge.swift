@@ -25,6 +25,8 @@ final class FakeStore: Sendable {
         var sentBytes = 0
         /// The number of compressed bodies, which are all refused and not listed in `requests`.
         var compressedCount = 0
+        /// The most entries of a batch that are served. Larger pages of over 100 items time out.
+        var capacity = Int.max
         var maxAtOnce = 0
         var atOnce = 0
     }

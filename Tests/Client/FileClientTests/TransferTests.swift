@@ -357,14 +357,14 @@ import Testing
             let error = await #expect(throws: FileClientError.self) {
                 try await client.objects.put(bytes: [1], as: RemotePath(bucket: "box", key: "k"))
             }
-            guard case .retriesExhausted(_, let edge, .overloaded, .some, _) = error else {
+            guard case .retriesExhausted(_, let edge, .unavailable, .some, _) = error else {
                 Issue.record("\(String(describing: error))")
                 return
             }
             #expect(edge.address.host == world.edgeNodes[0].host)
         }
         #expect(told.withLock { $0.count } == EdgeAttempts.Limits().maxRounds - 1)
-        #expect(told.withLock { $0.allSatisfy { $0.failure == .overloaded(retryAfter: nil) } })
+        #expect(told.withLock { $0.allSatisfy { $0.failure == .unavailable(retryAfter: nil) } })
     }
 
     @Test func `two files that would become one object are not sent`() {

@@ -97,6 +97,7 @@ struct S3Storage: RepositoryStorage {
     private struct Reply {
         let status: Status
         let body: [UInt8]
+        let retryAfter: Duration?
 
         var document: XMLElement? {
             do { return try XMLElement.read(self.body) } catch { return nil }
@@ -118,15 +119,29 @@ struct S3Storage: RepositoryStorage {
     ) async throws(BackupError) -> Reply {
         let hash = await self.environment.blocking(.compute) { SHA256.hash(body ?? []) }
         var pauses = Self.retryPauses[...]
+        var overload = EdgeAttempts(edgeCount: 1, first: 0)
         while true {
+            var pause: Duration?
             do {
                 let reply = try await self.attempt(method, request, body, hash: hash, limit: limit)
-                let isTemporary = [429, 500, 502, 503, 504].contains(reply.status.rawValue)
-                if !isTemporary || pauses.isEmpty { return reply }
+                guard [429, 500, 502, 503, 504].contains(reply.status.rawValue) else {
+                    return reply
+                }
+                if reply.status == .tooManyRequests
+                    || reply.document?.first("Code")?.text == "SlowDown"
+                {
+                    let step = overload.failed(
+                        .overloaded(retryAfter: reply.retryAfter), at: self.environment.now,
+                        jitter: self.environment.randomNumber())
+                    guard case .again(_, let wait) = step else { return reply }
+                    pause = wait
+                } else if pauses.isEmpty {
+                    return reply
+                }
             } catch {
                 if pauses.isEmpty { throw .storage("\(self.bucket.endpoint): \(error)") }
             }
-            try await self.environment.loops[0].pause(for: .seconds(pauses.removeFirst()))
+            try await self.environment.loops[0].pause(for: pause ?? .seconds(pauses.removeFirst()))
         }
     }
 
@@ -145,7 +160,9 @@ struct S3Storage: RepositoryStorage {
             to: self.bucket.endpoint.endpoint, body: body.map { .bytes($0) } ?? .none,
             deadline: self.environment.now + Self.timeout + .seconds((body?.count ?? 0) >> 15))
         let bytes = try await response.collect(limit: max(limit, Self.maxDocumentBytes))
-        return Reply(status: response.head.status, body: bytes)
+        let seconds = response.head.headers.text("retry-after").flatMap { UInt32($0) }
+        return Reply(
+            status: response.head.status, body: bytes, retryAfter: seconds.map { .seconds($0) })
     }
 
     private func failure(_ verb: String, _ path: String, _ reply: Reply) -> BackupError {

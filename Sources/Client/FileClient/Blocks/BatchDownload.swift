@@ -55,15 +55,16 @@ struct BatchDownload: Sendable {
         return contents.withLock { $0 }
     }
 
-    /// Downloads 1,000 files per request. After a broken connection it continues with the first
-    /// missing file.
+    /// Downloads up to 1,000 files per request. After a broken connection or overload it continues
+    /// with the first missing file.
     private func fetchFromEdge(
         _ files: [SmallFile]
     ) async throws(FileClientError) -> [Result<[UInt8], EdgeRefusal>] {
         var results: [Result<[UInt8], EdgeRefusal>] = []
         var attempts = self.client.edges.attempts()
         while results.count < files.count {
-            let wanted = files[results.count...].prefix(BatchRequest.maxChanges)
+            let count = self.client.edges.sizes.withLock { $0.scaled(BatchRequest.maxChanges) }
+            let wanted = files[results.count...].prefix(count)
             let response = try await FetchResponse(
                 wanted.map {
                     ["id": .text($0.remote.file), "version_id": .text($0.remote.version)]

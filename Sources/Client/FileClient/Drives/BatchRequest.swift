@@ -11,16 +11,14 @@ struct BatchRequest: Sendable {
     /// The maximum total size of the files in a request.
     static let maxContentBytes = 8 << 20
 
-    private var changes: [JSONValue] = []
-    private var contents: [[UInt8]] = []
+    private var changes: [(document: JSONValue, content: [UInt8])] = []
 
-    mutating func add(_ action: String, _ members: [JSONValue.Member]) {
-        self.changes.append(.object([.init("action", .text(action))] + members))
+    mutating func add(_ action: String, _ members: [JSONValue.Member], content: [UInt8] = []) {
+        self.changes.append((.object([.init("action", .text(action))] + members), content))
     }
 
     mutating func put(_ content: [UInt8], _ members: [JSONValue.Member]) {
-        self.add("put", members + [.init("size", .integer(content.count))])
-        self.contents.append(content)
+        self.add("put", members + [.init("size", .integer(content.count))], content: content)
     }
 
     /// Sends the request, and returns each change's `file`, which is `nil` for a deletion.
@@ -30,28 +28,32 @@ struct BatchRequest: Sendable {
         restoreGeneration: String? = nil, about subject: String, through edges: EdgeClient
     ) async throws(FileClientError) -> [Result<FileDocument?, EdgeRefusal>] {
         guard !self.changes.isEmpty else { return [] }
-        let document: JSONValue = [
-            "restore_generation": restoreGeneration.json, "changes": .array(self.changes),
-        ]
-        var body = document.line
-        body.reserveCapacity(self.contents.reduce(body.count) { $0 + $1.count })
-        for content in self.contents { body += content }
         var request = EdgeRequest(.post, filesAPI: ["batch"], subject: subject)
         request.headers = [("content-type", "application/octet-stream")]
         request.compressesBody = true
         request.acceptsCompression = true
-        let response: EdgeResponse
-        do throws(FileClientError) {
-            response = try await edges.fetch(request, bodyBytes: UInt64(body.count)) {
-                .bytes(body)
+        return try await edges.inBatches(self.changes, of: request) {
+            (changes, request) async throws(FileClientError) in
+            let document: JSONValue = [
+                "restore_generation": restoreGeneration.json,
+                "changes": .array(changes.map(\.document)),
+            ]
+            var body = document.line
+            body.reserveCapacity(changes.reduce(body.count) { $0 + $1.content.count })
+            for change in changes { body += change.content }
+            let response: EdgeResponse
+            do throws(FileClientError) {
+                response = try await edges.fetch(request, bodyBytes: UInt64(body.count)) {
+                    .bytes(body)
+                }
+            } catch .refused(let refusal, _) where refusal.status == Status.unauthorized.rawValue {
+                throw .sessionExpired
             }
-        } catch .refused(let refusal, _) where refusal.status == Status.unauthorized.rawValue {
-            throw .sessionExpired
+            let results = try response.decode(BatchDocument.self).results
+            guard results.count == changes.count else {
+                throw .malformedResponse(subject: subject)
+            }
+            return results.map { $0.result.map { $0.file } }
         }
-        let results = try response.decode(BatchDocument.self).results
-        guard results.count == self.changes.count else {
-            throw .malformedResponse(subject: subject)
-        }
-        return results.map { $0.result.map { $0.file } }
     }
 }

@@ -14,7 +14,7 @@ final class FetchResponse {
     private let response: StreamedResponse
     private var buffer: ArraySlice<UInt8> = []
     private var error: HTTPClientError?
-    /// A temporary failure to read the only file.
+    /// A temporary failure to read the next file.
     private var outage: EdgeRefusal?
 
     init(
@@ -25,6 +25,7 @@ final class FetchResponse {
         var request = EdgeRequest(.post, filesAPI: ["fetch"], subject: subject)
         request.headers = [("content-type", "application/json")]
         request.acceptsCompression = true
+        request.isBatch = true
         let document: JSONValue = [
             "restore_generation": restoreGeneration.json, "files": .array(files),
         ]
@@ -80,6 +81,11 @@ final class FetchResponse {
             self.close()
             return try await self.edges.prepareNext(&attempts, after: error, of: self.request)
         }
+        if let outage, outage.isOverload {
+            self.close()
+            return try await self.edges.prepareNext(
+                &attempts, after: .overloaded(retryAfter: nil), outage, of: self.request)
+        }
         await EdgeClient.drain(self.response)
         guard let outage else { return }
         try await self.edges.prepareNext(
@@ -98,7 +104,10 @@ final class FetchResponse {
             guard self.buffer.popFirst() != nil else { continue }
             guard let json = JSONValue(line), let entry = EntryResult<FetchedDocument>(json: json)
             else { throw self.malformed() }
-            return entry.result
+            guard case .failure(let refusal) = entry.result, refusal.isOverload else {
+                return entry.result
+            }
+            self.outage = refusal
         }
         return nil
     }

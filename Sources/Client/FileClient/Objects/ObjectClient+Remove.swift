@@ -47,10 +47,25 @@ extension ObjectClient {
         }
     }
 
-    /// Removes objects in one request, and returns an error for each that could not be removed.
+    /// Removes objects, and returns an error for each that could not be removed.
     func remove(
         _ objects: ArraySlice<ObjectToRemove>, in bucket: String
     ) async throws(FileClientError) -> [FileClientError] {
+        let path = RemotePath(bucket: bucket)
+        let request = EdgeRequest(.post, path, query: [("delete", "")])
+        let results = try await self.edges.inBatches(Array(objects), of: request) {
+            (objects, request) async throws(FileClientError) in
+            try await self.remove(objects, with: request)
+        }
+        return zip(objects, results).compactMap { object, result in
+            guard case .failure(let refusal) = result else { return nil }
+            return .refused(refusal, subject: path.with(key: object.key).description)
+        }
+    }
+
+    private func remove(
+        _ objects: [ObjectToRemove], with request: EdgeRequest
+    ) async throws(FileClientError) -> [Result<Void, EdgeRefusal>] {
         var xml = XMLWriter(hasDeclaration: false)
         xml.element("Delete") { xml in
             xml.element("Quiet", true)
@@ -62,19 +77,24 @@ extension ObjectClient {
             }
         }
         let body = xml.bytes
-        let path = RemotePath(bucket: bucket)
-        var request = EdgeRequest(.post, path, query: [("delete", "")])
+        var request = request
         request.headers = [("content-md5", Base64.encode(MD5.hash(body)))]
         let response = try await self.edges.fetch(request, body: body)
-        guard let document = response.document, document.name == "DeleteResult",
-            document.all("Error").count <= objects.count
-        else { throw .malformedResponse(subject: bucket) }
-        return document.all("Error").map { error in
-            .refused(
-                EdgeRefusal(
-                    status: response.head.status.rawValue, code: error.first("Code")?.text ?? "",
-                    message: error.first("Message")?.text ?? ""),
-                subject: path.with(key: error.first("Key")?.text ?? "").description)
+        guard let document = response.document, document.name == "DeleteResult"
+        else { throw .malformedResponse(subject: request.subject) }
+        var results = [Result<Void, EdgeRefusal>](repeating: .success(()), count: objects.count)
+        for error in document.all("Error") {
+            let (key, version) = (error.first("Key")?.text ?? "", error.first("VersionId")?.text)
+            let named = objects.indices.filter {
+                objects[$0].key.utf8.elementsEqual(key.utf8)
+                    && (version == nil || objects[$0].version ?? version == version)
+            }
+            guard !named.isEmpty else { throw .malformedResponse(subject: request.subject) }
+            let refusal = EdgeRefusal(
+                status: response.head.status.rawValue, code: error.first("Code")?.text ?? "",
+                message: error.first("Message")?.text ?? "")
+            for index in named { results[index] = .failure(refusal) }
         }
+        return results
     }
 }

@@ -1,7 +1,8 @@
 import Primitives
 
 /// The retry state of one idempotent request. Each round tries every usable edge once, without
-/// pausing, and the pause between rounds grows exponentially.
+/// pausing, and the pause between rounds grows exponentially. After overload the request stays at
+/// its edge, since the others share the same cluster.
 package struct EdgeAttempts: Sendable {
     /// The retry budget and the bounds of the backoff.
     package struct Limits: Equatable, Sendable {
@@ -15,6 +16,9 @@ package struct EdgeAttempts: Sendable {
         package var maxPause: Duration = .seconds(2)
         /// The cap on an edge's `Retry-After`.
         package var maxRetryAfter: Duration = .seconds(10)
+
+        /// How long to keep retrying while the edge reports overload.
+        var overloadWindow: Duration { self.maxRounds > 1 ? self.window * 10 : .zero }
 
         package init() {}
     }
@@ -34,6 +38,7 @@ package struct EdgeAttempts: Sendable {
     private var hasFailedInRound: [Bool]
     private var completedRounds = 0
     private var firstFailure: Instant?
+    private var firstOverload: Instant?
     /// The shortest `Retry-After` received in this round.
     private var retryAfter: Duration?
     /// The last failure that came with a reason, which is more useful to report than a later
@@ -50,7 +55,7 @@ package struct EdgeAttempts: Sendable {
 
     /// Records a failed attempt and returns what to do next.
     ///
-    /// - Parameter jitter: A random number, which shortens the pause by up to half.
+    /// - Parameter jitter: A random number, which varies the pause by up to half.
     package mutating func failed(
         _ failure: EdgeFailure, at now: Instant, jitter: UInt64
     ) -> Step {
@@ -59,11 +64,12 @@ package struct EdgeAttempts: Sendable {
         self.attemptCount += 1
         self.hasFailedInRound[self.edge] = true
         switch failure {
+        case .overloaded(let rest): return self.backOff(atLeast: rest, now: now, jitter: jitter)
         case .untrusted: self.isExcluded[self.edge] = true
-        case .overloaded(let rest?):
+        case .unavailable(let rest?):
             let rest = min(max(rest, .zero), self.limits.maxRetryAfter)
             self.retryAfter = min(rest, self.retryAfter ?? rest)
-        case .unreachable, .broken, .timedOut, .overloaded(nil), .failed, .corrupted: break
+        case .unreachable, .broken, .timedOut, .unavailable(nil), .failed, .corrupted: break
         }
         if let next = self.next(where: { !self.hasFailedInRound[$0] && !self.isExcluded[$0] }) {
             self.edge = next
@@ -75,9 +81,20 @@ package struct EdgeAttempts: Sendable {
     /// Resets the retry budget, because the transfer has made progress that won't be repeated.
     package mutating func progressed() {
         self.completedRounds = 0
-        self.firstFailure = nil
+        (self.firstFailure, self.firstOverload) = (nil, nil)
         self.retryAfter = nil
         self.hasFailedInRound = Array(repeating: false, count: self.hasFailedInRound.count)
+    }
+
+    /// The pause is half of the time waited so far, so it grows exponentially.
+    private mutating func backOff(atLeast rest: Duration?, now: Instant, jitter: UInt64) -> Step {
+        let since = self.firstOverload ?? now
+        (self.firstFailure, self.firstOverload) = (nil, since)
+        guard now - since < self.limits.overloadWindow else { return .giveUp }
+        let pause = max(
+            self.limits.firstPause, min(rest ?? .seconds(1), self.limits.window),
+            min((now - since) / 2, self.limits.maxRetryAfter))
+        return .again(edge: self.edge, after: pause + pause / 2 * Int(jitter % 1024) / 1024)
     }
 
     private mutating func beginRound(since: Instant, now: Instant, jitter: UInt64) -> Step {

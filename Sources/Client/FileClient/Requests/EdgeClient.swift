@@ -54,6 +54,12 @@ final class EdgeClient: Sendable {
     private let turns: Mutex<EdgeRotation>
     /// The source of retry jitter. It is not cryptographically secure.
     private let jitter: Mutex<SeededGenerator>
+    /// Scales pages and batches.
+    let sizes = Mutex(LoadScale())
+    /// Scales the number of concurrent transfers.
+    let concurrency = Mutex(LoadScale())
+    /// Until when new requests wait, because another was refused for overload.
+    private let pausedUntil = Mutex(Instant(nanoseconds: 0))
 
     /// The result of one attempt.
     private enum Attempt {
@@ -154,10 +160,57 @@ final class EdgeClient: Sendable {
         return try await self.collect(request, bodyBytes, limitBytes, body)
     }
 
+    /// Sends independent entries in batches whose size follows the load. Entries that are refused
+    /// for overload are sent again.
+    ///
+    /// - Parameter send: Fetches the request with some entries, and returns a result for each.
+    /// - Throws: The error of any batch. Earlier batches stay applied.
+    func inBatches<Entry, Value>(
+        _ entries: [Entry], of request: EdgeRequest,
+        send: ([Entry], EdgeRequest) async throws(FileClientError) -> [Result<Value, EdgeRefusal>]
+    ) async throws(FileClientError) -> [Result<Value, EdgeRefusal>] {
+        var results = [Result<Value, EdgeRefusal>?](repeating: nil, count: entries.count)
+        var (request, attempts) = (request, self.attempts())
+        request.isBatch = true
+        while case let left = results.indices.filter({ results[$0] == nil }), !left.isEmpty {
+            let batch = left.prefix(self.sizes.withLock { $0.scaled(BatchRequest.maxChanges) })
+            var once = request
+            once.onlyEdge = attempts.edge
+            var failure: (kind: EdgeFailure, reason: EdgeRefusal?)?
+            do throws(FileClientError) {
+                for (index, result) in zip(batch, try await send(batch.map { entries[$0] }, once)) {
+                    if case .failure(let refusal) = result, refusal.isOverload {
+                        failure = (.overloaded(retryAfter: nil), refusal)
+                        continue
+                    }
+                    if case .failure(let refusal) = result, refusal.status >= 500,
+                        refusal.status != 507
+                    {
+                        // A later batch may throw, and then the caller never sees this result.
+                        if request.isFenced { self.fence.hasUnknownOutcome = true }
+                        self.sizes.withLock { $0.failed(at: self.loop.now) }
+                    }
+                    results[index] = result
+                    attempts.progressed()
+                }
+            } catch {
+                guard case .retriesExhausted(_, _, let last, let reason, _) = error else {
+                    throw error
+                }
+                failure = (last, reason)
+            }
+            guard let failure else { continue }
+            try await self.prepareNext(&attempts, after: failure.kind, failure.reason, of: request)
+        }
+        return results.compactMap { $0 }
+    }
+
     private func collect(
         _ request: EdgeRequest, _ bodyBytes: UInt64, _ limitBytes: Int, _ body: () -> RequestBody
     ) async throws(FileClientError) -> EdgeResponse {
-        var attempts = self.attempts(maxRounds: request.triesEachEdgeOnce ? 1 : nil)
+        var attempts =
+            request.onlyEdge.map { EdgeAttempts(edgeCount: self.edges.count, first: $0) }
+            ?? self.attempts(maxRounds: request.triesEachEdgeOnce ? 1 : nil)
         while true {
             let response = try await self.send(
                 request, &attempts, bodyBytes: bodyBytes, body: body)
@@ -186,9 +239,15 @@ final class EdgeClient: Sendable {
         if request.acceptsCompression, self.network.favorsCompression(.download) {
             request.headers.append(("accept-encoding", ContentCoding.zstd.rawValue))
         }
+        let wait = self.pausedUntil.withLock { $0 }
+        if case let now = self.loop.now, wait > now { try await self.pause(wait - now) }
         while true {
             let edge = self.edges[attempts.edge]
             var request = request
+            let page = request.pageSizeIndex
+            if let page, let size = Int(request.query[page].value) {
+                request.query[page].value = "\(self.sizes.withLock { $0.scaled(size) })"
+            }
             if request.isFenced, let token = self.fence.token {
                 request.headers.append(("holdfast-fencing-token", token))
             }
@@ -203,6 +262,8 @@ final class EdgeClient: Sendable {
             case .answered(let response):
                 let position = attempts.edge
                 self.turns.withLock { $0.answered(position) }
+                self.concurrency.withLock { $0.succeeded() }
+                if page != nil || request.isBatch { self.sizes.withLock { $0.succeeded() } }
                 if response.head.status.isSuccess, request.rawPath.starts(with: "/v1/".utf8) {
                     self.cache.edgeAnswered(response.head)
                 }
@@ -228,12 +289,20 @@ final class EdgeClient: Sendable {
         _ attempts: inout EdgeAttempts, after failure: EdgeFailure, _ reason: EdgeRefusal? = nil,
         of request: EdgeRequest
     ) async throws(FileClientError) {
-        if request.isFenced { self.fence.hasUnknownOutcome = true }
+        if request.isFenced, !failure.isOverload { self.fence.hasUnknownOutcome = true }
         guard !Task.isCancelled else { throw .cancelled }
         let (edge, count) = (attempts.edge, attempts.attemptCount)
         let now = self.loop.now
+        guard request.onlyEdge == nil else {
+            throw .retriesExhausted(
+                subject: request.subject, edge: self.edges[edge], last: failure, reason: reason,
+                attempts: count)
+        }
+        if failure.suggestsSmallerRequests, request.isBatch || request.pageSizeIndex != nil {
+            self.sizes.withLock { $0.failed(at: now) }
+        }
         // An edge that returned one corrupt object may still serve others correctly.
-        if failure != .corrupted {
+        if failure != .corrupted, !failure.isOverload {
             self.turns.withLock { $0.failed(edge, at: now, hasTimedOut: failure == .timedOut) }
         }
         let attempt = FailedAttempt(edge: self.edges[edge], failure: failure, reason: reason)
@@ -242,6 +311,12 @@ final class EdgeClient: Sendable {
         let jitter = self.jitter.withLock { $0.next() }
         switch attempts.failed(failure, at: self.loop.now, jitter: jitter) {
         case .again(_, let pause):
+            if failure.isOverload {
+                self.concurrency.withLock { $0.failed(at: now) }
+                self.pausedUntil.withLock {
+                    $0 = max($0, now + min(pause, self.limits.maxRetryAfter))
+                }
+            }
             if pause > .zero || failure == .timedOut { self.onRetry(shown) }
             guard pause > .zero else { return }
             do { try await self.loop.sleep(for: pause) } catch { throw .cancelled }
@@ -308,7 +383,11 @@ final class EdgeClient: Sendable {
             guard let failure = EdgeFailure(response.head) else { return .answered(response) }
             // Drain the body, so that the connection can be reused.
             let text = try await response.collect(limit: TransferBounds.maxResponseBytes)
-            return .failed(failure, EdgeRefusal(status: response.head.status, body: text))
+            let refusal = EdgeRefusal(status: response.head.status, body: text)
+            if refusal.isOverload, case .unavailable(let rest) = failure {
+                return .failed(.overloaded(retryAfter: rest), refusal)
+            }
+            return .failed(failure, refusal)
         } catch {
             return .failed(try EdgeFailure(error, at: edge, subject: request.subject), nil)
         }

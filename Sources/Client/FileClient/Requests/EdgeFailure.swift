@@ -10,7 +10,9 @@ package enum EdgeFailure: Error, Equatable, Sendable {
     /// The connection was lost before the response was complete.
     case broken
     case timedOut
-    /// A 503 or 429 response, with its `Retry-After` if it has one.
+    /// A 503 response, or a 429 after wrong passwords, with its `Retry-After` if it has one.
+    case unavailable(retryAfter: Duration?)
+    /// A 429 or `SlowDown` response: the user is over their share, and nothing was applied.
     case overloaded(retryAfter: Duration?)
     /// A 500, 502, 504 or 408 response. The request may or may not have taken effect.
     case failed(status: UInt16)
@@ -28,12 +30,22 @@ package enum EdgeFailure: Error, Equatable, Sendable {
 }
 
 extension EdgeFailure {
+    var isOverload: Bool { if case .overloaded = self { true } else { false } }
+
+    /// Whether a smaller request might have succeeded. An edge reports its own timeouts as 503.
+    var suggestsSmallerRequests: Bool {
+        switch self {
+        case .timedOut, .unavailable, .overloaded, .failed: true
+        case .unreachable, .broken, .corrupted, .untrusted: false
+        }
+    }
+
     /// Classifies a response. Returns `nil` if it is a success or a final refusal.
     init?(_ head: ResponseHead) {
         switch head.status {
         case .unavailable, .tooManyRequests:
             let seconds = head.headers.text("retry-after").flatMap { UInt32($0) }
-            self = .overloaded(retryAfter: seconds.map { .seconds(Int64($0)) })
+            self = .unavailable(retryAfter: seconds.map { .seconds(Int64($0)) })
         case .internalError, .badGateway, .gatewayTimeout, .requestTimeout:
             self = .failed(status: head.status.rawValue)
         default: return nil

@@ -21,6 +21,16 @@ struct EdgeRequest: Sendable {
     var acceptsCompression = false
     /// Whether `EdgeClient.fetch` gives up after one round, because the caller has an alternative.
     var triesEachEdgeOnce = false
+    /// The edge at which `EdgeClient.fetch` makes a single attempt, because the caller retries.
+    var onlyEdge: Int?
+    /// Whether the request has entries, of which its sender includes fewer after a failure.
+    var isBatch = false
+
+    /// The position of the page size in `query`. The preview of a rewind has no further pages.
+    var pageSizeIndex: Int? {
+        guard !self.query.contains(where: { $0.name == "to" }) else { return nil }
+        return self.query.firstIndex { $0.name == "limit" || $0.name == "max-keys" }
+    }
 
     /// The SHA-256 of an empty body.
     private static let emptyHash = Hex.decode(SigV4Payload.emptyHash) ?? []

@@ -117,7 +117,8 @@ extension EdgeFailure: CustomStringConvertible {
         case .unreachable: "could not connect"
         case .broken: "connection lost"
         case .timedOut: "timed out"
-        case .overloaded: "server busy or unavailable"
+        case .unavailable: "server unavailable"
+        case .overloaded: "server busy"
         case .failed(let status): "request failed with status \(status)"
         case .corrupted: "checksum mismatch"
         case .untrusted(let reason): "certificate not trusted: \(reason)"
@@ -129,7 +130,7 @@ extension EdgeFailure: CustomStringConvertible {
         switch self {
         case .unreachable: "check HOLDFAST_EDGES, and that the nodes are running"
         case .untrusted: "check HOLDFAST_CA and the host name"
-        case .broken, .timedOut, .overloaded, .failed, .corrupted: nil
+        case .broken, .timedOut, .unavailable, .overloaded, .failed, .corrupted: nil
         }
     }
 }

@@ -103,6 +103,11 @@ package enum FileClientError: Error, Equatable, Sendable {
             code: Self.oneLine(code), message: Self.oneLine(problem.detail))
     }
 
+    /// Whether the user is over their share of the server, so that nothing was applied.
+    var isOverload: Bool {
+        self.code == "SlowDown" || (self.status == 429 && self.code != "too-many-attempts")
+    }
+
     /// Sanitizes untrusted text for a terminal by truncating it and blanking control characters.
     private static func oneLine(_ text: String) -> String {
         let scalars = text.unicodeScalars.prefix(300).map { $0.value < 0x20 ? " " : $0 }

@@ -41,8 +41,8 @@ extension RemoteFolder {
     /// The maximum size of a file in `apply` and `fetch`.
     package static let maxSmallFileBytes = 256 << 10
 
-    /// Applies up to 1,000 changes with up to 8 MiB of content in one request. They must not depend
-    /// on each other, since they run in any order.
+    /// Applies up to 1,000 changes with up to 8 MiB of content. They must not depend on each other,
+    /// since they run in any order.
     ///
     /// - Returns: For each change, the item's new state (`nil` after a deletion) or its refusal. A
     ///   failed condition is 409 or 412, and a missing item may be 404. After a 5xx other than 507,

@@ -1,0 +1,52 @@
+import FileClient
+import HTTPSyntax
+import IORuntime
+import Primitives
+import Synchronization
+import Telemetry
+import Testing
+
+/// The client adds no load to an overloaded cluster, and finishes anyway.
+@Suite struct BusyEdgeTests {
+    @Test(arguments: [20, 200])
+    func `a refused request waits at its edge, within a budget`(refusals: Int) {
+        let troubles = [FakeEdge.Trouble?](
+            repeating: .status(.tooManyRequests, retryAfter: 20), count: refusals)
+        let world = EdgeWorld(troubles: [troubles, troubles])
+        world.store.set("box", "k", [])
+        world.run { client, environment in
+            let began = environment.now
+            do throws(FileClientError) {
+                try await client.objects.put(bytes: [1], as: RemotePath(bucket: "box", key: "k"))
+            } catch { #expect("\(error)".contains("server busy")) }
+            #expect(environment.now - began > .seconds(400))
+            #expect(client.transferLimits(for: .upload).requestsInFlight == 1)
+        }
+        #expect(world.store.content("box", "k") == (refusals == 20 ? [1] : []))
+        #expect(Set(world.store.requests).count == 1 && world.store.requests.count <= 31)
+    }
+
+    @Test func `refused entries are sent again, and pages shrink until they are served`() {
+        let world = EdgeWorld()
+        world.store.state.withLock { $0.capacity = 3 }
+        world.run(configure: { ($0.credentials, $0.jobs) = (.session(Redacted("token")), 2) }) {
+            client, environment in
+            var path = RemotePath(bucket: "ada", key: "box")
+            path.home = .sharedDrive
+            for number in UInt8(1)...20 { try await environment.write("/in/\(number)", [number]) }
+            let (up, down) = (TransferProgress(), TransferProgress())
+            try await client.put(["/in"], to: path, progress: up) { Issue.record("\($0)") }
+            try await client.get(path, into: "/out", progress: down) { Issue.record("\($0)") }
+            #expect(up.counts.filesDone == 20 && down.counts.filesDone == 20)
+        }
+        #expect(!world.store.requests.contains { $0.contains("/v1/content") })
+    }
+
+    @Test func `concurrent failures halve the load once, and successes restore it`() {
+        var scale = LoadScale()
+        for _ in 0..<5 { scale.failed(at: Instant(nanoseconds: 1)) }
+        #expect([1, 1_000].map(scale.scaled) == [1, 500])
+        for _ in 0..<8 { scale.succeeded() }
+        #expect(scale.scaled(1_000) == 1_000)
+    }
+}
