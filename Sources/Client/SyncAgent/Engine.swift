@@ -120,6 +120,11 @@ final class Engine {
         for result in round.arrivals.results { self.finish(result) }
         self.holdUploadsOverQuota()
         if let pull = round.pull { try self.apply(pull) }
+        // Files that change during each download would otherwise keep their lane forever.
+        self.trees.postpone(
+            round.arrivals.results.flatMap(\.job.items).compactMap {
+                if case .download = $0.action { $0.entry.id } else { nil }
+            })
 
         for event in round.arrivals.events { self.scanner.mark(event) }
         if requests != Requests() { self.holds.retryAll(at: self.now) }

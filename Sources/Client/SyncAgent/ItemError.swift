@@ -40,6 +40,9 @@ struct ItemError: Error, Equatable, Sendable {
     static let excluded = ItemError(
         code: "excluded", message: "selective sync excludes this path; rename or include it")
 
+    static let complexPatterns = ItemError(
+        code: "complex-patterns",
+        message: "the patterns in .holdfastignore take too long to match it; simplify them")
     static let noLongerIgnored = ItemError(
         code: "no-longer-ignored",
         message: "it was ignored until its folder or .holdfastignore changed on the server; "

@@ -13,6 +13,10 @@ enum JobLane: CaseIterable, Sendable {
     case fetch
     /// Large downloads, and questions about single files.
     case download
+    /// Downloads that may take hours.
+    case downloadHuge
+
+    private static let minHugeBytes = 64 << 20
 
     init(_ operation: Operation, of entry: SyncEntry) {
         let isLarge = operation.sizeBytes(of: entry) > RemoteFolder.maxSmallFileBytes
@@ -23,6 +27,8 @@ enum JobLane: CaseIterable, Sendable {
         case .renameAside: self = .local
         case .copyRemote: self = .send
         case .upload: self = isLarge ? .upload : .send
+        case .download where operation.sizeBytes(of: entry) >= Self.minHugeBytes:
+            self = .downloadHuge
         case .download: self = isLarge ? .download : .fetch
         case .hash(.local): self = isLarge ? .hashLarge : .hash
         case .hash(.remote), .checkHistory: self = .download
@@ -37,7 +43,7 @@ enum JobLane: CaseIterable, Sendable {
         case .hash: (2, 1_000, 16 << 20)
         case .hashLarge: (2, 16, 16 << 20)
         case .send, .fetch: (requests, 1_000, UInt64(min(transferLimits.requestBytes, 8 << 20)))
-        case .upload, .download: (requests, 1, .max)
+        case .upload, .download, .downloadHuge: (requests, 1, .max)
         }
     }
 }
@@ -100,7 +106,7 @@ struct JobResult: Sendable {
         switch self.job.lane {
         case .local, .hash, .hashLarge: false
         case .send, .upload: true
-        case .fetch, .download:
+        case .fetch, .download, .downloadHuge:
             self.outcomes.contains { if case .failure = $0 { true } else { false } }
         }
     }

@@ -21,7 +21,8 @@ struct JobRunner: Sendable {
             case .hash, .hashLarge: outcomes = try await self.hash(job.items)
             case .send: outcomes = try await self.send(job.items)
             case .fetch: outcomes = try await self.fetch(job.items)
-            case .upload, .download: outcomes = [.success(try await self.transfer(job.items[0]))]
+            case .upload, .download, .downloadHuge:
+                outcomes = [.success(try await self.transfer(job.items[0]))]
             }
         } catch { outcomes = job.items.map { _ in .failure(error) } }
         return JobResult(job: job, outcomes: outcomes)

@@ -18,8 +18,10 @@ extension Scanner {
             let entry = missing[item.name].flatMap { $0.isSame(as: item.status) ? $0 : nil }
             if entry != nil { missing[item.name] = nil }
             let isFolder = item.status.kind == .directory
-            if rules.ignores(itemPath, isFolder: isFolder) {
+            var budget = IgnoreRules.maxSteps
+            if rules.ignores(itemPath, isFolder: isFolder, budget: &budget) {
                 if let entry { self.trees.untrack(entry.id) }
+                if budget < 0 { self.skip(item.name, in: folder, item.status, .complexPatterns) }
             } else if item.status.isMountPoint {
                 // Its files would look deleted once it is unmounted, and those below it do now.
                 if let covered = entry ?? missing.removeValue(forKey: item.name) {

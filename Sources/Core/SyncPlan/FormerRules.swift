@@ -68,16 +68,19 @@ package struct FormerRules: Equatable, Sendable {
         self.records = Array(self.records.drop { $0.rules == nil })
     }
 
-    /// Returns whether `path`, or a folder above it, was ignored.
+    /// Returns whether `path`, or a folder above it, was ignored, or that is too costly to tell.
     package func ignores(_ path: String, isFolder: Bool) -> Bool {
         guard !self.records.isEmpty else { return false }
         let path = Self.prefix(path)
+        var budget = 4 * IgnoreRules.maxSteps
         for record in self.records.reversed() {
             guard let former = record.formerPath(of: path) else { continue }
             guard let rules = record.rules else { return false }
             for end in record.formerPrefix.count..<former.count where former[end] == path.last {
                 let part = String(decoding: former[..<end], as: UTF8.self)
-                if rules.ignores(part, isFolder: isFolder || end < former.count - 1) { return true }
+                let isFolder = isFolder || end < former.count - 1
+                budget -= end
+                if rules.ignores(part, isFolder: isFolder, budget: &budget) { return true }
             }
         }
         return self.isFull

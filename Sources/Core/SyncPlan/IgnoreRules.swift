@@ -1,11 +1,13 @@
 /// The patterns of an ignore file, with the grammar of gitignore(5).
 ///
 /// As in git, patterns match bytes and are case-sensitive, the last matching pattern decides, and a
-/// malformed pattern matches nothing. Matching takes time proportional to the length of the
-/// patterns times that of the path.
+/// malformed pattern matches nothing. Other users write the patterns and the paths, so matching
+/// has a budget.
 package struct IgnoreRules: Sendable, Equatable {
     /// Only this much of an ignore file is read.
     package static let maxTextBytes = 32 << 10
+    /// The steps for one path. An ordinary pattern takes two or three.
+    package static let maxSteps = 1 << 16
 
     /// One element of a pattern over a sequence: of bytes in a name, or of names in a path.
     private enum Step<Test: Sendable & Equatable>: Sendable, Equatable {
@@ -65,17 +67,21 @@ package struct IgnoreRules: Sendable, Equatable {
     /// Returns whether an entry is ignored, given that its ancestors are not.
     ///
     /// - Parameter path: The names from the root, joined by slashes.
-    package func matches(_ path: [UInt8], isFolder: Bool) -> Bool {
+    /// - Returns: `true` also if `budget` becomes negative, since an ignored entry is left alone.
+    package func matches(_ path: [UInt8], isFolder: Bool, budget: inout Int) -> Bool {
         let name = path[(path.lastIndex(of: Self.slash).map { $0 + 1 } ?? 0)...]
         let names = self.hasAnchoredPatterns ? path.split(separator: Self.slash) : []
         let last = self.rules.last { rule in
+            budget -= 1
+            guard budget >= 0 else { return true }
             guard isFolder || !rule.isFolderOnly else { return false }
             switch rule.pattern {
-            case .name(let pattern): return Self.matches(pattern, name)
-            case .path(let pattern): return Self.matches(pattern, names[...], by: Self.matches)
+            case .name(let pattern): return Self.matches(pattern, name, &budget)
+            case .path(let steps):
+                return Self.matches(steps[...], names[...], &budget, by: Self.matches)
             }
         }
-        return last?.isNegated == false
+        return budget < 0 || last?.isNegated == false
     }
 
     /// Returns whether these rules only add to what `other` ignores. It may miss such a case.
@@ -88,39 +94,52 @@ package struct IgnoreRules: Sendable, Equatable {
     }
 
     /// Returns whether two folders match the same beginnings of all patterns, so that the same
-    /// names are ignored below both.
+    /// names are ignored below both. It may miss such a case.
     func isSame(below first: [UInt8], and second: [UInt8]) -> Bool {
         let folders = [first, second].map { $0.split(separator: Self.slash)[...] }
+        var budget = Self.maxSteps
         return self.rules.allSatisfy { rule in
             guard case .path(let steps) = rule.pattern else { return true }
-            // The work is quadratic in the steps.
-            guard steps.count <= 64 else { return false }
             return steps.indices.allSatisfy { count in
-                let start = Array(steps[..<count])
-                return Self.matches(start, folders[0], by: Self.matches)
-                    == Self.matches(start, folders[1], by: Self.matches)
+                let results = folders.map {
+                    Self.matches(steps[..<count], $0, &budget, by: Self.matches)
+                }
+                return results[0] == results[1] && budget >= 0
             }
         }
     }
 
-    private static func matches(_ pattern: NamePattern, _ name: ArraySlice<UInt8>) -> Bool {
-        Self.matches(pattern, name) { $0.contains($1) }
+    private static func matches(
+        _ pattern: NamePattern, _ name: ArraySlice<UInt8>, _ budget: inout Int
+    ) -> Bool {
+        Self.matches(pattern[...], name, &budget) { set, byte, _ in set.contains(byte) }
     }
 
     /// Backtracks only to the latest wildcard, which suffices (Cox, "Glob Matching Can Be Simple
-    /// And Fast Too", 2017).
+    /// And Fast Too", 2017). The result means nothing if `budget` becomes negative.
     private static func matches<Test, Element>(
-        _ steps: [Step<Test>], _ elements: ArraySlice<Element>, by passes: (Test, Element) -> Bool
+        _ steps: ArraySlice<Step<Test>>, _ elements: ArraySlice<Element>, _ budget: inout Int,
+        by passes: (Test, Element, inout Int) -> Bool
     ) -> Bool {
-        var (step, position) = (0, elements.startIndex)
+        // What follows the last wildcard needs no search, which makes `*.o` cheap.
+        var (steps, elements) = (steps, elements)
+        while case .one(let test)? = steps.last {
+            budget -= 1
+            guard budget >= 0, let last = elements.popLast(), passes(test, last, &budget) else {
+                return false
+            }
+            steps.removeLast()
+        }
+        var (step, position) = (steps.startIndex, elements.startIndex)
         var restart: (step: Int, position: Int)?
-        while position < elements.endIndex {
-            if step < steps.count, case .any = steps[step] {
+        while step < steps.endIndex, budget >= 0 {
+            budget -= 1
+            if case .any = steps[step] {
                 step += 1
                 restart = (step, position)
-            } else if step < steps.count, case .one(let test) = steps[step],
-                passes(test, elements[position])
-            {
+            } else if position == elements.endIndex {
+                return false
+            } else if case .one(let test) = steps[step], passes(test, elements[position], &budget) {
                 (step, position) = (step + 1, position + 1)
             } else if let previous = restart {
                 (step, position) = (previous.step, previous.position + 1)
@@ -129,13 +148,14 @@ package struct IgnoreRules: Sendable, Equatable {
                 return false
             }
         }
-        return steps[step...].allSatisfy { $0 == .any }
+        return !steps.isEmpty || elements.isEmpty
     }
 }
 
 // MARK: - Parsing
 
 extension IgnoreRules {
+    private static let maxClassBytes = 32
     private static let namedClasses: [String: String] = [
         "alnum": "09AZaz", "alpha": "AZaz", "blank": "\t\t  ", "cntrl": "\0\u{1F}\u{7F}\u{7F}",
         "digit": "09", "graph": "!~", "lower": "az", "print": " ~", "punct": "!/:@[`{~",
@@ -207,7 +227,8 @@ extension IgnoreRules {
                 return set
             }
             if byte == UInt8(ascii: "["), rest.first == UInt8(ascii: ":"),
-                let end = rest.firstIndex(of: close), end > rest.startIndex + 1,
+                let end = rest.prefix(Self.maxClassBytes).firstIndex(of: close),
+                end > rest.startIndex + 1,
                 rest[end - 1] == UInt8(ascii: ":")
             {
                 let name = String(decoding: rest[rest.startIndex + 1..<end - 1], as: UTF8.self)

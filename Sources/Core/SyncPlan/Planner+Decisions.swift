@@ -126,7 +126,7 @@ extension Planner {
             self.context.isWritable && !holder.isMoved(on: .remote)
             && (holder.isMoved(on: .local) || holder.isDeleted(on: .local))
         if side == .local || isLeaving { return .wait(for: holder.id, .name(side)) }
-        let aside = self.freePlace(in: place.parent) {
+        let aside = self.freePlace(for: entry.id, in: place.parent) {
             ConflictName.make(
                 place.name, isFolder: entry.isFolder, user: self.context.user,
                 time: self.context.now, number: $0)
@@ -213,7 +213,7 @@ extension Planner {
         // Every device derives the same name, so a retry or a third device finds the copy. One
         // that is older than the version may be its source, whose deletion is on its way.
         let copy = self.freePlace(
-            in: remote.place.parent,
+            for: entry.id, in: remote.place.parent,
             accepting: {
                 $0.remote?.content == remote.content
                     && $0.remoteStamp?.change ?? .zero > theirs.change

@@ -69,6 +69,9 @@ package struct Planner {
 
     /// A pass settles at least one more level of folders.
     private static let maxPasses = 4 * SyncTrees.maxDepth
+    /// With more renames that wait for each other, all of them use temporary names.
+    private static let maxChainedRenames = 64
+    private static let maxConsecutiveNames = 16
 
     let trees: SyncTrees
     let context: Context
@@ -122,16 +125,24 @@ package struct Planner {
             }
         }
         guard !hasRecorded else { return nil }
+        // A chain of renames would take one plan for each link.
+        let blocked = waits.filter { if case .name(.local) = $0.dependency { true } else { false } }
+        let links = Set(blocked.map(\.id)).intersection(blocked.map(\.target))
+        var asides: [Step] = []
+        if links.count > Self.maxChainedRenames {
+            asides = links.sorted().compactMap { self.moveAside($0, on: .local) }
+            waits.removeAll { links.contains($0.id) }
+        }
         for cycle in Self.cycles(waits.map { ($0.id, $0.target) }) {
             switch self.resolve(cycle.map { waits[$0] }) {
-            case .step(let step):
-                if !self.context.isHeld(step.id) { plan.steps.insert(step, at: 0) }
+            case .step(let step): asides.append(step)
             case .record(let record):
                 self.trees.apply(record)
                 hasRecorded = true
             case nil: break
             }
         }
+        plan.steps = asides.reversed().filter { !self.context.isHeld($0.id) } + plan.steps
         return hasRecorded ? nil : plan
     }
 
@@ -184,7 +195,7 @@ package struct Planner {
     /// Returns the step that gives an entry a temporary name on `side`.
     private func moveAside(_ id: EntryID, on side: Side) -> Step? {
         guard let entry = self.trees[id], let place = entry[side]?.place else { return nil }
-        let free = self.freePlace(in: place.parent) {
+        let free = self.freePlace(for: id, in: place.parent) {
             ConflictName.adding(
                 "moving \(id.rawValue)-\($0)", to: place.name, isFolder: entry.isFolder)
         }
@@ -193,11 +204,15 @@ package struct Planner {
 
     /// Returns the first of the numbered names that is free on both sides, or that `accepts` takes.
     func freePlace(
-        in folder: EntryID, accepting accepts: (SyncEntry) -> Bool = { _ in false },
+        for id: EntryID, in folder: EntryID,
+        accepting accepts: (SyncEntry) -> Bool = { _ in false },
         name: (Int) -> String
     ) -> Place {
+        // Another user can take any names that they can predict. These are the same in each plan.
+        var random = SeededGenerator(seed: self.trees.position.writer ^ id.rawValue)
         // This ends, since a folder has finitely many entries.
-        for number in 1... {
+        for count in 1... {
+            let number = count <= Self.maxConsecutiveNames ? count : Int(random.next() >> 32)
             let place = Place(folder, name(number))
             if let holder = self.trees.entry(at: place, on: .remote) {
                 if accepts(holder) { return place }

@@ -43,6 +43,12 @@ package struct SyncRules: Equatable, Sendable {
     /// Returns whether the last component of `path` is ignored. An ignored item is left alone on
     /// both sides.
     package func ignores(_ path: String, isFolder: Bool) -> Bool {
+        var budget = IgnoreRules.maxSteps
+        return self.ignores(path, isFolder: isFolder, budget: &budget)
+    }
+
+    /// Like `ignores(_:isFolder:)`. The path counts as ignored if `budget` becomes negative.
+    package func ignores(_ path: String, isFolder: Bool, budget: inout Int) -> Bool {
         let name =
             path.lastByteIndex(of: "/").map { path.utf8[$0...].dropFirst() } ?? path[...].utf8
         if name.first == UInt8(ascii: "."),
@@ -50,7 +56,8 @@ package struct SyncRules: Equatable, Sendable {
         {
             return true
         }
-        return path != Self.ignoreFile && self.ignored.matches(Array(path.utf8), isFolder: isFolder)
+        return path != Self.ignoreFile
+            && self.ignored.matches(Array(path.utf8), isFolder: isFolder, budget: &budget)
     }
 
     /// Returns whether selective sync excludes exactly this path.

@@ -23,7 +23,7 @@ package final class SyncTrees {
     private var storedHeader = StateHeader()
     /// The entries that are not settled, or have changed since the last commit.
     private var open: [EntryID: SyncEntry] = [:]
-    /// The keys of `open`, in the order in which they were opened.
+    /// The keys of `open`, in the order in which they were opened or postponed.
     package private(set) var openIDs: [EntryID] = []
     /// The entries that have changed since the last commit, as the store has them.
     private var changed: [EntryID: SyncEntry?] = [:]
@@ -188,6 +188,13 @@ package final class SyncTrees {
             self.open[id] = new
             self.reindex(id, from: old, to: new)
         }
+    }
+
+    /// Makes those of the entries that still need work the last in the next plans.
+    package func postpone(_ ids: [EntryID]) {
+        let pending = Set(ids.filter { self.open[$0]?.isSettled == false })
+        guard !pending.isEmpty else { return }
+        self.openIDs = self.openIDs.filter { !pending.contains($0) } + pending.sorted()
     }
 
     /// Makes all changes durable, atomically.

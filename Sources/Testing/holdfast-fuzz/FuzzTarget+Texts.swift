@@ -96,7 +96,7 @@ extension FuzzTarget {
             JSONValue($0)?.decode(as: ClusterStatus.self).map { StatusTable($0).lines }
         },
         Self("document.ignore-rules", "*.tmp\n/a/**/b?/\n![a-c]x\n# c\n") {
-            IgnoreRules($0).matches(Array("a/aaaaaaaaaaaaaaaa/b/c.tmp".utf8), isFolder: false)
+            SyncRules(patterns: $0).ignores("a/aaaaaaaaaaaaaaaa/b/c.tmp", isFolder: false)
         },
         Self("document.link-policy", bytes: [Self.linkSample]) {
             try SignedURLPolicy(decoding: $0)

@@ -1,0 +1,68 @@
+import SyncPlan
+import Testing
+
+/// What another user writes costs a device a bounded amount of work.
+struct HostileEditorTests {
+    private static let name = String(repeating: "a", count: 255)
+    private static let path = Array(repeating: Self.name, count: 60).joined(separator: "/")
+
+    private static func rules(_ line: String, count: Int) -> SyncRules {
+        SyncRules(patterns: Array(String(repeating: line + "\n", count: count).utf8))
+    }
+
+    @Test(arguments: ["*b*", "!*\(Self.name.prefix(120))b*", "**/*\(Self.name.prefix(120))b*/**"])
+    func `a path that is too costly to match is left alone`(pattern: String) {
+        let rules = Self.rules(pattern, count: 250)
+        var budget = IgnoreRules.maxSteps / 2
+        let isIgnored = rules.ignores(Self.path, isFolder: false, budget: &budget)
+        #expect(isIgnored && (-2..<0).contains(budget))
+        #expect(!rules.ignores("notes.txt", isFolder: false))
+        #expect(FormerRules([.init(rules)]).ignores(Self.path, isFolder: false))
+    }
+
+    @Test func `a full file of ordinary patterns stays within the budget`() {
+        let rules = Self.rules("*.o\nbuild*\n**/out\n/x/**", count: 1_400)
+        #expect(!rules.ignores(Self.path, isFolder: false))
+    }
+
+    @Test func `patterns match as a recursive matcher says`() {
+        func words(_ letters: [String]) -> [String] {
+            (1...3).reduce(letters) { shorter, _ in
+                letters + shorter.flatMap { word in letters.map { word + $0 } }
+            }
+        }
+        func matches(_ pattern: Substring, _ name: Substring) -> Bool {
+            guard let first = pattern.first else { return name.isEmpty }
+            guard first == "*" else {
+                return first == name.first && matches(pattern.dropFirst(), name.dropFirst())
+            }
+            return (0...name.count).contains { matches(pattern.dropFirst(), name.dropFirst($0)) }
+        }
+        for pattern in words(["a", "b", "*"]) {
+            let (rules, names) = (Self.rules(pattern, count: 1), words(["a", "b"]))
+            #expect(
+                names.filter { rules.ignores($0, isFolder: false) }
+                    == names.filter { matches(pattern[...], $0[...]) })
+        }
+    }
+
+    @Test func `a long chain of renames takes a few plans`() throws {
+        let world = try ModelWorld(seed: 1, devices: 1)
+        world.edit(nil, (1...70).map { "write f\($0) \($0)" }.joined(separator: "; "))
+        try world.settle()
+        world.edit(nil, (1...70).map { "mv f\($0) f\($0 - 1)" }.joined(separator: "; "))
+        let expected = world.server.listing()
+        for _ in 0..<3 { try world.turn(world.devices[0]) }
+        #expect(world.devices[0].disk.listing() == expected && world.server.listing() == expected)
+    }
+
+    @Test func `a postponed file is planned after the others`() throws {
+        let world = try ModelWorld(seed: 1, devices: 1)
+        let device = world.devices[0]
+        world.edit(nil, "write a 1; write b 2")
+        try device.follow(world.server)
+        let ids = device.trees.openIDs
+        device.trees.postpone([ids[0]])
+        #expect(try world.turn(device).steps.map(\.id) == [ids[1], ids[0]])
+    }
+}
