@@ -65,7 +65,7 @@ extension FuzzTarget {
 
     private static var versionRemoval: FuzzTarget {
         let page = """
-            <ListVersionsResult><EncodingType>url</EncodingType><Version><Key>b%20</Key>\
+            <ListVersionsResult><EncodingType>url</EncodingType><Version><Key>%62</Key>\
             <VersionId>v</VersionId><Size>1</Size></Version><IsTruncated>true</IsTruncated>\
             <NextKeyMarker>b</NextKeyMarker><NextVersionIdMarker>v</NextVersionIdMarker>\
             </ListVersionsResult>
@@ -73,7 +73,7 @@ extension FuzzTarget {
         var target = ScriptedEdge.target(
             "s3-versions", page, "<DeleteResult>\(Self.error)</DeleteResult>"
         ) { try await $0.client.versions.remove(Self.bucket, progress: .init()) { _ in } }
-        // More errors than objects.
+        // Errors that name no object.
         target.samples.append(Array("\(page)|<DeleteResult><Error/><Error/></DeleteResult>".utf8))
         return target
     }

@@ -26,9 +26,9 @@ struct HostileEditorTests {
     }
 
     @Test func `patterns match as a recursive matcher says`() {
-        func words(_ letters: [String]) -> [String] {
-            (1...3).reduce(letters) { shorter, _ in
-                letters + shorter.flatMap { word in letters.map { word + $0 } }
+        func words(_ symbols: [String]) -> [String] {
+            (1...3).reduce(symbols) { shorter, _ in
+                symbols + shorter.flatMap { word in symbols.map { word + $0 } }
             }
         }
         func matches(_ pattern: Substring, _ name: Substring) -> Bool {
