@@ -610,7 +610,7 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [problems, nodes, caches, copies, tolerated_losses, backup_age_seconds, repairs]
+                required: [problems, nodes, caches, copies, tolerated_losses, backup_age_seconds, repairs, tenants]
                 properties:
                   problems:
                     type: array
@@ -639,6 +639,19 @@ paths:
                     nullable: true
                     description: How many nodes can fail at once without losing data
                   repairs: {$ref: "#/components/schemas/Repairs"}
+                  tenants:
+                    type: array
+                    description: The ten tenants that used the edges the most in the last 30 to 60 seconds
+                    items:
+                      type: object
+                      required: [name, requests, bytes, rows, wait_milliseconds, refusals]
+                      properties:
+                        name: {type: string, description: "A user, `USER (anonymous)` or `(unauthenticated)`"}
+                        requests: {$ref: "#/components/schemas/Size"}
+                        bytes: {$ref: "#/components/schemas/Size"}
+                        rows: {$ref: "#/components/schemas/Size"}
+                        wait_milliseconds: {$ref: "#/components/schemas/Size"}
+                        refusals: {$ref: "#/components/schemas/Size"}
         default: {$ref: "#/components/responses/Problem"}
   /v1/edges:
     get:
@@ -2436,7 +2449,8 @@ components:
               files: {type: array, items: {$ref: "#/components/schemas/File"}}
               next_cursor: {type: string, nullable: true}
     Problem:
-      description: An error, and how to resolve it
+      description: >-
+        An error, and how to resolve it. After a 429 of type `overloaded`, wait for `Retry-After` and repeat the request
       content:
         application/problem+json:
           schema: {$ref: "#/components/schemas/Problem"}

@@ -9,6 +9,16 @@ import Primitives
     package let toleratedLosses: Int?
     package let backupAgeSeconds: Int?
     package let repairs: Repairs
+    package let tenants: [Usage]
+
+    @Memberwise package struct Usage: APIDocument {
+        package let name: String
+        package let requests: UInt64
+        package let bytes: UInt64
+        package let rows: UInt64
+        package let waitMilliseconds: UInt64
+        package let refusals: UInt64
+    }
 
     @Memberwise package struct Problem: APIDocument {
         package let check: String

@@ -19,6 +19,8 @@ package struct ClusterStatus: Codable, Equatable, Sendable {
     package var clusterVersion: Version?
     /// The checks that fail, in the order of `HealthCheck`.
     package var problems: [HealthProblem] = []
+    /// The tenants that have used the edges the most in the last minute, heaviest first.
+    package var tenants: [TenantUsage] = []
 
     package init(node: UInt32) { self.node = node }
 

@@ -29,6 +29,8 @@ import Wire
     package var hasLostChunks = false
     /// A description of each peer of which two processes are running.
     @Limit(Self.maxCount, Self.maxTextBytes) package var clones: [String] = []
+    /// The tenants that have used this edge the most. Stores are not told.
+    @Limit(Self.maxCount) package var tenants: [TenantUsage] = []
 
     @Wire package struct PeerLink: WireMessage, Codable, Equatable {
         @Wire package enum State: String, WireMessage, CaseIterable, Codable {

@@ -10,6 +10,7 @@ package struct ReportTable: Sendable {
     package static let silenceLimit: Duration = .seconds(5)
     /// How long a group may be without a leader while most of its voters respond.
     package static let electionLimit: Duration = .seconds(5)
+    private static let maxTenants = 10
 
     private var reports: [UInt32: (report: NodeReport, asked: Instant)] = [:]
     /// When each group last had a leader.
@@ -60,6 +61,7 @@ package struct ReportTable: Sendable {
         status.groups = known.groups.map {
             self.judge($0, by: reports, among: status.nodes, absent: absent, now)
         }
+        status.tenants = TenantUsage.heaviest(Self.maxTenants, of: reports.flatMap(\.tenants))
         status.problems = status.failingChecks(removed: removed)
         return status
     }

@@ -33,8 +33,7 @@ package final class CacheNode: Sendable {
     package init(
         _ settings: EdgeSettings, environment: any Environment, origin: OriginClient,
         blocks: BlockReader, diskDirectory: String?, https: (any ChannelSecurity)?,
-        registry: MetricsRegistry,
-        logger: Logger
+        registry: MetricsRegistry, meter: any UsageMeter, logger: Logger
     ) {
         let follower = LeaseFollower(
             origin, capacityBytes: settings.leaseCacheBytes, loop: environment.loops[0],
@@ -44,7 +43,8 @@ package final class CacheNode: Sendable {
             client: LeaseClient(origin: origin, follower: follower, blocks: blocks),
             warming: WarmingBudget(
                 directory: diskDirectory, blocks: blocks, environment: environment),
-            registry: registry, accessLog: AccessLog(isOn: settings.logsAccess, logger: logger))
+            registry: registry, meter: meter,
+            accessLog: AccessLog(isOn: settings.logsAccess, logger: logger))
         func server(_ security: (any ChannelSecurity)?) -> HTTPServer {
             HTTPServer(
                 environment, settings: settings.http, security: security, responder: responder,

@@ -42,6 +42,7 @@ final class CacheResponder: HTTPResponder {
     private let environment: any Environment
     private let client: LeaseClient
     private let warming: WarmingBudget
+    private let meter: any UsageMeter
     private let accessLog: AccessLog
     private let commonHeaders: HeaderBlock
     private let compression: CompressionBudget
@@ -53,11 +54,12 @@ final class CacheResponder: HTTPResponder {
 
     init(
         environment: any Environment, client: LeaseClient, warming: WarmingBudget,
-        registry: MetricsRegistry, accessLog: AccessLog
+        registry: MetricsRegistry, meter: any UsageMeter, accessLog: AccessLog
     ) {
         self.environment = environment
         self.client = client
         self.warming = warming
+        self.meter = meter
         self.accessLog = accessLog
         self.commonHeaders = APIExchange.commonHeaders(of: client.origin.node)
         self.compression = CompressionBudget(environment)
@@ -94,10 +96,12 @@ final class CacheResponder: HTTPResponder {
             commonHeaders: self.commonHeaders, bucket: nil, publicURL: nil,
             compression: self.compression)
         var outcome = Outcome.refused
-        do { outcome = try await self.route(exchange, transport) } catch {
-            await Self.refuse(error, exchange)
+        await exchange.serve(meter: self.meter) {
+            do { outcome = try await self.route(exchange, transport) } catch {
+                await Self.refuse(error, exchange)
+            }
+            if let refusal = exchange.replacement { await Self.refuse(refusal, exchange) }
         }
-        if let refusal = exchange.replacement { await Self.refuse(refusal, exchange) }
         self.counters[outcome.rawValue].add()
         self.accessLog.record(
             exchange, in: transport.loop.now - exchange.began, cache: "\(outcome)")
@@ -219,6 +223,7 @@ final class CacheResponder: HTTPResponder {
         _ lease: ContentLease, as use: LeaseUse, _ site: CacheSite, _ exchange: APIExchange,
         _ transport: HTTPExchange
     ) async throws {
+        TenantContext.current.identify(as: Tenant(path: lease.tenant).at(exchange.clientAddress))
         let (head, follower) = (lease.response.head, self.client.follower)
         let content: ReadableContent
         var watched: UInt64?

@@ -38,6 +38,7 @@ final class LeaseFollower: Sendable {
         var transfers: [UInt64: Watched] = [:]
         var transferCount: UInt64 = 0
         var hits: [HitKey: UInt32] = [:]
+        var hitShares = LeaseFollower.emptyHitShares
         var lastResponse: Instant?
         var isStopped = false
     }
@@ -49,6 +50,9 @@ final class LeaseFollower: Sendable {
     private static let retryPause: Duration = .milliseconds(200)
     /// How long the feed may be silent before requests fail without waiting for the edge.
     private static let maxSilence: Duration = .seconds(5)
+    /// Keeps one tenant's hits from crowding those of others out of a poll.
+    private static let emptyHitShares = FairQueue(
+        capacity: FeedRequest.maxCount * 3 / 4, reserve: FeedRequest.maxCount / 4, maxWaiting: 0)
 
     private let origin: OriginClient
     private let loop: any EventLoop
@@ -87,7 +91,13 @@ final class LeaseFollower: Sendable {
             if let found = state.cache.find(
                 key, client: client, at: now, maxStaleness: maxStaleness)
             {
-                self.add(1, to: HitKey(lease: found.value.token, address: client), in: &state)
+                let hit = HitKey(lease: found.value.token, address: client)
+                if state.hits[hit] != nil || state.hitShares.admit(Tenant(path: found.value.tenant))
+                {
+                    self.add(1, to: hit, in: &state)
+                } else {
+                    self.unreportedHits.add()
+                }
                 return .found(found)
             }
             guard coalesces else { return .missing }
@@ -182,7 +192,7 @@ final class LeaseFollower: Sendable {
     /// Sends one poll and applies its response. Returns whether there was one.
     private func poll() async -> Bool {
         let (position, watched, hits) = self.state.withLock { state in
-            defer { state.hits = [:] }
+            defer { (state.hits, state.hitShares) = ([:], Self.emptyHitShares) }
             return (state.cache.position, state.transfers, state.hits)
         }
         // A transfer that doesn't fit gets no confirmation, and so presents its request again.

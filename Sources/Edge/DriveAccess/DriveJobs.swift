@@ -158,6 +158,7 @@ package struct DriveJobs: Sendable {
         do throws(FormatError) { user = try ResumeJobsMessage(decoding: message).user } catch {
             return
         }
+        TenantContext.current.identify(as: .user(user.text))
         do {
             let deadline = drives.stepDeadline
             var subject = Subject(user)
@@ -178,7 +179,7 @@ package struct DriveJobs: Sendable {
             throw AccessError.unavailable("another edge has taken over the job")
         }
         let begun = record.job
-        self.loop.spawn {
+        self.loop.spawn(for: .current.detached) {
             guard let time = job.rewind?.time else { return _ = await self.finish(record) }
             let rewind = FolderRewind(job.source, self.drives, for: self.subject)
             await record.end(await rewind.run(plan, to: time, record), on: self.loop)

@@ -12,6 +12,8 @@ package final class DriveWatchers: Sendable {
     private struct State: Sendable {
         /// The watches of each drive, by their numbers.
         var watches: [NameHash: [UInt64: DriveWatch]] = [:]
+        /// The number of entries that each tenant has in `watches`.
+        var counts: [Tenant: Int] = [:]
         var lastNumber: UInt64 = 0
         /// The groups that own, or recently owned, the watched drives.
         var groups: Set<GroupID> = []
@@ -23,6 +25,8 @@ package final class DriveWatchers: Sendable {
         }
     }
 
+    /// The most drives that one tenant's requests may watch, counting each once per request.
+    package static let maxPerTenant = 20_000
     /// The interval between sweeps, which bounds how late a wait can time out.
     private static let sweepPeriod: Duration = .seconds(1)
     /// The number of sweeps between lookups of the drives' groups.
@@ -40,16 +44,20 @@ package final class DriveWatchers: Sendable {
 
     /// Starts watching drives. Every later change is reported until the caller calls `end`.
     ///
-    /// - Throws: `ClusterError` if a drive's group can't be determined before the deadline.
+    /// - Throws: `ClusterError` if a drive's group can't be determined before the deadline, or
+    ///   `OverloadError` if the tenant watches too many drives.
     package func watch(_ drives: [BucketName], deadline: Instant) async throws -> DriveWatch {
         var groups = Set<GroupID>()
         for drive in drives {
             groups.insert(try await self.cluster.owner(of: drive.slot, deadline: deadline))
         }
         let hashes = drives.map { (NameHash(changesOf: $0), $0) }
-        let (watch, mustSweep) = self.state.withLock { state in
+        let (watch, mustSweep) = try self.state.withLock { state in
             state.lastNumber += 1
             let watch = DriveWatch(state.lastNumber, Dictionary(hashes) { first, _ in first })
+            let count = state.counts[watch.tenant, default: 0] + watch.drives.count
+            guard count <= Self.maxPerTenant else { throw OverloadError(.connections) }
+            state.counts[watch.tenant] = count
             for hash in watch.drives.keys {
                 state.watches[hash, default: [:]][watch.number] = watch
             }
@@ -66,9 +74,11 @@ package final class DriveWatchers: Sendable {
     package func end(_ watch: DriveWatch) {
         self.state.withLock { state in
             for hash in watch.drives.keys {
-                state.watches[hash]?[watch.number] = nil
+                guard state.watches[hash]?.removeValue(forKey: watch.number) != nil else { return }
+                state.counts[watch.tenant]? -= 1
                 if state.watches[hash]?.isEmpty == true { state.watches[hash] = nil }
             }
+            if state.counts[watch.tenant] == 0 { state.counts[watch.tenant] = nil }
         }
     }
 
@@ -139,6 +149,7 @@ package final class DriveWatch: Sendable {
     }
 
     let number: UInt64
+    let tenant = TenantContext.current.tenant
     let drives: [NameHash: BucketName]
     private let state = Mutex(State())
 

@@ -31,27 +31,25 @@ package final class ReadAudit: Sendable {
 
     private struct State: Sendable {
         var reads: [Key: Reads] = [:]
-        /// How many of `reads` came through cache nodes.
-        var relayedCount = 0
+        /// Admits entries to `reads`.
+        var direct = FairQueue(capacity: 50_000, reserve: 10_000, maxWaiting: 0)
+        /// Admits those of cache nodes, which can invent reads and addresses.
+        var relayed = FairQueue(capacity: 10_000, reserve: 4_000, maxWaiting: 0)
         var isFlushScheduled = false
-        /// The entries that are being committed.
-        var inFlightCount = 0
     }
 
     private static let period: Duration = .seconds(10)
     private static let timeout: Duration = .seconds(30)
     private static let drainPollInterval: Duration = .milliseconds(10)
-    /// The maximum number of entries that wait for a flush, and of those being committed.
-    private static let maxEntries = 50_000
-    /// Cache nodes can invent reads and addresses, so they get a part of each flush. Beyond the
-    /// first limit, their entries have only the node's address.
+    /// Beyond this many entries from cache nodes, they have only the node's address.
     private static let maxRelayedAddresses = 1_000
-    private static let maxRelayedEntries = 10_000
     private static let relayMark = "via"
 
     private let objects: ObjectAccess
     private let dropped: Counter
     private let state = Mutex(State())
+    /// The entries that are being committed, by drive. A whole flush fits.
+    private let inFlight = FairBudget(capacity: 75_000, reserve: 10_000)
 
     init(_ objects: ObjectAccess, registry: MetricsRegistry) {
         self.objects = objects
@@ -78,16 +76,18 @@ package final class ReadAudit: Sendable {
         of item: Item, in drive: BucketName, by subject: Subject
     ) -> @Sendable (_ address: String, _ count: UInt32, any EventLoop) -> Void {
         let (number, name) = (item.number, item.name.description)
+        let tenant = TenantContext.current.tenant
         return { address, count, loop in
             var subject = subject
             subject.origin = subject.origin.map { RequestOrigin(address: address, label: $0.label) }
-            self.note(number, named: name, in: drive, by: subject, on: loop, count: count)
+            self.note(
+                number, named: name, in: drive, by: subject, on: loop, count: count, for: tenant)
         }
     }
 
     func note(
         _ item: ItemNumber, named name: String, in drive: BucketName, by subject: Subject,
-        on loop: any EventLoop, count: UInt32 = 1
+        on loop: any EventLoop, count: UInt32 = 1, for tenant: Tenant = TenantContext.current.tenant
     ) {
         guard let origin = subject.origin else { return }
         let words = origin.address.splitBytes(separator: " ")
@@ -97,17 +97,14 @@ package final class ReadAudit: Sendable {
             label: origin.label)
         let now = self.objects.environment.wallClock
         let mustSchedule = self.state.withLock { state in
-            if let relay, state.relayedCount >= Self.maxRelayedAddresses, state.reads[key] == nil {
+            if let relay, state.relayed.held >= Self.maxRelayedAddresses, state.reads[key] == nil {
                 key.address = relay
             }
             if state.reads[key] == nil {
-                guard state.reads.count < Self.maxEntries,
-                    relay == nil || state.relayedCount < Self.maxRelayedEntries
-                else {
+                guard relay == nil ? state.direct.admit(tenant) : state.relayed.admit(tenant) else {
                     self.dropped.add()
                     return false
                 }
-                if relay != nil { state.relayedCount += 1 }
             }
             let first = Reads(ordinal: state.reads.count, name: name, first: now)
             state.reads[key, default: first].add(count)
@@ -141,18 +138,13 @@ package final class ReadAudit: Sendable {
     /// Flushes, and waits until all entries are committed or the deadline has passed.
     package func drain(on loop: any EventLoop, by deadline: Instant) async {
         self.flush(on: loop)
-        while self.objects.environment.now < deadline,
-            self.state.withLock({ $0.inFlightCount > 0 })
-        {
+        while self.objects.environment.now < deadline, self.inFlight.held > 0 {
             do { try await loop.sleep(for: Self.drainPollInterval) } catch { return }
         }
     }
 
     private func flush(on loop: any EventLoop) {
-        let reads = self.state.withLock { state in
-            defer { (state.reads, state.relayedCount, state.isFlushScheduled) = ([:], 0, false) }
-            return state.reads
-        }
+        let reads = self.state.withLock { exchange(&$0, with: State()).reads }
         let ordered = reads.sorted { $0.value.ordinal < $1.value.ordinal }
         let byDrive = Dictionary(grouping: ordered, by: \.key.drive)
         for (drive, reads) in byDrive.sorted(by: { $0.key.text < $1.key.text }) {
@@ -168,22 +160,21 @@ package final class ReadAudit: Sendable {
 
     /// Commits entries in the background, so that an unavailable group delays no other drive's.
     private func record(_ entries: [AuditEntry], in drive: BucketName, on loop: any EventLoop) {
-        let isAdmitted = self.state.withLock { state in
-            guard state.inFlightCount + entries.count <= Self.maxEntries else { return false }
-            state.inFlightCount += entries.count
-            return true
+        let owner = TenantContext(Tenant(path: [drive.text]))
+        guard let ticket = self.inFlight.takeNow(entries.count, for: owner) else {
+            return self.dropped.add(UInt64(entries.count))
         }
-        guard isAdmitted else { return self.dropped.add(UInt64(entries.count)) }
         let deadline = self.objects.environment.now + Self.timeout
         let limit = CatalogLimits.auditEntriesPerCommand
+        // As the system, or readers could evade the log by filling their own queue.
         loop.spawn {
+            defer { self.inFlight.release(ticket) }
             for start in stride(from: 0, to: entries.count, by: limit) {
                 let part = Array(entries[start...].prefix(limit))
                 do {
                     _ = try await self.objects.metadata.submit(
                         RecordAudit(part, in: drive), deadline: deadline)
                 } catch { self.dropped.add(UInt64(part.count)) }
-                self.state.withLock { $0.inFlightCount -= part.count }
             }
         }
     }

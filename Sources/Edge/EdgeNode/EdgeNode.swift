@@ -39,6 +39,7 @@ package final class EdgeNode: Sendable {
     private let drives: DriveAccess
     private let failures: FailedSignIns
     private let cluster: ClusterClient
+    private let meter: any UsageMeter
 
     /// How long a shutdown waits for the last audit entries, after the last request.
     private static let auditDrainTimeout: Duration = .seconds(2)
@@ -58,9 +59,9 @@ package final class EdgeNode: Sendable {
         _ settings: EdgeSettings, environment: any Environment, access: ObjectAccess,
         cluster: ClusterClient, https: (any ChannelSecurity)?,
         isOwnName: @escaping @Sendable (String) -> Bool = { _ in false },
-        registry: MetricsRegistry, logger: Logger
+        registry: MetricsRegistry, meter: any UsageMeter, logger: Logger
     ) {
-        self.logger = logger
+        (self.logger, self.meter) = (logger, meter)
         self.health = HealthEndpoints(cluster)
         let drives = DriveAccess(access, registry: registry, logger: logger)
         (self.drives, self.cluster) = (drives, cluster)
@@ -102,7 +103,7 @@ package final class EdgeNode: Sendable {
             web: web, crossOrigin: CrossOriginGate(buckets: access.buckets), limits: self.limits,
             leases: LeaseTable(
                 access, urls: urls, capacityBytes: settings.leaseCacheBytes, registry: registry),
-            metrics: EdgeMetrics(registry), logger: self.logger, settings: settings)
+            metrics: EdgeMetrics(registry), meter: meter, logger: logger, settings: settings)
         let isLowOnMemory = { @Sendable in access.blocks.budget.isLowOnMemory }
         self.plain = HTTPServer(
             environment, settings: settings.http, responder: router, isLowOnMemory: isLowOnMemory)
@@ -162,7 +163,9 @@ package final class EdgeNode: Sendable {
         case .passwordGuess: self.drives.linkPasswords.receive(message)
         case .resumeJobs:
             let (drives, loop) = (self.drives, self.cluster.loop)
-            loop.spawn { await DriveJobs.resume(message, drives, on: loop) }
+            loop.spawn(for: TenantContext(.system, meter: self.meter)) {
+                await DriveJobs.resume(message, drives, on: loop)
+            }
         case .cacheReport:
             if let report = try? CacheReportMessage(decoding: message) {
                 self.cluster.record(report)

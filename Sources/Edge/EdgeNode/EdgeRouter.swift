@@ -27,6 +27,7 @@ final class EdgeRouter: HTTPResponder {
     private let limits: ClientLimits
     private let leases: LeaseTable
     private let metrics: EdgeMetrics
+    private let meter: any UsageMeter
     private let logger: Logger
     private let accessLog: AccessLog
     private let callTimeout: Duration
@@ -41,7 +42,8 @@ final class EdgeRouter: HTTPResponder {
         hosts: EdgeHosts,
         apis: [any EdgeAPI], s3: S3API, web: WebUI, crossOrigin: CrossOriginGate,
         limits: ClientLimits,
-        leases: LeaseTable, metrics: EdgeMetrics, logger: Logger, settings: EdgeSettings
+        leases: LeaseTable, metrics: EdgeMetrics, meter: any UsageMeter, logger: Logger,
+        settings: EdgeSettings
     ) {
         self.environment = environment
         self.process = environment.randomNumber()
@@ -55,6 +57,7 @@ final class EdgeRouter: HTTPResponder {
         self.limits = limits
         self.leases = leases
         self.metrics = metrics
+        self.meter = meter
         self.logger = logger
         self.accessLog = AccessLog(isOn: settings.logsAccess, logger: logger)
         self.callTimeout = settings.callTimeout
@@ -86,7 +89,9 @@ final class EdgeRouter: HTTPResponder {
                 $0.addChecked("Strict-Transport-Security", "max-age=31536000")
             }
         }
-        await self.route(exchange, host, isStarting: !self.cluster.isStarted)
+        await exchange.serve(meter: self.meter) {
+            await self.route(exchange, host, isStarting: !self.cluster.isStarted)
+        }
         if !exchange.isHeld { self.record(exchange, began) }
     }
 

@@ -34,14 +34,20 @@ package final class APIExchange {
 
     /// The response status, or `nil` before the response has started.
     package private(set) var status: Status?
-    package private(set) var receivedBytes: UInt64 = 0
-    package private(set) var sentBytes: UInt64 = 0
+    package private(set) var receivedBytes: UInt64 = 0 {
+        didSet { self.meter(bytes: self.receivedBytes - oldValue) }
+    }
+    package private(set) var sentBytes: UInt64 = 0 {
+        didSet { self.meter(bytes: self.sentBytes - oldValue) }
+    }
     /// `sentBytes`, plus the bytes of a write that failed, some of which may have arrived.
     package private(set) var offeredBytes: UInt64 = 0
     /// Why the request was refused, relayed or its response aborted, for the log.
     package private(set) var cause: String?
-    /// The authenticated user or owner of an access key, for the log.
-    package var user: String?
+    /// The authenticated user or owner of an access key, who is logged and becomes the tenant.
+    package var user: String? {
+        didSet { if let user { TenantContext.current.identify(as: .user(user)) } }
+    }
     /// The error to send instead of a response that was withheld because access had ended.
     package private(set) var replacement: Refusal?
 
@@ -399,7 +405,7 @@ package final class APIExchange {
 
     /// Records, for the log, a request that was passed on through the transport itself.
     package func noteRelayed(_ response: ResponseHead, sentBytes: UInt64) {
-        (self.status, self.sentBytes) = (response.status, sentBytes)
+        (self.status, self.sentBytes) = (response.status, self.sentBytes + sentBytes)
         // The client sees the edge's request ID.
         self.cause = response.headers.text("x-amz-request-id").map { "relayed request \($0)" }
     }

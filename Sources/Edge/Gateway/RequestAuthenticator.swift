@@ -88,9 +88,16 @@ package final class RequestAuthenticator: Sendable {
     package func authenticate(_ exchange: APIExchange) async throws -> Requester {
         do {
             let requester = try await self.verify(exchange)
-            exchange.user = requester.principal.owner.text
+            Self.identify(requester.principal, exchange)
             return requester
         } catch { throw self.noting(Refusal(of: error), exchange) }
+    }
+
+    private static func identify(_ signer: Principal, _ exchange: APIExchange) {
+        exchange.user = signer.owner.text
+        // Presigned URLs and forms are handed to strangers.
+        guard !exchange.head.headers.contains("authorization") else { return }
+        exchange.identify(visitorOf: signer.owner.text, link: signer.label)
     }
 
     private func noting(_ refusal: Refusal, _ exchange: APIExchange) -> Refusal {
@@ -110,11 +117,20 @@ package final class RequestAuthenticator: Sendable {
         if let old { return try await self.authenticate(old, exchange) }
         guard let claim = new else { throw Refusal(.forbidden) }
         try self.clock.requireSynchronized()
+        func verdict(_ key: SigV4SigningKey) -> SigV4Verdict {
+            claim.verdict(
+                on: request, key: key, now: self.environment.wallClock, rules: self.rules,
+                using: OpenSSLPrimitives())
+        }
+        // The holder of a known key doesn't queue with unauthenticated clients to reload it.
+        let name = KeyName(accessKey: claim.accessKey, scope: claim.scope)
+        if self.known.fresh(name, at: self.environment.now) == nil,
+            let last = self.known.lastValue(name), case .accepted = verdict(last.key)
+        {
+            Self.identify(last.principal, exchange)
+        }
         let (principal, key) = try await self.key(of: claim.accessKey, claim.scope, for: exchange)
-        let verdict = claim.verdict(
-            on: request, key: key, now: self.environment.wallClock, rules: self.rules,
-            using: OpenSSLPrimitives())
-        switch verdict {
+        switch verdict(key) {
         case .accepted(let acceptance):
             if acceptance.isPresigned { try exchange.addSignedParameters() }
             return Requester(
@@ -154,7 +170,7 @@ package final class RequestAuthenticator: Sendable {
     ) async throws -> Principal {
         do {
             let signer = try await self.verify(policy: policy, field, for: exchange)
-            exchange.user = signer.owner.text
+            Self.identify(signer, exchange)
             return signer
         } catch { throw self.noting(Refusal(of: error), exchange) }
     }

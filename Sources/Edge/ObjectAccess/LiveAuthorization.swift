@@ -153,7 +153,10 @@ package final class LiveAuthorization: Sendable {
         var isGranted = true
         var failure: (any Error)?
         for case let check? in checks where isGranted {
-            do { isGranted = try await check(deadline) } catch { failure = error }
+            // A tenant's own backlog must not delay its revocation.
+            do {
+                isGranted = try await TenantContext.system.run { try await check(deadline) }
+            } catch { failure = error }
         }
         guard isGranted else {
             self.state.withLock { $0.isRevoked = true }
@@ -186,11 +189,15 @@ package final class LiveAuthorization: Sendable {
     ///
     /// - Throws: `ClusterError.unavailable` if the client has disconnected.
     package func requireClient() throws(ClusterError) {
-        guard self.hasClientClosed() else { return }
+        if self.isAbandoned { throw .unavailable("the client has disconnected") }
+    }
+
+    /// Whether the client has disconnected before the request changed anything.
+    package var isAbandoned: Bool {
+        guard self.hasClientClosed() else { return false }
         let now = self.loop.now
-        let mayContinue = self.state.withLock {
-            $0.hasWritten || now - $0.lastReceived < Self.halfCloseGracePeriod
+        return self.state.withLock {
+            !$0.hasWritten && now - $0.lastReceived >= Self.halfCloseGracePeriod
         }
-        guard mayContinue else { throw .unavailable("the client has disconnected") }
     }
 }

@@ -84,6 +84,7 @@ extension SignedURLAPI {
             return true
         }
         self.urls.allowed()
+        exchange.identify(visitorOf: signer.grant.owner.text, link: claim.keyID)
         // Otherwise the signature is in cookies, which a later request may lack.
         if let query = head.query, Self.names(Self.keyParameter, in: query) {
             try await self.allowReuse(

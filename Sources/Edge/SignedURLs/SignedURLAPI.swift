@@ -101,6 +101,9 @@ package final class SignedURLAPI: EdgeAPI {
             return true
         }
         self.urls.allowed()
+        let owner = try await self.scopes.scope(of: bucket, deadline: exchange.deadline).bucket
+            .owner
+        exchange.identify(visitorOf: owner.text, link: String(signedURL.policy.id.rawValue))
         switch exchange.head.method {
         case .get, .head:
             try await self.allowReuse(

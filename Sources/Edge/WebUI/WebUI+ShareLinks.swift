@@ -27,6 +27,8 @@ extension WebUI {
         let opened = ShareLinkVisit(
             exchange: exchange, drives: self.drives, link: link, subject: found.subject)
         guard try await self.checkPassword(of: link, request, exchange) else { return }
+        exchange.identify(
+            visitorOf: link.creator.text, link: Hex.encode(link.token.sha256.prefix(6)))
         self.drives.requireLink(link, secret: request.secret)
         switch (exchange.head.method, link.options.role) {
         case (.get, .uploader), (.head, .uploader):

@@ -41,7 +41,7 @@ package final class CacheNodeProcess: Sendable {
         let node = CacheNode(
             options.edge, environment: environment, origin: origin,
             blocks: blocks, diskDirectory: access.diskCache.directory, https: security.https,
-            registry: registry, logger: logger)
+            registry: registry, meter: startup.meter, logger: logger)
         await startup.maintainCertificates(cluster: nil, meta: nil)
         do throws(StreamError) {
             try await node.start(http: configuration.edge, https: configuration.https)

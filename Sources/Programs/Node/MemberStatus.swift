@@ -106,8 +106,11 @@ final class MemberStatus: AdminSource {
     func report() async -> NodeReport { await self.report(includingKeys: true) }
 
     /// Returns the report for a peer. The master keys matter only during a rotation.
-    func peerReport() async -> NodeReport {
-        await self.report(includingKeys: (self.meta?.masterKeys.ring.ids.count ?? 0) > 1)
+    func peerReport(for caller: Caller) async -> NodeReport {
+        var report = await self.report(
+            includingKeys: (self.meta?.masterKeys.ring.ids.count ?? 0) > 1)
+        if caller.roles.isDisjoint(with: [.edge, .meta]) { report.tenants = [] }
+        return report
     }
 
     private func report(includingKeys: Bool) async -> NodeReport {
@@ -122,6 +125,7 @@ final class MemberStatus: AdminSource {
             NodeReport.text(
                 "node \($0.node) runs at \($0.accepted), and is refused at \($0.refused)")
         }
+        report.tenants = self.startup.meter.heaviest
         report.isBackupFailing = self.isBackupFailing.load(ordering: .relaxed)
         report.hasLostChunks = self.isRefilling.load(ordering: .relaxed)
         report.store = self.space.withLock { $0 }

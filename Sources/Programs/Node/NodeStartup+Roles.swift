@@ -127,7 +127,7 @@ extension NodeStartup {
         let edge = EdgeNode(
             self.options.edge, environment: self.environment, access: access, cluster: cluster,
             https: self.security.https, isOwnName: { certificate?.names($0) ?? false },
-            registry: self.registry, logger: self.logger.component("edge"))
+            registry: self.registry, meter: self.meter, logger: self.logger.component("edge"))
         do throws(StreamError) {
             try await edge.start(http: self.configuration.edge, https: self.configuration.https)
         } catch {

@@ -19,6 +19,7 @@ struct NodeStartup: Sendable {
     let loop: any EventLoop
     let stores: any StoreFactory
     let registry = MetricsRegistry()
+    let meter: TenantMeter
     let logger: Logger
     let data: DataDirectory
 
@@ -36,6 +37,7 @@ struct NodeStartup: Sendable {
         self.environment = environment
         self.loop = environment.loops[0]
         self.stores = stores
+        self.meter = TenantMeter(self.registry) { environment.now }
         self.logger = Logger(
             component: "node", minimum: options.logLevel, clock: { environment.wallClock },
             sink: { environment.log($0) }

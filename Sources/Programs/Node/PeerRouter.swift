@@ -69,7 +69,7 @@ final class PeerRouter: PeerResponder {
             if let store = roles.store { return await store.answer(request, from: caller.node) }
         case NodeCallKind.report >> 8:
             if let status = roles.status {
-                return .response(PeerResponse(head: await status.peerReport().encoded))
+                return .response(PeerResponse(head: await status.peerReport(for: caller).encoded))
             }
         default: break
         }

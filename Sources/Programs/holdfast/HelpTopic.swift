@@ -157,7 +157,7 @@ struct HelpTopic: Sendable {
                       "sha256", "checksums": {"crc64nvme": …}, "headers": {…}}
                      {"bucket", "created"}
             du       {"name", "objects", "sizeBytes"}: each folder, then the total
-            status   {"problems": [{"check", "details", …}], "nodes", "groups", …}
+            status   {"problems": [{"check", "details", …}], "nodes", "tenants", …}
             link     show: {"link": {"target", "expires", …}, "valid", "reason"}
                      PATH --list: {"id", "label", "created", "expires", "role", …}
             trash    {"id", "path", "isFolder", "sizeBytes", "deleted", "deletedBy"}

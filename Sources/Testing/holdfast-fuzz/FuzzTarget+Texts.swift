@@ -20,7 +20,7 @@ extension FuzzTarget {
         Array(repeating: 1, count: 15) + [5, 0, 0, 0] + Array("abcd/".utf8)
         + Array(repeating: 0, count: 35)
     private static let statusSample = """
-        {"node":1,"copies":3,"toleratedLosses":1,"problems":[],\
+        {"node":1,"copies":3,"toleratedLosses":1,"problems":[],"tenants":[],\
         "backup":{"ageSeconds":1,"maxAgeSeconds":2},\
         "groups":[{"id":1,"voters":[1],"leader":1,"hasQuorum":true}],\
         "caches":[{"node":1,"zone":"z","role":"cache","isUp":true,"hitPercent":5,"memoryBytes":1,\
@@ -28,6 +28,7 @@ extension FuzzTarget {
         "nodes":[{"id":1,"zone":"z","address":"a","roles":["meta"],"isDraining":false,"state":"up",\
         "report":{"node":1,"version":"1","ready":true,"links":[],"certificates":[],\
         "isBackupFailing":false,"lacksMasterKey":false,"hasLostChunks":false,"clones":[],\
+        "tenants":[],\
         "groups":[{"group":1,"term":1,"voters":[1],"isReconfiguring":false,"applied":1,"commit":2,\
         "isRecovering":false,"isFenced":false,"differsFrom":[],"clockErrorSeconds":0}]}}]}
         """

@@ -64,7 +64,8 @@ import Testing
             ("<R><EncodingType>url</EncodingType><C a=\"1\"><K>a%20&lt;&#65;</K></C>"
                 + "<![CDATA[x]]><!-- y --></R>").utf8)
         let status = Array(
-            #"{"node":1,"nodes":[],"groups":[],"caches":[],"problems":[],"copies":3}"#.utf8
+            #"{"node":1,"nodes":[],"groups":[],"caches":[],"problems":[],"tenants":[],"copies":3}"#
+                .utf8
         )
         var generator = SeededGenerator(seed: 11)
         var parsed = 0

@@ -27,7 +27,8 @@ private struct FixedStatus: HTTPResponder {
     @Test func `every node is queried, and each kind of failure is distinguished`() {
         let good =
             #"{"node":7,"version":"1","ready":true,"links":[],"groups":[],"certificates":[],"#
-            + #""isBackupFailing":false,"lacksMasterKey":false,"hasLostChunks":false,"clones":[]}"#
+            + #""isBackupFailing":false,"lacksMasterKey":false,"hasLostChunks":false,"clones":[],"#
+            + #""tenants":[]}"#
         let answers: [FixedStatus?] = [
             FixedStatus(status: .ok, text: good), FixedStatus(status: .ok, text: "<html>"),
             FixedStatus(status: .unavailable, text: good), nil,

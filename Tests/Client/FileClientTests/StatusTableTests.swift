@@ -27,6 +27,17 @@ struct StatusTableTests {
         return status
     }
 
+    @Test func `the busiest tenants are listed`() {
+        var (status, usage) = (self.status, TenantUsage(name: "ben"))
+        (usage.requests, usage.bytes, usage.refusals) = (3, 1_000, 1)
+        status.tenants = TenantUsage.heaviest(1, of: [usage, TenantUsage(name: "ada"), usage])
+        #expect(
+            StatusTable(status).lines[8...10] == [
+                "TENANT (LAST MINUTE)  REQUESTS  TRAFFIC  ROWS  WAITED  REFUSED",
+                "ben                   6         2.0 kB   0     0 ms    2", "",
+            ])
+    }
+
     @Test func `a healthy cluster shows its nodes, groups and durability`() {
         #expect(
             StatusTable(self.status).lines == [

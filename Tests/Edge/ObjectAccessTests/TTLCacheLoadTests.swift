@@ -43,6 +43,30 @@ struct TTLCacheLoadTests {
         simulator.discard()
     }
 
+    @Test func `a tenant doesn't wait for the load of another`() {
+        self.run { world in
+            async let greedy = TenantContext(.user("greedy")).run {
+                try await world.ask(for: .seconds(30), after: .seconds(20))
+            }
+            try await world.loop.sleep(for: .milliseconds(1))
+            let victim = try await TenantContext(.user("victim")).run {
+                try await world.ask(for: .seconds(30), 8, after: .milliseconds(10))
+            }
+            #expect(victim == 8)
+            _ = try await greedy
+        }
+    }
+
+    @Test func `the recheck of a running request doesn't queue as its tenant`() {
+        self.run { world in
+            let authorization = LiveAuthorization(on: world.loop)
+            authorization.require(.credential) { _ in TenantContext.current.tenant == .system }
+            try await TenantContext(.user("greedy")).run {
+                try await authorization.recheck(by: world.loop.now + .seconds(1))
+            }
+        }
+    }
+
     @Test func `a caller with a later deadline retries after a shared load times out`() {
         self.run { world in
             async let hasty = world.ask(for: .milliseconds(500), after: .seconds(2))

@@ -3,6 +3,7 @@ import ClusterClient
 import Formats
 import Gateway
 import HTTPSyntax
+import IORuntime
 import ObjectAccess
 import Primitives
 import S3API
@@ -79,8 +80,17 @@ import Testing
         for kind in Refusal.Kind.allCases where kind != .protocolSpecific {
             #expect(S3ErrorCode.allCases.count { $0.kind == kind } == 1, "\(kind)")
             let refusal = S3Refusal(Refusal(kind))
-            #expect(refusal.status == kind.status && refusal.message == kind.message)
+            let status = kind == .overloaded ? .unavailable : kind.status
+            #expect(refusal.status == status && refusal.message == kind.message)
         }
+    }
+
+    @Test func `overload is 429, or SlowDown in S3, and says when to retry`() {
+        let error: any Error = OverloadError(.commands)
+        let (shared, s3) = (Refusal(of: error), S3Refusal(of: error))
+        #expect(shared.status == .tooManyRequests && shared.code == "overloaded")
+        #expect(s3.status == .unavailable && s3.code == "SlowDown")
+        #expect(shared.retryAfterSeconds == 1 && s3.retryAfterSeconds == 1)
     }
 
     @Test func `an error document names what failed, escaped`() {

@@ -11,7 +11,7 @@ package struct StatusTable: Sendable {
         let caches = CacheTable([self.status])
         let sections = [
             self.nodeLines, self.groupLines, caches.isInUse ? caches.lines : [],
-            self.summaryLines, self.problemLines,
+            self.tenantLines, self.summaryLines, self.problemLines,
         ]
         return sections.filter { !$0.isEmpty }.joined(separator: [""]).map {
             TransferText.printable($0)
@@ -67,6 +67,17 @@ package struct StatusTable: Sendable {
             ]
         }
         return TextTable.lines([["GROUP", "LEADER", "TERM", "APPLIED", "VOTERS"]] + rows)
+    }
+
+    private var tenantLines: [String] {
+        let heads = ["TENANT (LAST MINUTE)", "REQUESTS", "TRAFFIC", "ROWS", "WAITED", "REFUSED"]
+        let rows = self.status.tenants.map { usage in
+            [
+                usage.name, "\(usage.requests)", TransferText.size(usage.bytes), "\(usage.rows)",
+                "\(usage.waitMilliseconds) ms", "\(usage.refusals)",
+            ]
+        }
+        return rows.isEmpty ? [] : TextTable.lines([heads] + rows)
     }
 
     private var summaryLines: [String] {

@@ -33,7 +33,12 @@ enum ClusterOperations {
                 missingCopies: repairs.copiesPending, missingBytes: repairs.bytesPending,
                 chunksWithOneCopy: repairs.chunksWithOneCopy,
                 chunksWithoutCopy: repairs.chunksWithoutCopy,
-                uncountedGroups: status.uncountedGroups.count))
+                uncountedGroups: status.uncountedGroups.count),
+            tenants: status.tenants.map {
+                .init(
+                    name: $0.name, requests: $0.requests, bytes: $0.bytes, rows: $0.rows,
+                    waitMilliseconds: $0.waitMilliseconds, refusals: $0.refusals)
+            })
         await request.respond(.ok, document)
     }
 

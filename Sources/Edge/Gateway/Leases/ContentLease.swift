@@ -47,6 +47,8 @@ import Wire
     package var content: Content
     /// The conditions of reuse, or `nil` if the lease serves only the request that it answers.
     package let reuse: Reuse?
+    /// The path of the tenant that is charged for its use, in pseudonyms.
+    @Limit(4, 16) package var tenant: [String] = []
 
     package var id: LeaseID { self.token.id }
 }

@@ -40,6 +40,8 @@ final class IssuedLease: Sendable {
     let content: ReadableContent
     /// The checks that authorized the request.
     let access: LiveAuthorization
+    /// Who is charged for its use.
+    let tenant = TenantContext.current.tenant
     let audit: LeaseDraft.Audit?
     /// The conditions of reuse, or `nil` if the lease serves one request.
     let options: Options?

@@ -31,22 +31,25 @@ extension LeaseTable {
     package func respond(to exchange: APIExchange, of node: NodeID) async {
         let body: [UInt8]
         var ticket: FairBudget.Ticket?
-        defer { ticket.map(self.frameBudget.release) }
+        defer { if let ticket { self.frameBudget.release(ticket) } }
         do {
             guard exchange.head.method == .post else { throw Refusal.methodNotAllowed(but: "POST") }
             switch String(decoding: exchange.head.path, as: UTF8.self) {
             case CachePath.frames:
                 let request: FramesRequest = try await Self.read(exchange)
+                let lease = try self.authenticate(request.lease, of: node)
                 ticket = await self.frameBudget.take(
                     min(request.frames.count * FrameCodec.frameBytes, Self.maxFramesBytes),
                     on: exchange.loop, by: exchange.deadline)
                 guard ticket != nil else { throw OverloadError(.readMemory) }
-                body = try await self.frames(request, node, exchange).encoded
+                body = try await self.frames(request, of: lease, exchange).encoded
             case CachePath.chunks:
                 let request: ChunksRequest = try await Self.read(exchange)
-                let (_, run) = try await self.run(at: request.position, request.lease, node)
+                let lease = try self.authenticate(request.lease, of: node)
+                let (_, run) = try await self.run(at: request.position, of: lease)
                 body = run.limited(from: request.position, maxChunks: Self.maxChunks).encoded
             case CachePath.feed:
+                TenantContext.current.identify(as: .system)
                 body = try await self.poll(Self.read(exchange), node, exchange).encoded
             default: throw Refusal(.noSuchKey)
             }
@@ -57,7 +60,7 @@ extension LeaseTable {
             }
         }
         await exchange.respond(.ok, HeaderBlock(), body: body)
-        ticket.take().map(self.frameBudget.release)
+        if let ticket = ticket.take() { self.frameBudget.release(ticket) }
         await exchange.moved(body.count)
     }
 
@@ -96,9 +99,9 @@ extension LeaseTable {
     }
 
     private func frames(
-        _ request: FramesRequest, _ node: NodeID, _ exchange: APIExchange
+        _ request: FramesRequest, of lease: IssuedLease, _ exchange: APIExchange
     ) async throws -> SealedFrames {
-        let (source, run) = try await self.run(at: request.position, request.lease, node)
+        let (source, run) = try await self.run(at: request.position, of: lease)
         guard let frames = run.request(request.frames, at: request.position) else {
             throw Self.outOfRange
         }
@@ -107,13 +110,19 @@ extension LeaseTable {
 
     private static let outOfRange = Refusal(.invalidRequest, "The lease has no such content")
 
-    /// Validates a lease, and returns its chunks at an offset.
-    private func run(
-        at position: UInt64, _ token: LeaseToken, _ node: NodeID
-    ) async throws -> (any ChunkSource, ChunkRun) {
+    /// Returns the lease that a call names, and charges the call to its tenant.
+    private func authenticate(_ token: LeaseToken, of node: NodeID) throws -> IssuedLease {
         guard let lease = self.transfer(token, of: node) else {
             throw Refusal(Status(410), code: "unknown-lease", "The lease is unknown")
         }
+        TenantContext.current.identify(as: lease.tenant)
+        return lease
+    }
+
+    /// Validates a lease, and returns its chunks at an offset.
+    private func run(
+        at position: UInt64, of lease: IssuedLease
+    ) async throws -> (any ChunkSource, ChunkRun) {
         guard case .chunks(let source) = lease.content, position < lease.response.head.size else {
             throw Self.outOfRange
         }

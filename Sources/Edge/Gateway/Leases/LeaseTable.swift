@@ -1,6 +1,7 @@
 import CachePolicy
 import Catalog
 import ClusterClient
+import Cryptography
 import HTTPSyntax
 import HTTPTransport
 import IORuntime
@@ -36,7 +37,9 @@ package final class LeaseTable: Sendable {
     let streams: GroupStreams
     let state: Mutex<State>
     /// The memory for frames on their way to cache nodes, which may read them slowly.
-    let frameBudget = FairBudget(capacity: 64 << 20)
+    let frameBudget = FairBudget(.readMemory, capacity: 64 << 20, reserve: 16 << 20)
+    /// Hides the names of tenants from cache nodes.
+    private let pseudonymKey: [UInt8]
     private let urls: SignedURLAuthenticator
     private let count = Atomic<UInt64>(0)
     private let issued: Counter
@@ -47,6 +50,7 @@ package final class LeaseTable: Sendable {
         registry: MetricsRegistry
     ) {
         self.urls = urls
+        self.pseudonymKey = access.environment.randomBytes(16)
         self.access = access
         self.streams = GroupStreams(access)
         let epoch = access.environment.randomNumber() | 1
@@ -100,6 +104,7 @@ package final class LeaseTable: Sendable {
             guard self.state.withLock({ $0.index.isWatched(lease) }) else { return false }
         }
         self.hits.add()
+        TenantContext.current.identify(as: lease.tenant.at(exchange.clientAddress))
         exchange.authorization.adoptChecks(of: lease.access)
         lease.audit?(exchange.clientAddress, 1, exchange.loop)
         let reader = ObjectReader(
@@ -169,7 +174,10 @@ package final class LeaseTable: Sendable {
         self.issued.add()
         var headers = exchange.makeHeaders()
         headers.addChecked(CacheHeader.lease, "1")
-        let lease = ContentLease(token: token, response: response, content: content, reuse: reuse)
+        var lease = ContentLease(token: token, response: response, content: content, reuse: reuse)
+        lease.tenant = TenantContext.current.tenant.path.map {
+            Hex.encode(SHA256.hash(self.pseudonymKey + $0.utf8).prefix(6))
+        }
         await exchange.respond(.ok, headers, body: lease.encoded)
     }
 

@@ -96,6 +96,9 @@ package struct DriveURLs: Sendable {
             expires = min(expires, signedIn.session.expires)
             subject.scope = signedIn.session.fileScope
             self.users.requireTeams(of: signedIn, for: exchange)
+            TenantContext.current.identify(as: .user(name.text))
+        } else {
+            exchange.identify(visitorOf: name.text, link: String(StableHash.of(exchange.head.path)))
         }
         self.urls.allowed()
         return Verified(policy: signedURL.policy, subject: subject, expires: expires)

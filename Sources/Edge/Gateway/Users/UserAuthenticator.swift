@@ -114,7 +114,11 @@ package final class UserAuthenticator: Sendable {
     func session(
         _ token: TokenHash, in slot: Slot, bypassCache: Bool = false, deadline: Instant
     ) async throws -> SignedInUser? {
-        try await self.known.value(
+        // The user of a known session doesn't queue with unauthenticated clients to reload it.
+        if let last = self.known.lastValue(token.sha256) {
+            TenantContext.current.identify(as: .user(last.user.name.text))
+        }
+        return try await self.known.value(
             token.sha256, in: self.environment, deadline: deadline, bypassCache: bypassCache
         ) {
             guard
@@ -146,7 +150,7 @@ package final class UserAuthenticator: Sendable {
     private func noteUse(of session: UserSession) {
         let last = session.lastUsed ?? session.created
         guard self.cluster.clock.time - last >= CatalogLimits.sessionUseInterval else { return }
-        self.cluster.loop.spawn {
+        self.cluster.loop.spawn(for: TenantContext(.user(session.user.text))) {
             do {
                 _ = try await self.cluster.submit(
                     TouchUserSession(session.token, of: session.user),

@@ -7,6 +7,9 @@ import Synchronization
 /// Concurrent misses for a key share one load. Once an entry is older than `refreshAge`, one caller
 /// reloads it while the others use the cached value, so a hot entry never expires.
 ///
+/// A load may wait in its tenant's queue, so other tenants don't join it. A cache of one entry has
+/// the same value for everybody, which the system loads.
+///
 /// `valueOrStale` reloads a hot entry in the background instead. If metadata is unavailable, it
 /// serves a stale value, up to `maxStaleAge`.
 ///
@@ -37,11 +40,17 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
         @usableFromInline let number: UInt64
         /// When the loading caller gives up.
         @usableFromInline let deadline: Instant
+        let tenant: Tenant
         @usableFromInline var waiters: [Waiter] = []
         /// Whether the key was invalidated during the load, so that the result may be stale.
         @usableFromInline var isOutdated = false
 
-        @usableFromInline init(number: UInt64, deadline: Instant) {
+        @usableFromInline var mayBeJoined: Bool {
+            !self.isOutdated && [.system, TenantContext.current.tenant].contains(self.tenant)
+        }
+
+        @usableFromInline init(number: UInt64, deadline: Instant, isSystem: Bool) {
+            self.tenant = isSystem ? .system : TenantContext.current.tenant
             self.number = number
             self.deadline = deadline
         }
@@ -49,9 +58,8 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
 
     @usableFromInline struct State: Sendable {
         @usableFromInline var cached: [Key: Entry] = [:]
-        @usableFromInline var negativeCount = 0
-        /// The loads in progress. Callers join the last one of a key. An earlier one either has a
-        /// deadline too late for a caller that arrived, or was invalidated.
+        @usableFromInline var negativeKeys: Set<Key> = []
+        /// The loads in progress. A key has several if a caller couldn't join the earlier ones.
         @usableFromInline var loading: [Key: [Load]] = [:]
         @usableFromInline var loads: UInt64 = 0
 
@@ -105,9 +113,12 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
         var acceptsAbsence = false
         var mustLoad = bypassCache
         var hasRetried = false
+        let isSystem = self.maxEntries == 1
         while true {
             let now = environment.now
-            switch self.find(key, at: now, deadline: deadline, mustLoad: mustLoad) {
+            switch self.find(
+                key, at: now, deadline: deadline, mustLoad: mustLoad, isSystem: isSystem)
+            {
             case .cached(let value): return value
             case .wait(let load, let end):
                 switch await self.wait(for: load, of: key) {
@@ -125,12 +136,12 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
                 mustLoad = false
             case .fetch(let load):
                 do {
-                    let value = try await fetch()
+                    let value = try await Self.run(asSystem: isSystem, fetch)
                     self.end(load, of: key, .success(value), startedAt: now)
                     return value
                 } catch {
                     self.end(
-                        load, of: key, Task.isCancelled ? nil : .failure(error), startedAt: now)
+                        load, of: key, Self.hasCallerLeft ? nil : .failure(error), startedAt: now)
                     // After a failed refresh, the cached value stays valid for its lifetime.
                     if !bypassCache, let cached = self.valid(key, at: environment.now) {
                         return cached.value
@@ -168,7 +179,8 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
             now - cached.attemptedAt < self.refreshAge + MetadataOutage.timeout
         {
             guard
-                case .fetch(let load) = self.find(key, at: now, deadline: timeout, mustLoad: false)
+                case .fetch(let load) = self.find(
+                    key, at: now, deadline: timeout, mustLoad: false, isSystem: true)
             else { return value }
             environment.loops[0].spawn {
                 let outcome: Outcome
@@ -179,10 +191,14 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
             }
             return value
         }
-        let end = self.stale(key, at: now) == nil ? deadline : min(deadline, timeout)
+        let hasStale = self.stale(key, at: now) != nil
+        let end = hasStale ? min(deadline, timeout) : deadline
         do {
-            return try await self.value(key, in: environment, deadline: end) {
-                try await fetchOrPostpone(end)
+            // Otherwise a tenant could keep a stale value in use by making its own load fail.
+            return try await Self.run(asSystem: hasStale) {
+                try await self.value(key, in: environment, deadline: end) {
+                    try await fetchOrPostpone(end)
+                }
             }
         } catch {
             guard isUnavailable(error), let last = self.stale(key, at: environment.now) else {
@@ -203,6 +219,16 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
         if let cached = self.valid(key, at: now), now - cached.loadedAt < self.refreshAge { return }
         _ = try await self.value(
             key, in: environment, deadline: deadline, bypassCache: true, fetch: fetch)
+    }
+
+    @usableFromInline static func run(
+        asSystem: Bool, _ load: () async throws -> Value?
+    ) async throws -> Value? {
+        asSystem ? try await TenantContext.system.run(load) : try await load()
+    }
+
+    @usableFromInline static var hasCallerLeft: Bool {
+        Task.isCancelled || TenantContext.current.isAbandoned()
     }
 
     @inlinable func postponeRefresh(of key: Key, at now: Instant) {
@@ -231,29 +257,29 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
     }
 
     @inlinable func find(
-        _ key: Key, at now: Instant, deadline: Instant, mustLoad: Bool
+        _ key: Key, at now: Instant, deadline: Instant, mustLoad: Bool, isSystem: Bool
     ) -> Lookup {
         // Without a lifetime, results can't be shared.
         if self.lifetime == .zero { return .fetch(load: 0) }
         return self.state.withLock { state in
-            let load = state.loading.isEmpty ? nil : state.loading[key]?.last
+            let loads = state.loading.isEmpty ? nil : state.loading[key]
             if !mustLoad, let cached = state.cached[key], self.isValid(cached, at: now) {
                 let isDue =
                     cached.value != nil && now - cached.attemptedAt >= self.refreshAge
-                    && load == nil
+                    && loads == nil
                 guard isDue else { return .cached(cached.value) }
-            } else if let load, !load.isOutdated, load.deadline <= deadline {
+            } else if let load = loads?.last(where: { $0.mayBeJoined }), load.deadline <= deadline {
                 return .wait(load: load.number, until: load.deadline)
             }
             state.loads += 1
             state.loading[key, default: []].append(
-                Load(number: state.loads, deadline: deadline))
+                Load(number: state.loads, deadline: deadline, isSystem: isSystem))
             return .fetch(load: state.loads)
         }
     }
 
     /// Returns the value if it isn't due for a refresh.
-    @inlinable func fresh(_ key: Key, at now: Instant) -> Value? {
+    @inlinable package func fresh(_ key: Key, at now: Instant) -> Value? {
         self.state.withLock { state in
             guard let cached = state.cached[key], self.isValid(cached, at: now),
                 now - cached.attemptedAt < self.refreshAge
@@ -319,19 +345,18 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
             state.cached.values[index] = Entry(value: value, loadedAt: loadedAt)
             return
         }
-        if let before = state.cached.removeValue(forKey: key), before.value == nil {
-            state.negativeCount -= 1
-        }
+        state.cached[key] = nil
+        state.negativeKeys.remove(key)
         if value == nil {
             guard self.maxNegativeEntries > 0 else { return }
-            if state.negativeCount >= self.maxNegativeEntries {
-                state.cached = state.cached.filter { $0.value.value != nil }
-                state.negativeCount = 0
+            if state.negativeKeys.count >= self.maxNegativeEntries {
+                for missing in state.negativeKeys { state.cached[missing] = nil }
+                state.negativeKeys = []
             }
-            state.negativeCount += 1
-        } else if state.cached.count - state.negativeCount >= self.maxEntries {
+            state.negativeKeys.insert(key)
+        } else if state.cached.count - state.negativeKeys.count >= self.maxEntries {
             state.cached.removeAll()
-            state.negativeCount = 0
+            state.negativeKeys = []
         }
         state.cached[key] = Entry(value: value, loadedAt: loadedAt)
     }

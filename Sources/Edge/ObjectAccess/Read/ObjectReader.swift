@@ -247,7 +247,7 @@ package final class ObjectReader {
             }
             guard let reservation = blocks.budget.tryAcquire(next.range.count) else { return }
             self.ahead.start(next.range) {
-                loop.spawn {
+                loop.spawn(for: .current.detached) {
                     await blocks.prefetch(
                         next, from: source, mayStore: mayStore, reservation, on: loop)
                 }

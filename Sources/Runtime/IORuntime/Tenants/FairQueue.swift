@@ -171,6 +171,11 @@ package struct FairQueue: Sendable {
         return true
     }
 
+    /// Grants one entry of a table, for which nobody waits.
+    package mutating func admit(_ tenant: Tenant) -> Bool {
+        self.grantAtOnce(Claim(ticket: 0, tenant: tenant, size: 1, cost: 0))
+    }
+
     /// Returns what granted claims held.
     package mutating func release(_ size: Int, of tenant: Tenant) {
         self.apply(Change(held: -size), to: tenant)

@@ -32,4 +32,6 @@ package enum UsageEvent: Equatable, Sendable {
 /// Records the use of shared resources for the operator.
 package protocol UsageMeter: Sendable {
     func record(_ event: UsageEvent, of resource: SharedResource, by tenant: Tenant)
+    /// Counts finished requests, and bytes of bodies in either direction.
+    func record(requests: UInt64, bytes: UInt64, by tenant: Tenant)
 }

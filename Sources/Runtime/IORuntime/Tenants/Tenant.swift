@@ -36,4 +36,10 @@ package struct Tenant: Hashable, Sendable {
         let network = ClientNetwork(address)
         return Tenant(path: ["(unauthenticated)", cacheNode ?? network.site, network.text])
     }
+
+    /// Returns the tenant of another client that uses the same credential.
+    package func at(_ address: String) -> Tenant {
+        guard self.path.count > 1 else { return self }
+        return Tenant(path: self.path.dropLast() + [ClientNetwork(address).text])
+    }
 }

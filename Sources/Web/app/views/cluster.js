@@ -1,4 +1,4 @@
-// The cluster view for administrators: failing health checks, nodes, fault tolerance, repairs and caches.
+// The cluster view for administrators: failing health checks, nodes, fault tolerance, repairs, caches and tenants.
 
 import {Grid} from "../components/grid.js";
 import {openMenu} from "../components/menu.js";
@@ -12,6 +12,9 @@ export class ClusterView {
     /** The view is needed most when the change feed can't connect. */
     awaitsFeed = true;
     #health = element("section", {class: "card health"});
+    #usage = element("table");
+    #tenants = element("details", {class: "card tenants"},
+        element("summary", {}, "Busiest users in the last minute"), this.#usage);
     #grid;
     #watch;
     /** The most replicas that were missing since the view opened, as the total for the progress bar. */
@@ -40,7 +43,7 @@ export class ClusterView {
         });
         this.element = element("div", {class: "view cluster"},
             element("header", {class: "top"}, tabs("cluster"), element("div", {class: "tools"}, this.#unlock)),
-            this.#health, this.#grid.element);
+            this.#health, this.#tenants, this.#grid.element);
     }
 
     open() {
@@ -57,7 +60,9 @@ export class ClusterView {
         const summary = isStale ? describeStaleness(updated) : state ? this.#describe(state) : [];
         this.#health.replaceChildren(...summary, ...problems.map(describeProblem));
         this.#unlock.hidden = !isLocked;
+        this.#tenants.hidden = !state || isStale;
         if (!state) return this.#grid.show([]);
+        this.#usage.replaceChildren(...usageRows(state.tenants));
         const cacheNodes = state.caches.filter(({site}) => site)
             .map(({id, zone, up, site}) => ({id, zone, roles: ["cache"], reachable: up, address: site.url, site}));
         this.#grid.show([...state.nodes, ...cacheNodes].map(node => ({
@@ -90,6 +95,13 @@ export class ClusterView {
             : `Last backup: ${format.fullDate(new Date(Date.now() - backupAge * 1000).toISOString())}`));
         return parts;
     }
+}
+
+function usageRows(tenants) {
+    const row = (tag, cells) => element("tr", {}, ...cells.map(cell => element(tag, {}, `${cell}`)));
+    return [row("th", ["User", "Requests", "Traffic", "Metadata rows", "Waited", "Refused"]),
+        ...tenants.map(({name, requests, bytes, rows, wait_milliseconds: wait, refusals}) =>
+            row("td", [name, requests, format.size(bytes), rows, `${(wait / 1000).toFixed(1)} s`, refusals]))];
 }
 
 function describeStaleness(updated) {

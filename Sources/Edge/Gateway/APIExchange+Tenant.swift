@@ -1,0 +1,30 @@
+import HTTPTransport
+import IORuntime
+import ObjectAccess
+import Primitives
+
+/// Who is charged for a request. Setting `user` also identifies the tenant.
+extension APIExchange {
+    private var cacheNodeName: String? { self.cacheNode.map { "node \($0.node)" } }
+
+    /// Serves the request in a context of its own, which is unauthenticated at first.
+    package func serve(meter: any UsageMeter, _ work: () async -> Void) async {
+        let context = TenantContext(
+            .unauthenticated(from: self.clientAddress, cacheNode: self.cacheNodeName), meter: meter
+        ) { [authorization] in authorization.isAbandoned }
+        await context.run(work)
+        if !self.isHeld { meter.record(requests: 1, bytes: 0, by: context.tenant) }
+    }
+
+    /// Charges the request to an owner's anonymous visitors, once its link or URL has proved valid.
+    package func identify(visitorOf owner: String, link: String) {
+        TenantContext.current.identify(
+            as: .anonymous(
+                of: owner, link: link, cacheNode: self.cacheNodeName, address: self.clientAddress))
+    }
+
+    func meter(bytes: UInt64) {
+        let context = TenantContext.current
+        if bytes > 0 { context.meter?.record(requests: 0, bytes: bytes, by: context.tenant) }
+    }
+}
