@@ -5,12 +5,34 @@ import Synchronization
 /// A lookup and a step of a cursor each cost one row, whether they find anything or not. So the
 /// count depends on the data alone, never on time or on what is cached.
 package final class MeteredReader: OrderedReader {
+    /// What the reader's owner wants of the work in progress.
+    package enum Advice: Sendable {
+        case proceed
+        /// Work that can be resumed should return what it has.
+        case finish
+        case abort
+    }
+
+    private static let rowsPerAdvice = 64
+
     private let base: any OrderedReader
+    private let advise: (@Sendable (_ rowsRead: Int) -> Advice)?
     private let remaining = Atomic<Int>(.max)
     private let failed = Atomic<Bool>(false)
 
     /// Creates a reader with an unlimited budget.
-    package init(over base: any OrderedReader) { self.base = base }
+    ///
+    /// - Parameter advise: Is asked every few rows, in place of a budget.
+    package init(
+        over base: any OrderedReader, advise: (@Sendable (_ rowsRead: Int) -> Advice)? = nil
+    ) {
+        self.base = base
+        self.advise = advise
+    }
+
+    /// The number of rows counted, if no budget was set.
+    package var rowsRead: Int { .max - self.remainingRows }
+    package var advice: Advice { self.advise?(self.rowsRead) ?? .proceed }
 
     /// The rows left in the budget. Negative once it has been exceeded.
     package var remainingRows: Int {
@@ -27,6 +49,7 @@ package final class MeteredReader: OrderedReader {
     package func countRow() throws(StoreError) {
         self.remainingRows -= 1
         if self.remainingRows < 0 { throw .aborted }
+        if self.remainingRows % Self.rowsPerAdvice == 0, self.advice == .abort { throw .aborted }
     }
 
     package func get(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {

@@ -56,6 +56,32 @@ import Wire
         #expect(tooLarge.rows == nothing.rows)
     }
 
+    @Test func `a rolled-back command is charged, and ends the entry after its proposal`() throws {
+        let world = try DriveWorld()
+        let group = world.group
+        let refused = group.command(
+            AnyCommand(world.makeFolder(Self.deep("a", 64), createsParents: true)))
+        let others = ["b", "c"].map { group.command(AnyCommand(world.put(path($0)))) }
+        let evaluation = try group.catalog.evaluate(
+            [[refused, others[0]], [others[1]]], at: group.index.next,
+            clock: ClockReading(steady: group.time), maxRows: 64, reading: group.store)
+        #expect(evaluation.results.count == 2)
+        #expect((64..<CatalogLimits.rowsPerCommand).contains(evaluation.rowCounts[0]))
+    }
+
+    @Test func `a slow query ends its page, and an abandoned one stops`() throws {
+        let world = try DriveWorld()
+        for number in 0..<100 { try world.change(world.put(path("\(number)"))) }
+        func count(_ advice: MeteredReader.Advice) throws -> Int? {
+            try CatalogView(metering: MeteredReader(over: world.group.store) { _ in advice })
+                .answer(AnyQuery(TreeQuery(below: ItemPath(), in: world.drive, for: ada)))
+                .found(by: TreeQuery.self)?.items.count
+        }
+        #expect(try count(.proceed) == 100)
+        #expect((1...64).contains(try count(.finish) ?? 0))
+        #expect(throws: StoreError.aborted) { try count(.abort) }
+    }
+
     @Test func `the maximum epoch doesn't overflow`() throws {
         let group = try CatalogGroup.withBucket()
         try group.apply(operation: RetainSlots(slots: photosSlots, epoch: Epoch(.max)))

@@ -134,6 +134,19 @@ private final class Searcher {
         #expect(try searcher.page(searcher.query()).status == .tooLarge)
     }
 
+    @Test func `a large index is evicted before a small one that is a little older`() throws {
+        let searcher = try Searcher((0..<30).map { "\($0)" }, capacityBytes: 6_000)
+        let others = try ["bob", "eve"].map { name in
+            let other = try DriveWorld(searcher.world.group, owner: user(name))
+            return SearchQuery(SearchOptions(), below: [.root], in: other.drive, for: other.owner)
+        }
+        _ = try searcher.page(others[0])
+        let small = searcher.cache.sizeBytes
+        #expect(try searcher.page(searcher.query()).total == 30)
+        _ = try searcher.page(others[1])
+        #expect(searcher.cache.sizeBytes == 2 * small)
+    }
+
     @Test(arguments: 1...6 as ClosedRange<UInt64>)
     func `the index matches the tree, whatever changes while it is updated`(seed: UInt64) throws {
         let searcher = try Searcher(capacityBytes: 1 << 24, rowsPerQuery: Int(seed) * 60)

@@ -33,21 +33,25 @@ package struct Catalog: Sendable {
     ///   - index: The index at which the entry must be appended.
     ///   - clock: The leader's clocks.
     ///   - history: The entry's history ID, which a leader must draw at random.
+    ///   - maxRows: No proposal is begun once this many rows have been read and written.
     ///   - state: The state after the previous entry, which need not be committed.
     /// - Throws: `StoreError` if the store fails. Refusals are results, not errors.
     package func evaluate(
         _ proposals: [[CatalogCommand]], at index: LogIndex, clock: ClockReading,
-        history: UInt64 = 0, reading state: any OrderedReader
+        history: UInt64 = 0, maxRows: Int = .max, reading state: any OrderedReader
     ) throws(StoreError) -> Evaluation {
         let reader = MeteredReader(over: state)
         let start = try OpenEntry.Savepoint(
             of: self.group, at: index, clock, history: history, over: reader)
         var count = proposals.count
+        let starts = proposals.flatMap { $0.indices.lazy.map { $0 == 0 } }
         while true {
             let commands = Array(proposals[..<count].joined())
             let refusal: CommandRefusal
             do throws(StoreError) {
-                let evaluation = try Self.perform(commands, from: start)
+                let evaluation = try Self.perform(commands, from: start) {
+                    starts[$0] && $1 >= maxRows
+                }
                 if evaluation.payload.count <= CatalogLimits.entryBytes { return evaluation }
                 refusal = .overBudget
             } catch {
@@ -61,6 +65,7 @@ package struct Catalog: Sendable {
             }
             let entry = OpenEntry(from: start)
             for command in commands { try entry.perform(command, rejectedWith: .refused(refusal)) }
+            if refusal == .overBudget { entry.charge(rows: CatalogLimits.rowsPerCommand) }
             return try entry.finish()
         }
     }
@@ -71,18 +76,20 @@ package struct Catalog: Sendable {
     /// replays the commands since the last savepoint. Each rollback is followed by a savepoint, so
     /// no command runs more than twice.
     private static func perform(
-        _ commands: [CatalogCommand], from start: OpenEntry.Savepoint
+        _ commands: [CatalogCommand], from start: OpenEntry.Savepoint,
+        until isFull: (_ next: Int, _ rows: Int) -> Bool
     ) throws(StoreError) -> Evaluation {
         var savepoint = start
         while true {
             let attempt = OpenEntry(from: savepoint)
-            guard let abort = try attempt.performRemaining(commands[...]) else {
+            guard let abort = try attempt.performRemaining(commands[...], until: isFull) else {
                 return try attempt.finish()
             }
             let replay = OpenEntry(from: savepoint)
             let other = try replay.performRemaining(commands[..<abort.index])
             invariant(other == nil, "a command that had succeeded aborted on replay")
             try replay.perform(commands[abort.index], rejectedWith: abort.result)
+            replay.charge(rows: attempt.rowsUsed)
             savepoint = try replay.save()
         }
     }
@@ -147,6 +154,8 @@ package struct Evaluation: Equatable, Sendable {
     package let payload: [UInt8]
     /// One result per evaluated command, in order. They hold only once the entry is committed.
     package let results: [CommandResult]
+    /// The rows that each command read and wrote, even if it was refused or rolled back.
+    package let rowCounts: [Int]
     /// The number of duplicate commands, whose results came from their command streams.
     package let duplicateCommands: Int
 }

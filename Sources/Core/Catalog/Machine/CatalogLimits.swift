@@ -9,6 +9,10 @@ package enum CatalogLimits {
     /// The number of rows, cached or not, that a command may read and write before it is rolled
     /// back. The most expensive command, adopting all 65,536 slots, needs three per slot.
     package static let rowsPerCommand = 250_000
+    /// An entry takes no further proposal once its commands have read and written this many rows.
+    package static let rowsPerEntry = 8_192
+    /// The number of rows at which a tenant's query fails.
+    package static let rowsPerQuery = 500_000
     /// The number of rows after which deletion and expiry defer the rest to a later command.
     package static let rowsPerResumableStep = 10_000
     /// A page ends with the element that brings it to this size.

@@ -13,16 +13,20 @@ package struct CatalogView: Sendable {
 
     package init(_ reader: any OrderedReader) { self.reader = reader }
 
+    /// Creates a view that counts `rowsRead`, and ends a page when the meter advises it.
+    package init(metering meter: MeteredReader) { (self.reader, self.meter) = (meter, meter) }
+
     /// A view of the same rows that counts `rowsRead`.
     var metered: CatalogView {
-        let meter = MeteredReader(over: self.reader)
-        var view = CatalogView(meter)
-        view.meter = meter
-        return view
+        self.meter == nil ? CatalogView(metering: MeteredReader(over: self.reader)) : self
     }
 
     /// The number of rows read so far, or 0 unless the view is `metered`.
-    var rowsRead: Int { self.meter.map { .max - $0.remainingRows } ?? 0 }
+    var rowsRead: Int { self.meter?.rowsRead ?? 0 }
+    var shouldFinish: Bool { self.meter?.advice == .finish }
+
+    /// Counts work in memory as rows read.
+    func charge(rows: Int) { self.meter?.remainingRows -= rows }
 
     func get<Value: WireMessage>(_ key: RowKey<Value>) throws(StoreError) -> Value? {
         guard let value = try self.reader.get(key.kind.family, key.bytes) else { return nil }

@@ -157,6 +157,18 @@ package enum CommandTable {
         RetireMasterKey.self,
     ]
 
+    /// The commands that overtake others, a few per tenant: those that can revoke access, and the
+    /// one for which all of an edge's commands wait.
+    package static let urgentTags = Set(
+        [
+            RevokeSignedURL.rules, RaiseURLEpoch.rules, ChangeUser.rules, InviteUser.rules,
+            AcceptInvitation.rules, SetPassword.rules, SetTwoFactor.rules, RemoveUser.rules,
+            RevokeUserSession.rules, SetTeamMember.rules, SetMembership.rules, RemoveTeam.rules,
+            SetGrant.rules, DeleteShareLink.rules, ChangeShareLink.rules,
+            RevokeNestedShareLinks.rules, DeleteAccessKey.rules, DeleteOwnAccessKey.rules,
+            SetAccessKeyState.rules, FenceWriter.rules, OpenCommandStream.rules,
+        ].map(\.tag))
+
     /// Returns the command types whose rules name this proposer.
     package static func commands(proposedBy proposer: CommandProposer) -> [any Command.Type] {
         Self.commands.filter { $0.rules.proposer == proposer }

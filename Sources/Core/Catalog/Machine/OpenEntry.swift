@@ -18,6 +18,8 @@ package final class OpenEntry {
     /// Counts the rows that the current command reads and writes.
     let meter: MeteredReader
     private var budgetRows = Int.max
+    /// The rows that `meter` counted against earlier budgets.
+    private var earlierRows = 0
     /// The running command, or `nil` between commands.
     private(set) var command: (any Command)?
     /// The current command's result, if it has aborted.
@@ -40,6 +42,8 @@ package final class OpenEntry {
 
     struct Output {
         var results: [CommandResult] = []
+        var rowCounts: [Int] = []
+        var totalRows = 0
         var invalidations: [Invalidation] = []
         var duplicateCommands = 0
         var random: SeededGenerator
@@ -119,13 +123,15 @@ package final class OpenEntry {
         self.put(Tables.backupHold.key, cut)
     }
 
-    /// Performs the commands that have no result yet, stopping if one aborts.
+    /// Performs the commands that have no result yet, until one aborts or the entry is full.
     ///
     /// - Returns: The command that aborted, or `nil`. After an abort, the entry must be discarded.
     func performRemaining(
-        _ commands: ArraySlice<CatalogCommand>
+        _ commands: ArraySlice<CatalogCommand>,
+        until isFull: (_ next: Int, _ rows: Int) -> Bool = { _, _ in false }
     ) throws(StoreError) -> (index: Int, result: CommandResult)? {
         for index in self.output.results.count..<commands.endIndex {
+            if isFull(index, self.output.totalRows) { break }
             do throws(StoreError) { try self.perform(commands[index]) } catch {
                 guard error == .aborted else { throw error }
                 return (index, self.abortResult ?? .refused(.overBudget))
@@ -141,12 +147,24 @@ package final class OpenEntry {
         _ command: CatalogCommand, rejectedWith rejection: CommandResult? = nil
     ) throws(StoreError) {
         self.takeNextVersion()
+        let rowsBefore = self.rowsUsed
+        self.output.rowCounts.append(0)
+        defer { self.charge(rows: self.rowsUsed - rowsBefore) }
         let result = try self.earlyResult(of: command)
         if let result { return self.output.results.append(result) }
         let outcome =
             if let rejection { rejection } else { try self.run(command.operation.command) }
         if let identity = command.identity { self.record(outcome, of: identity) }
         self.output.results.append(outcome)
+    }
+
+    /// The rows read and written since the savepoint.
+    var rowsUsed: Int { self.earlierRows + (self.budgetRows - self.meter.remainingRows) }
+
+    /// Adds to the cost of the latest command.
+    func charge(rows: Int) {
+        self.output.rowCounts[self.output.rowCounts.count - 1] += rows
+        self.output.totalRows += rows
     }
 
     /// Returns the result of a command that must not run, because it is misdirected or a duplicate.
@@ -217,6 +235,7 @@ package final class OpenEntry {
 
     private func begin(_ command: (any Command)?) {
         self.command = command
+        self.earlierRows = self.rowsUsed
         self.budgetRows = command == nil ? .max : CatalogLimits.rowsPerCommand
         self.meter.remainingRows = self.budgetRows
     }
@@ -227,6 +246,7 @@ package final class OpenEntry {
     func abort(with result: CommandResult) -> StoreError {
         if self.command != nil, self.meter.remainingRows >= 0 {
             self.abortResult = result
+            self.earlierRows -= self.meter.remainingRows + 1
             self.meter.remainingRows = -1
         }
         return .aborted
@@ -293,7 +313,7 @@ package final class OpenEntry {
         let entry = RowEntry(time: self.now, batch: batch, invalidations: self.output.invalidations)
         return Evaluation(
             entry: entry, payload: entry.encoded, results: self.output.results,
-            duplicateCommands: self.output.duplicateCommands)
+            rowCounts: self.output.rowCounts, duplicateCommands: self.output.duplicateCommands)
     }
 
     /// The version of whatever the current command creates. It is unique within the slot.

@@ -6,7 +6,13 @@ import Wire
 /// A listing takes steps, each of which advances its cursor and yields at most one element. The
 /// step that spends the budget is still part of the page, so a page always makes progress.
 struct PageBudget {
+    /// After each so many steps, a page also ends if its caller would otherwise time out.
+    private static let stepsPerCheck = 64
+
     private let view: CatalogView
+    private var stepCount = 0
+    /// A plain scan is quick, and some callers rely on its whole page.
+    private var isPlainScan = false
     private var elementsLeft: Int
     private var bytesLeft: Int
     private var rowsLeft: Int
@@ -31,6 +37,10 @@ struct PageBudget {
         let rowsRead = self.view.rowsRead
         self.rowsLeft -= max(1, rowsRead - (self.rowsRead ?? rowsRead))
         self.rowsRead = rowsRead
+        self.stepCount += 1
+        if self.stepCount % Self.stepsPerCheck == 0, !self.isPlainScan, self.view.shouldFinish {
+            self.rowsLeft = 0
+        }
         guard let element else { return }
         self.elementsLeft -= 1
         self.bytesLeft -= element.row.count + self.extraBytesPerElement
@@ -45,6 +55,7 @@ struct PageBudget {
         _ read: (ScannedRow<Key, Value>) throws(StoreError) -> (Element?, Cursor)
     ) throws(StoreError) -> Page<Element, Cursor> {
         var (budget, page) = (self, Page<Element, Cursor>())
+        budget.isPlainScan = true
         while let row = try rows.next() {
             guard !budget.isSpent else { return page }
             let (element, cursor) = try read(row)

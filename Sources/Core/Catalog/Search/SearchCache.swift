@@ -1,6 +1,7 @@
 import Primitives
 
-/// The search indexes in a node's memory. The least recently used ones are evicted.
+/// The search indexes in a node's memory. They are evicted by size times idle time, and none may
+/// fill the cache, so one large drive can't displace all the small ones.
 package struct SearchCache: Sendable {
     struct Limits {
         let indexBytes: Int
@@ -19,7 +20,7 @@ package struct SearchCache: Sendable {
         self.capacityBytes = capacityBytes
         // An index addresses its names with 32 bits.
         self.limits = Limits(
-            indexBytes: min(capacityBytes, Int(Int32.max)), rowsPerQuery: rowsPerQuery)
+            indexBytes: min(capacityBytes / 8 * 7, Int(Int32.max)), rowsPerQuery: rowsPerQuery)
     }
 
     /// Removes and returns a drive's index, so that changing it makes no copy. Returns an empty
@@ -35,9 +36,12 @@ package struct SearchCache: Sendable {
     mutating func put(_ index: SearchIndex, of drive: BucketName) {
         self.sizeBytes += index.sizeBytes
         if self.sizeBytes > self.capacityBytes {
-            // Freeing an eighth more than necessary makes sorting rare.
-            for (oldest, _) in self.indexes.mapValues(\.lastUse).sorted(by: { $0.value < $1.value })
-            where self.sizeBytes > self.capacityBytes / 8 * 7 { _ = self.take(oldest) }
+            let weights = self.indexes.mapValues {
+                (Double($0.index.sizeBytes) * Double(self.uses - $0.lastUse + 1), $0.lastUse)
+            }
+            // Freeing a little more than necessary makes sorting rare.
+            for (other, _) in weights.sorted(by: { $0.value > $1.value })
+            where self.sizeBytes > self.capacityBytes / 32 * 31 { _ = self.take(other) }
         }
         self.uses += 1
         self.indexes[drive] = (index, self.uses)

@@ -43,6 +43,8 @@ struct SearchIndex: Sendable {
     private static let bytesPerItem = MemoryLayout<Entry>.stride + 32
     /// The cost of looking up a row, in rows read in sequence.
     private static let lookupCost = 2
+    /// How many entries can be matched in the time that reading a row takes.
+    static let entriesPerRow = 32
     /// How many files without a thumbnail a search by date taken checks again.
     private static let maxRechecks = 2_000
 
@@ -161,7 +163,7 @@ struct SearchIndex: Sendable {
             }
             rowsLeft -= 1
             scan.after = row.key
-            if rowsLeft <= 0 { return false }
+            if rowsLeft <= 0 || drive.view.shouldFinish { return false }
         }
         return true
     }

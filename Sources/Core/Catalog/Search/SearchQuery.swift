@@ -48,6 +48,7 @@ import Wire
 
         let matches = index.matches(of: self, below: self.tops.filter { readable[$0] != nil })
         page.total = matches.total
+        view.charge(rows: index.entries.count / SearchIndex.entriesPerRow)
         var budget = PageBudget(self.limit, in: view)
         var paths: [ItemNumber: [Item]] = [:]
         for key in matches.best {
