@@ -73,8 +73,11 @@ extension ClusterClient {
     ) async throws(ClusterError) -> CommandResult {
         invariant(command.isIdempotent, "only idempotent commands are sent without an identity")
         self.counters.commands.add()
-        return try await self.proposeToLeader(
-            CatalogCommand(operation: command), in: group, deadline: deadline
-        ).result
+        return try await self.admit(
+            CallClass(command.rules), to: group, deadline: deadline, cost: \Decision.cost
+        ) { () async throws(ClusterError) in
+            try await self.proposeToLeader(
+                CatalogCommand(operation: command), in: group, deadline: deadline)
+        }.result
     }
 }

@@ -12,7 +12,7 @@ extension ClusterClient {
     /// same identity, so the command is applied at most once.
     ///
     /// - Parameter check: Decides before each attempt whether the command is still wanted.
-    /// - Throws: `ClusterError.unavailable` or `.diskFull` if the command was not applied,
+    /// - Throws: `ClusterError.unavailable`, `.overloaded` or `.diskFull` if it was not applied,
     ///   `.outcomeUnknown` if it may have been, or `.malformed` if the result is a refusal.
     package func submit<C: Command>(
         _ command: C, deadline: Instant, check: CommandGuard? = nil
@@ -32,7 +32,12 @@ extension ClusterClient {
         self.counters.commands.add()
         while true {
             let group = try await self.owner(of: slot, deadline: deadline)
-            let result = try await self.submit(command, in: group, deadline: deadline, check: check)
+            // After "busy" the command takes a new identity, so that it doesn't hold up the window.
+            let result = try await self.admit(
+                CallClass(command.rules), to: group, deadline: deadline, cost: \Decision.cost
+            ) { () async throws(ClusterError) in
+                try await self.submit(command, in: group, deadline: deadline, check: check)
+            }.result
             guard case .slotNotOwned = result.read(as: CommandRefusal.self) else { return result }
             // The group does not own the slot, so the command was not applied.
             try await self.slotMoved(deadline: deadline)
@@ -61,14 +66,14 @@ extension ClusterClient {
 
     private func submit(
         _ operation: AnyCommand, in group: GroupID, deadline: Instant, check: CommandGuard?
-    ) async throws(ClusterError) -> CommandResult {
+    ) async throws(ClusterError) -> Decision {
         while true {
             let identity = try await self.beginCommand(in: group, deadline: deadline)
             defer { self.state.withLock { $0.windows[group]?.end(identity) } }
             let command = CatalogCommand(identity: identity, operation: operation)
             let decision = try await self.proposeToLeader(
                 command, in: group, deadline: deadline, check: check)
-            guard decision.result == .refused(.streamUnknown) else { return decision.result }
+            guard decision.result == .refused(.streamUnknown) else { return decision }
             self.state.withLock { $0.windows[group]?.streamLost(with: identity) }
             if decision.mayHaveRunBefore {
                 self.counters.outcomesUnknown.add()
@@ -109,6 +114,7 @@ extension ClusterClient {
 
     struct Decision {
         let result: CommandResult
+        let cost: Int
         /// Whether an earlier attempt may have reached the group.
         let mayHaveRunBefore: Bool
     }
@@ -135,7 +141,7 @@ extension ClusterClient {
                 mayHaveRun = mayHaveRun || Self.mayHaveRun($0)
             }
             guard let result = applied?.results.first else { throw .malformed("no result") }
-            return Decision(result: result, mayHaveRunBefore: mayHaveRun)
+            return Decision(result: result, cost: applied?.cost ?? 0, mayHaveRunBefore: mayHaveRun)
         } catch {
             guard mayHaveRun, command.identity != nil else { throw error }
             self.counters.outcomesUnknown.add()
@@ -143,13 +149,14 @@ extension ClusterClient {
             case .unavailable(let reason), .diskFull(let reason), .outcomeUnknown(let reason),
                 .malformed(let reason):
                 throw .outcomeUnknown(reason)
+            case .overloaded: throw .outcomeUnknown("\(error)")
             }
         }
     }
 
     /// Returns whether a failed proposal may have reached a log. A refused call has not, unless its
     /// code says so.
-    private static func mayHaveRun(_ error: CallError) -> Bool {
+    static func mayHaveRun(_ error: CallError) -> Bool {
         switch error {
         case .refused(let code, _): code == MetaCallRefusal.outcomeUnknown
         case .unreachable, .deadlineExceeded, .connectionLost, .overloaded, .cancelled,
@@ -245,7 +252,8 @@ extension ClusterClient {
         self.counters.queries.add()
         let found = try await self.callLeader(
             of: group, QueryRequest(group: group, freshness: freshness, query: query),
-            deadline: deadline, ignoringBreaker: freshness == .local)
+            as: CallClass(query), deadline: deadline, ignoringBreaker: freshness == .local,
+            cost: { $0?.cost ?? 0 })
         return (found.answer, found.applied)
     }
 }

@@ -12,17 +12,22 @@ extension ClusterClient {
     /// Calls the presumed leader, then other replicas, until one answers, the deadline passes or
     /// the group's circuit breaker opens.
     func callLeader<Call: LeaderCall>(
-        of group: GroupID, _ call: Call, deadline: Instant, ignoringBreaker: Bool = false
+        of group: GroupID, _ call: Call, as kind: CallClass = .lookups, deadline: Instant,
+        ignoringBreaker: Bool = false, cost: (Call.Answer?) -> Int = { _ in 0 }
     ) async throws(ClusterError) -> Call.Answer {
-        let answer = try await self.callLeader(
-            of: group, each: { _ in call }, deadline: deadline, ignoringBreaker: ignoringBreaker)
+        let answer = try await self.admit(kind, to: group, deadline: deadline, cost: cost) {
+            () async throws(ClusterError) in
+            try await self.callLeader(
+                of: group, each: { _ in call }, deadline: deadline, ignoringBreaker: ignoringBreaker
+            )
+        }
         guard let answer else { throw .malformed("\(GroupRefusal.slotNotOwned)") }
         return answer
     }
 
     /// Calls the leader of the group that owns a slot, following slot moves. See `callLeader`.
     func callOwner<Call: LeaderCall>(
-        of slot: Slot, deadline: Instant,
+        of slot: Slot, as kind: CallClass = .lookups, deadline: Instant,
         each makeCall: (GroupID, _ timeouts: Int) async throws(ClusterError) -> Call
     ) async throws(ClusterError) -> Call.Answer {
         while true {
@@ -30,13 +35,16 @@ extension ClusterClient {
             func call(timeouts: Int) async throws(ClusterError) -> Call {
                 try await makeCall(group, timeouts)
             }
-            let answer = try await self.callLeader(of: group, each: call, deadline: deadline)
+            let answer = try await self.admit(kind, to: group, deadline: deadline) {
+                () async throws(ClusterError) in
+                try await self.callLeader(of: group, each: call, deadline: deadline)
+            }
             if let answer { return answer }
             try await self.slotMoved(deadline: deadline)
         }
     }
 
-    /// Like the other `callLeader`, with a new request for each attempt.
+    /// Like the other `callLeader`, with a new request for each attempt. Call it within `admit`.
     ///
     /// - Parameter makeCall: Receives the number of attempts that were refused with `.timedOut`.
     /// - Returns: `nil` if the call was refused with `.slotNotOwned`.
@@ -44,7 +52,7 @@ extension ClusterClient {
         of group: GroupID, each makeCall: (Int) async throws(ClusterError) -> Call,
         deadline: Instant, ignoringBreaker: Bool = false, onError: (CallError) -> Void = { _ in }
     ) async throws(ClusterError) -> Call.Answer? {
-        var (attempts, timeouts) = (0, 0)
+        var (attempts, timeouts, isInDoubt) = (0, 0, false)
         var resend: Resend?
         var silent: Set<NodeID> = []
         defer { if let resend { resend.queue.leave(resend.ticket) } }
@@ -67,9 +75,7 @@ extension ClusterClient {
             let response: PeerResponse
             do throws(CallError) {
                 response = try await self.call(route, request, deadline: end)
-                if RarePath.leaderResponseLost.isForced {
-                    throw .deadlineExceeded(mayHaveRun: true)
-                }
+                if RarePath.leaderResponseLost.isForced { throw Self.noResponse }
             } catch {
                 onError(error)
                 self.state.withLock { $0.routes.failed(route, for: group) }
@@ -77,9 +83,8 @@ extension ClusterClient {
                 if error.isTooLarge { throw .malformed("\(error)") }
                 let isLoss = Self.mayHaveCrashed(route, request, error, after: resend?.lostLeader)
                 if isLoss, resend != nil { throw Self.twoLeadersLost }
-                if Self.isCommand(request), error == .deadlineExceeded(mayHaveRun: true) {
-                    silent.insert(route.node)
-                }
+                if Self.isCommand(request), error == Self.noResponse { silent.insert(route.node) }
+                if Self.isCommand(request), Self.mayHaveRun(error) { isInDoubt = true }
                 try await self.pause(before: deadline)
                 if isLoss { resend = try await self.awaitResend(to: group, route.node, deadline) }
                 continue
@@ -91,6 +96,8 @@ extension ClusterClient {
             case .refused(.slotNotOwned):
                 self.answered(request.kind, by: route, for: group)
                 return nil
+            // A command that may have run must keep its identity, so it is repeated here.
+            case .refused(.busy) where !isInDoubt: throw .overloaded(.commands)
             case .refused(let refusal):
                 if refusal == .timedOut { timeouts += 1 }
                 let isRedirect = try self.refused(refusal, by: route, for: group)
@@ -114,6 +121,7 @@ extension ClusterClient {
         }
     }
 
+    private static let noResponse = CallError.deadlineExceeded(mayHaveRun: true)
     private static let twoLeadersLost = ClusterError.unavailable(
         "two leaders were lost while they held the command")
 
@@ -135,7 +143,8 @@ extension ClusterClient {
             return
         }
         // Find the leader first, so that a follower that is down doesn't count as the second.
-        _ = try await self.readIndex(of: group, deadline: deadline)
+        _ = try await self.callLeader(
+            of: group, each: { _ in ReadIndexRequest(group: group) }, deadline: deadline)
     }
 
     /// Returns whether a command may have crashed the node that it was sent to. Such a command is
@@ -201,7 +210,8 @@ extension ClusterClient {
             return self.state.withLock { $0.routes.refused(route, for: group, hint: hint) }
         case .noSuchGroup: self.state.withLock { $0.routes.failed(route, for: group) }
         case .diskFull: throw .diskFull("group \(group) is out of disk space")
-        case .overloaded, .timedOut, .slotNotOwned: break
+        case .overBudget: throw .malformed("\(refusal)")
+        case .overloaded, .busy, .timedOut, .slotNotOwned: break
         }
         return false
     }
@@ -305,5 +315,58 @@ extension ClusterClient {
         self.state.withLock { state in
             for group in groups { state.breaker.reached(group, at: now) }
         }
+    }
+
+    // MARK: Tenants
+
+    /// How often the pause after "busy" doubles.
+    private static let maxBackoffDoublings = 4
+
+    /// Waits for the current tenant's turn, then repeats `call` while the leader is busy. A call
+    /// keeps its place in the budget meanwhile, so retries replace new calls and add no load.
+    ///
+    /// - Parameter cost: Returns the rows that the leader has reported.
+    /// - Throws: `.overloaded` early enough that no attempt is cut off by the deadline, which would
+    ///   leave its outcome unknown.
+    func admit<Value>(
+        _ kind: CallClass, to group: GroupID, deadline: Instant, cost: (Value) -> Int = { _ in 0 },
+        _ call: () async throws(ClusterError) -> Value
+    ) async throws(ClusterError) -> Value {
+        let context = TenantContext.current
+        guard context.tenant != .system else { return try await call() }
+        let budget = self.state.withLock { state in
+            if let budget = state.budgets[group]?[kind] { return budget }
+            let budget = kind.makeBudget(groupCount: state.groupTable?.groups.count ?? 1)
+            state.budgets[group, default: [:]][kind] = budget
+            return budget
+        }
+        let last = deadline - min(self.settings.attemptTimeout, (deadline - self.loop.now) / 2)
+        guard let ticket = await budget.take(1, for: context, on: self.loop, by: last) else {
+            // Calls also pile up during an outage.
+            if self.state.withLock({ $0.routes.leader(of: group) }) == nil {
+                throw .unavailable("cannot reach a leader of group \(group)")
+            }
+            throw .overloaded(kind.resource)
+        }
+        var (rows, doublings) = (0, 0)
+        defer { budget.release(ticket, charging: rows) }
+        repeat {
+            let began = self.loop.now
+            do throws(ClusterError) {
+                let value = try await call()
+                rows = cost(value)
+                return value
+            } catch { guard case .overloaded = error else { throw error } }
+            do throws(ClusterError) {
+                try await self.pause(before: last, factor: 1 << doublings)
+            } catch {
+                context.meter?.record(.refused, of: kind.resource, by: context.tenant)
+                break
+            }
+            doublings = min(doublings + 1, Self.maxBackoffDoublings)
+            context.meter?.record(
+                .waited(self.loop.now - began), of: kind.resource, by: context.tenant)
+        } while !context.isAbandoned()
+        throw .overloaded(kind.resource)
     }
 }

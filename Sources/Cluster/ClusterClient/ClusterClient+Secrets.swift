@@ -55,11 +55,14 @@ extension ClusterClient {
         return keys
     }
 
+    private static let maxQuickSignatures = 8
+
     /// Signs up to `SignURLRequest.maxPolicies` signed URLs.
     package func signURLs(
         _ policies: [SignedURLPolicy], deadline: Instant
     ) async throws(ClusterError) -> SignURLResponse {
         try await self.callLeader(
-            of: .system, SignURLRequest(policies: policies), deadline: deadline)
+            of: .system, SignURLRequest(policies: policies),
+            as: policies.count > Self.maxQuickSignatures ? .bulk : .scans, deadline: deadline)
     }
 }

@@ -21,7 +21,8 @@ extension ClusterClient {
             brokenInvariant("a user's command belongs to a slot and is idempotent")
         }
         let bytes = CatalogCommand(command).encoded
-        let answer = try await self.callOwner(of: slot, deadline: deadline) {
+        let answer = try await self.callOwner(of: slot, as: CallClass(C.rules), deadline: deadline)
+        {
             (group, timeouts) async throws(ClusterError) in
             try await check?()
             return UserCommandRequest(
@@ -45,7 +46,8 @@ extension ClusterClient {
     package func signIn(
         _ user: UserName, deadline: Instant, _ request: (GroupID) -> SignInRequest
     ) async throws(ClusterError) -> SignInResponse {
-        try await self.callOwner(of: user.slot, deadline: deadline) { group, timeouts in
+        try await self.callOwner(of: user.slot, as: .commands, deadline: deadline) {
+            group, timeouts in
             var request = request(group)
             request.deadline = self.clock.commandDeadline(after: timeouts)
             return request
@@ -65,7 +67,10 @@ extension ClusterClient {
     package func syncNotes(
         _ request: SyncNotesRequest, deadline: Instant
     ) async throws(ClusterError) -> SyncNotesPage {
-        try await self.callOwner(of: request.drive.slot, deadline: deadline) { group, _ in
+        let isBulk = request.notes.count + request.items.count > CatalogLimits.listPage
+        let kind: CallClass = isBulk ? .bulk : .lookups
+        return try await self.callOwner(of: request.drive.slot, as: kind, deadline: deadline) {
+            group, _ in
             SyncNotesCall(request, to: group)
         }
     }

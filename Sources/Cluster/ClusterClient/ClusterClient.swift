@@ -39,6 +39,7 @@ package final class ClusterClient: Sendable {
         var breaker = CircuitBreaker()
         var isStarted = false
         var windows: [GroupID: CommandWindow] = [:]
+        var budgets: [GroupID: [CallClass: FairBudget]] = [:]
         var resends: [GroupID: ResendQueue] = [:]
         var layout: Layout?
         var groupTable: GroupTable?
@@ -281,9 +282,9 @@ package final class ClusterClient: Sendable {
     }
 
     /// Sleeps between attempts, with jitter so that callers do not retry in lockstep.
-    func pause(before deadline: Instant) async throws(ClusterError) {
+    func pause(before deadline: Instant, factor: Int = 1) async throws(ClusterError) {
         let span = self.state.withLock { state in
-            Duration.milliseconds(Int64.random(in: 5...40, using: &state.jitter))
+            Duration.milliseconds(Int64.random(in: 5...40, using: &state.jitter)) * factor
         }
         guard self.environment.now + span < deadline else {
             throw .unavailable("no answer before the deadline")

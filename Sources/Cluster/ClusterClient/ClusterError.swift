@@ -1,4 +1,5 @@
 import Catalog
+import IORuntime
 import PeerTransport
 
 /// An error from calling a group.
@@ -9,6 +10,8 @@ package enum ClusterError: Error, Equatable, Sendable {
     /// The group has no disk space for the command, which was not applied. Retrying helps only
     /// after space has been freed.
     case diskFull(String)
+    /// The tenant has waited for its turn in vain. A command was not applied.
+    case overloaded(SharedResource)
     /// The command may or may not have been applied. Never report this as a failure.
     case outcomeUnknown(String)
     /// The response could not be decoded, or does not match the request.
@@ -20,6 +23,7 @@ extension ClusterError: CustomStringConvertible {
         switch self {
         case .unavailable(let reason): "cluster unavailable: \(reason)"
         case .diskFull(let reason): reason
+        case .overloaded(let resource): "too many \(resource.rawValue) are waiting"
         case .outcomeUnknown(let reason): "outcome unknown: \(reason)"
         case .malformed(let reason): "unexpected response: \(reason)"
         }

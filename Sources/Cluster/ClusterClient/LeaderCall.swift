@@ -1,3 +1,4 @@
+import IORuntime
 import PeerTransport
 import Primitives
 import Wire
@@ -17,7 +18,29 @@ extension LeaderCall {
     package typealias Response = LeaderResponse<Answer>
 
     package func matches(_ answer: Answer) -> Bool { true }
-    package var peerRequest: PeerRequest { PeerRequest(kind: Self.kind, head: self.encoded) }
+
+    /// The call, followed by the current tenant unless that is the system.
+    package var peerRequest: PeerRequest {
+        let tenant = TenantContext.current.tenant
+        var writer = ByteWriter()
+        self.encode(into: &writer)
+        for name in tenant == .system ? [] : tenant.path { writer.writeBytes(Array(name.utf8)) }
+        return PeerRequest(kind: Self.kind, head: writer.bytes)
+    }
+
+    /// Decodes a `peerRequest`.
+    package static func read(_ request: PeerRequest) throws(FormatError) -> (
+        call: Self, tenant: Tenant
+    ) {
+        let maxDepth = 8
+        var (reader, path) = (ByteReader(request.head), [String]())
+        let call = try Self(from: &reader)
+        while reader.offset < request.head.count, path.count < maxDepth {
+            path.append(String(decoding: try reader.readBytes(field: "tenant"), as: UTF8.self))
+        }
+        try reader.finish()
+        return (call, Tenant(path: path))
+    }
 }
 
 /// The response to any `LeaderCall`.

@@ -77,6 +77,7 @@ package enum MetaCallRefusal {
 @Wire package enum GroupRefusal: Error, WireMessage, Equatable {
     /// This node is not the leader. `hint` may be.
     @Tag(1) case notLeader(hint: NodeID?)
+    /// The replica can't serve anybody for the moment.
     @Tag(2) case overloaded
     /// This node has no replica of the group.
     @Tag(3) case noSuchGroup
@@ -86,6 +87,10 @@ package enum MetaCallRefusal {
     @Tag(5) case diskFull
     /// The caller's group table is outdated. Commands and queries report this in their results.
     @Tag(6) case slotNotOwned
+    /// The tenant's turn didn't come in time. Unlike `timedOut`, it never extends a deadline.
+    @Tag(7) case busy
+    /// The query exceeded `CatalogLimits.rowsPerQuery`, and would do so again.
+    @Tag(8) case overBudget
 }
 
 extension GroupRefusal: CustomStringConvertible {
@@ -97,6 +102,8 @@ extension GroupRefusal: CustomStringConvertible {
         case .timedOut: "timed out"
         case .diskFull: "the group is out of disk space"
         case .slotNotOwned: "the group does not own the slot"
+        case .busy: "the group is busy"
+        case .overBudget: "the query read too many rows"
         }
     }
 }
@@ -105,6 +112,8 @@ extension GroupRefusal: CustomStringConvertible {
 @Wire package struct AppliedCommands: WireMessage, Equatable {
     @Label("at") package let index: LogIndex
     @Limit(ProposeRequest.maxCommands) package let results: [CommandResult]
+    /// What the tenant was charged, in rows.
+    @Limit(Int.max) package private(set) var cost: Int = 0
 }
 
 package typealias ProposeResponse = LeaderResponse<AppliedCommands>
@@ -168,4 +177,6 @@ package enum Freshness: UInt8, WireMessage {
 @Wire package struct QueryAnswer: WireMessage, Equatable {
     @Label("_") package let answer: CatalogAnswer
     package let applied: LogIndex
+    /// What the tenant was charged, in rows.
+    @Limit(Int.max) package private(set) var cost: Int = 0
 }

@@ -162,7 +162,7 @@ package actor MetaNode {
         let services = MetaServices(
             environment: environment, loop: loop, stores: stores, peers: peers, secrets: secrets,
             end: end, cluster: cluster, layout: layout, groupTable: groupTable, clock: clock,
-            logger: logger, searches: Searches(cacheBytes: settings.searchIndexBytes))
+            logger: logger, queries: QueryLanes(searchIndexBytes: settings.searchIndexBytes))
         let node = MetaNode(opened, settings, services, registry)
         opened.reportDamage(to: node.counters, logger)
         await node.countRecovering()

@@ -22,5 +22,5 @@ struct MetaServices: Sendable {
     let groupTable: @Sendable () -> GroupTable?
     let clock: ClockView
     let logger: Logger
-    let searches: Searches
+    let queries: QueryLanes
 }

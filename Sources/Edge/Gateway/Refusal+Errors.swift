@@ -149,6 +149,7 @@ extension Refusal {
         switch error {
         case .unavailable(let reason): self.init(.unavailable, cause: reason)
         case .diskFull(let reason): self.init(.diskFull, cause: reason)
+        case .overloaded: self.init(.overloaded)
         case .outcomeUnknown(let reason), .malformed(let reason):
             self.init(.internalError, cause: reason)
         }

@@ -32,7 +32,7 @@ package enum AccessError: Error, Equatable, Sendable {
     case quotaExceeded
     /// No copy of a chunk is readable at the moment. The data may still exist.
     case unreadable(String)
-    /// The node's upload memory is exhausted, and none was released before the deadline.
+    /// The tenant's turn at a shared resource didn't come in time. Nothing was committed.
     case overloaded
     /// The feature needs this cluster version, which the operator has not confirmed yet.
     case upgradeRequired(ClusterVersion)
@@ -46,6 +46,7 @@ package enum AccessError: Error, Equatable, Sendable {
         case .unavailable(let reason): self = .unavailable(reason)
         case .diskFull(let reason): self = .diskFull(reason)
         case .outcomeUnknown(let reason): self = .outcomeUnknown(reason)
+        case .overloaded: self = .overloaded
         case .malformed(let reason): self = .broken(reason)
         }
     }

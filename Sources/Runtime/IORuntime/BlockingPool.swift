@@ -95,7 +95,8 @@ extension BlockingLane {
     static let logThreads = 2
     /// One thread may be busy with a long flush while the others apply and read.
     static let metadataThreads = 3
-    static let scanThreads = 2
+    /// One more than tenants may occupy.
+    static let scanThreads = 6
     static let computeThreads = 2
 
     var name: String {
@@ -103,6 +104,7 @@ extension BlockingLane {
         case .disk: "disk"
         case .cache: "cache"
         case .metadata: "metadata"
+        case .lookup: "lookup"
         case .scan: "scan"
         case .search: "search"
         case .log: "log"
@@ -113,7 +115,7 @@ extension BlockingLane {
     var threadCount: Int {
         switch self {
         case .disk, .cache: Self.diskThreads
-        case .metadata: Self.metadataThreads
+        case .metadata, .lookup: Self.metadataThreads
         case .scan: Self.scanThreads
         case .search: 1
         case .log: Self.logThreads

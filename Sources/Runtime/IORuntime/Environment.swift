@@ -82,6 +82,8 @@ package enum BlockingLane: Sendable, CaseIterable {
     case cache
     /// I/O on metadata, which must not queue behind chunks on a slow disk.
     case metadata
+    /// Queries of a few rows. However many there are, they must not delay applying the log.
+    case lookup
     /// Queries that scan many rows. However slow they are, they must not delay applying the log.
     case scan
     /// Searches, which must not delay listings.

@@ -14,6 +14,7 @@ package final class RealEnvironment: Environment {
     private let disk: BlockingPool
     private let cache: BlockingPool
     private let metadata: BlockingPool
+    private let lookup: BlockingPool
     private let scan: BlockingPool
     private let search: BlockingPool
     private let raftLog: BlockingPool
@@ -32,6 +33,7 @@ package final class RealEnvironment: Environment {
         self.disk = BlockingPool(lane: .disk)
         self.cache = BlockingPool(lane: .cache)
         self.metadata = BlockingPool(lane: .metadata)
+        self.lookup = BlockingPool(lane: .lookup)
         self.scan = BlockingPool(lane: .scan)
         self.search = BlockingPool(lane: .search)
         self.raftLog = BlockingPool(lane: .log)
@@ -42,7 +44,7 @@ package final class RealEnvironment: Environment {
     package func stop() {
         for loop in self.epollLoops { loop.stop() }
         for pool in [
-            self.disk, self.cache, self.metadata, self.scan, self.search, self.raftLog,
+            self.disk, self.cache, self.metadata, self.lookup, self.scan, self.search, self.raftLog,
             self.compute,
         ] {
             pool.stop()
@@ -87,6 +89,7 @@ package final class RealEnvironment: Environment {
         case .disk: await self.disk.run(work)
         case .cache: await self.cache.run(work)
         case .metadata: await self.metadata.run(work)
+        case .lookup: await self.lookup.run(work)
         case .scan: await self.scan.run(work)
         case .search: await self.search.run(work)
         case .log: await self.raftLog.run(work)

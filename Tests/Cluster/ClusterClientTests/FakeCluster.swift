@@ -180,8 +180,7 @@ final class FakeCluster: Peers {
         let (group, command) = Self.read(request)
         let fate = self.state.withLock { state -> Fate in
             state.calls.append(Call(node: node, group: group, command: command))
-            if let proposal = command.flatMap({ _ in try? ProposeRequest(decoding: request.head) })
-            {
+            if let proposal = command.flatMap({ _ in try? ProposeRequest.read(request).call }) {
                 state.deadlines.append(proposal.deadline)
             }
             guard let group, state.fates[group]?.isEmpty == false else { return .normal }
@@ -213,11 +212,11 @@ final class FakeCluster: Peers {
         do throws(FormatError) {
             switch request.kind {
             case MetaCallKind.propose:
-                let propose = try ProposeRequest(decoding: request.head)
+                let propose = try ProposeRequest.read(request).call
                 return (propose.group, try propose.commands.first.map(CatalogCommand.decode))
-            case MetaCallKind.query: return (try QueryRequest(decoding: request.head).group, nil)
+            case MetaCallKind.query: return (try QueryRequest.read(request).call.group, nil)
             case MetaCallKind.bucketKey:
-                return (try BucketKeyRequest(decoding: request.head).group, nil)
+                return (try BucketKeyRequest.read(request).call.group, nil)
             default: return (nil, nil)
             }
         } catch { brokenInvariant("a client sends what can be read: \(error)") }
@@ -239,13 +238,13 @@ final class FakeCluster: Peers {
                 if let refusal {
                     return PeerResponse(head: ProposeResponse.refused(refusal).encoded)
                 }
-                let propose = try ProposeRequest(decoding: request.head)
+                let propose = try ProposeRequest.read(request).call
                 let (index, results) = self.apply(propose.commands, in: group)
                 return PeerResponse(
                     head: LeaderResponse.answer(AppliedCommands(at: index, results: results))
                         .encoded)
             case MetaCallKind.query:
-                let query = try QueryRequest(decoding: request.head)
+                let query = try QueryRequest.read(request).call
                 if let refusal, query.freshness != .local {
                     return PeerResponse(head: QueryRequest.Response.refused(refusal).encoded)
                 }
@@ -257,7 +256,7 @@ final class FakeCluster: Peers {
                 if let refusal {
                     return PeerResponse(head: BucketKeyRequest.Response.refused(refusal).encoded)
                 }
-                let wanted = try BucketKeyRequest(decoding: request.head)
+                let wanted = try BucketKeyRequest.read(request).call
                 let key = [UInt8](repeating: 9, count: 32)
                 let found = try CatalogView(store.snapshot()).answer(
                     AnyQuery(BucketQuery(wanted.bucket)))

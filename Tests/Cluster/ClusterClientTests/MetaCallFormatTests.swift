@@ -56,6 +56,7 @@ import Wire
         Sample("propose refused", ProposeResponse.refused(.notLeader(hint: NodeID(3)))),
         Sample("no hint", GroupRefusal.notLeader(hint: nil)),
         Sample("overloaded", GroupRefusal.overloaded),
+        Sample("busy", GroupRefusal.busy),
         Sample("no such group", GroupRefusal.noSuchGroup),
         Sample("too late", GroupRefusal.timedOut),
         Sample("slot elsewhere", GroupRefusal.slotNotOwned),

@@ -90,15 +90,15 @@ final class FakeCluster: Peers, @unchecked Sendable {
             switch request.kind {
             case MetaCallKind.propose:
                 let before = self.commits.count
-                let answer = try self.propose(ProposeRequest(decoding: request.head))
+                let answer = try self.propose(ProposeRequest.read(request).call)
                 if !self.losesAnswersOfCommits || self.commits.count == before { return answer }
-            case MetaCallKind.query: return try self.answer(QueryRequest(decoding: request.head))
+            case MetaCallKind.query: return try self.answer(QueryRequest.read(request).call)
             case MetaCallKind.readIndex:
                 return PeerResponse(head: LeaderResponse.answer(self.group.index).encoded)
             case MetaCallKind.follow:
                 return await self.answer(try FollowRequest(decoding: request.head))
             case MetaCallKind.bucketKey:
-                let bucket = try BucketKeyRequest(decoding: request.head).bucket
+                let bucket = try BucketKeyRequest.read(request).call.bucket
                 return PeerResponse(head: LeaderResponse.answer(try self.open(bucket)).encoded)
             default: break
             }

@@ -1,5 +1,6 @@
 import ClusterClient
 import Cryptography
+import IORuntime
 import PeerTransport
 import Primitives
 import Wire
@@ -30,13 +31,14 @@ struct CallFailure: Error {
 
 extension PeerRequest {
     /// Decodes a `LeaderCall`, and responds with what `answer` returns or the `GroupRefusal` that
-    /// it throws.
+    /// it throws. `answer` works for the call's tenant.
     func serve<Call: LeaderCall>(
         _ answer: (Call) async throws -> Call.Answer
     ) async throws -> PeerReply {
         let response: Call.Response
         do {
-            response = .answer(try await answer(Call(decoding: self.head)))
+            let (call, tenant) = try Call.read(self)
+            response = .answer(try await TenantContext(tenant).run { try await answer(call) })
         } catch let refusal as GroupRefusal { response = .refused(refusal) }
         return .response(PeerResponse(fitting: response.encoded))
     }

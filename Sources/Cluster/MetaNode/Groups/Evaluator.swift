@@ -12,11 +12,16 @@ import Telemetry
 /// It evaluates one entry at a time in the blocking pool, against a `LogOverlay`. Commands that
 /// arrive meanwhile share the next entry. The rows are proposed only if they would get the log
 /// position for which they were evaluated; otherwise the commands are refused, and sent again.
+/// `ProposalOrder` shares the entries among tenants.
 final class Evaluator {
     /// Commands that must share an entry, and their caller.
     struct Proposal {
         let request: ProposeRequest
         let ticket: UInt64
+        let tenant: Tenant
+        let arrival: Instant
+        /// See `CommandTable.urgentTags`.
+        let isUrgent: Bool
         /// `nil` once the caller has been resumed.
         var answer: UnsafeContinuation<ProposeResponse?, Never>?
 
@@ -43,7 +48,21 @@ final class Evaluator {
 
     /// The maximum number of waiting proposals. Further ones are refused.
     private static let maxWaiting = 16_384
+    /// How long a tenant's proposal waits, whatever its deadline, and how often that is checked.
+    private static let maxWait = CommandDeadline.lifetimes[0]
+    private static let expiryPeriod: Duration = .milliseconds(50)
+    /// A leader that hasn't begun an entry for this long is stuck, not busy.
+    private static let progressTimeout: Duration = .seconds(4)
+    /// The size of commands that costs as much as a row.
+    private static let bytesPerRow = 128
+    /// The unapplied bytes that one tenant may put before another's entry.
+    private static let sharedOverlayBytes = 2 << 20
 
+    private var order = ProposalOrder()
+    private var lastStart: Instant?
+    private var lastExpiry: Instant?
+    /// Whether the last entry ended before its last proposal.
+    private var wasFull = false
     private var waiting: [Proposal] = []
     private var running: Running?
     private var overlay = LogOverlay()
@@ -63,6 +82,7 @@ final class Evaluator {
 
     func received(_ proposal: consuming Proposal) {
         guard self.waiting.count < Self.maxWaiting else { return proposal.refuse(.overloaded) }
+        self.order.received(from: proposal.tenant, at: proposal.arrival)
         self.waiting.append(proposal)
     }
 
@@ -103,21 +123,48 @@ final class Evaluator {
             self.overlay = outcome.overlay
             self.propose(outcome.evaluation, of: running, driver, on: meta)
         }
+        let now = meta.environment.now
+        self.expire(at: now, meta.clock)
         guard self.running == nil else { return }
         guard let position = driver.replica.nextPosition else { return self.overlay = LogOverlay() }
         let unapplied = driver.replica.unappliedSize
         if unapplied.count == 0 { self.overlay = LogOverlay() }
         guard !self.waiting.isEmpty, unapplied.count < meta.settings.log.overlayEntries,
             unapplied.bytes < meta.settings.log.overlayBytes,
+            unapplied.bytes < Self.sharedOverlayBytes || !self.order.isShared(at: now),
             !driver.replica.hasUncommittedEntries || self.hasBatch(by: meta.settings)
         else { return }
         self.start(at: position, driver, on: meta)
     }
 
+    /// Returns tenants' proposals to their edges, which confirm access before they try again.
+    private func expire(at now: Instant, _ clock: ClockView) {
+        if let last = self.lastExpiry, now - last < Self.expiryPeriod { return }
+        self.lastExpiry = now
+        for index in self.waiting.indices {
+            let proposal = self.waiting[index]
+            guard now - proposal.arrival > Self.maxWait, proposal.tenant != .system else {
+                continue
+            }
+            let refusal = self.refusal(ofLate: proposal, at: now, clock)
+            self.waiting[index].refuse(refusal)
+        }
+        self.waiting.removeAll { $0.answer == nil }
+    }
+
+    /// `.timedOut` earns a later deadline, so a tenant gets it only if the proposal arrived late.
+    private func refusal(ofLate proposal: Proposal, at now: Instant, _ clock: ClockView)
+        -> GroupRefusal
+    {
+        let deadline = proposal.request.deadline.map { $0 + (now - proposal.arrival) }
+        if proposal.tenant == .system || clock.hasPassed(deadline) { return .timedOut }
+        return now - (self.lastStart ?? now) < Self.progressTimeout ? .busy : .overloaded
+    }
+
     /// Returns whether enough is waiting to be worth an entry, which costs the replicas several
     /// times as much as a small command. Less waits for the commit, as in Nagle's algorithm.
     private func hasBatch(by settings: MetaSettings) -> Bool {
-        self.waiting.count >= settings.log.minBatch
+        self.wasFull || self.waiting.count >= settings.log.minBatch
             || self.waiting.reduce(0) { $0 + $1.sizeBytes } >= settings.entryBytes
     }
 
@@ -130,11 +177,19 @@ final class Evaluator {
         else { return Self.refuse(running.proposals, .overloaded) }
         var (results, rest) = (evaluation.results[...], running.proposals[...])
         var batch = ProposedBatch(waiters: [])
+        var costs: [(tenant: Tenant, isUrgent: Bool, rows: Int)] = []
         while let next = rest.first, next.request.commands.count <= results.count {
             let own = Array(results.prefix(next.request.commands.count))
-            batch.waiters.append(.init(ticket: next.ticket, results: own, answer: next.answer))
+            let cost = evaluation.rowCounts[results.startIndex...].prefix(own.count)
+                .reduce(next.sizeBytes / Self.bytesPerRow, +)
+            costs.append((next.tenant, next.isUrgent, cost))
+            batch.waiters.append(
+                .init(ticket: next.ticket, results: own, cost: cost, answer: next.answer))
             (results, rest) = (results.dropFirst(own.count), rest.dropFirst())
         }
+        let now = meta.environment.now
+        self.order.evaluated(costs, in: now - running.since, at: now)
+        self.wasFull = !rest.isEmpty
         self.waiting.insert(contentsOf: rest.filter { $0.answer != nil }, at: 0)
         let ticket = meta.makeTicket()
         driver.waiters.proposed(batch, ticket: ticket)
@@ -151,6 +206,7 @@ final class Evaluator {
         }
         let proposals = self.takeProposals(driver, on: meta)
         guard !proposals.isEmpty else { return }
+        self.lastStart = meta.environment.now
         self.running = Running(
             position: position, since: meta.environment.now, proposals: proposals)
         let (state, unapplied) = (driver.state, driver.replica.unappliedEntries)
@@ -164,7 +220,8 @@ final class Evaluator {
                     let reader = try overlay.reader(of: state.store, after: unapplied)
                     let evaluation = try state.catalog.evaluate(
                         requests.map { $0.commands.map { CatalogCommand(reading: $0[...]) } },
-                        at: position.index, clock: clock, history: history, reading: reader)
+                        at: position.index, clock: clock, history: history,
+                        maxRows: CatalogLimits.rowsPerEntry, reading: reader)
                     return Outcome(evaluation: evaluation, overlay: overlay)
                 }
                 meta.post(.evaluated(state.group, outcome))
@@ -173,10 +230,14 @@ final class Evaluator {
     }
 
     /// Removes the waiting proposals that fit into one entry, and refuses those among them that are
-    /// late or need more disk space.
+    /// late, must rest or need more disk space.
     private func takeProposals(_ driver: GroupDriver, on meta: isolated MetaNode) -> [Proposal] {
         var (taken, seen) = ([Proposal](), 0)
         var (commandCount, sizeBytes) = (0, 0)
+        let (now, waiting) = (meta.environment.now, self.waiting)
+        self.waiting = self.order.arrange(waiting.map { ($0.tenant, $0.isUrgent) }, at: now).map {
+            waiting[$0]
+        }
         for var proposal in self.waiting {
             let (request, size) = (proposal.request, proposal.sizeBytes)
             guard
@@ -186,7 +247,9 @@ final class Evaluator {
             else { break }
             seen += 1
             if meta.clock.hasPassed(request.deadline) {
-                proposal.refuse(.timedOut)
+                proposal.refuse(self.refusal(ofLate: proposal, at: now, meta.clock))
+            } else if self.order.mustRest(proposal.tenant, isUrgent: proposal.isUrgent, at: now) {
+                proposal.refuse(.busy)
             } else if let refusal = meta.disk.refusal(of: request, on: meta) {
                 proposal.refuse(refusal)
             } else {

@@ -43,14 +43,18 @@ extension GroupState {
 }
 
 /// Reads only from memory, and records any cache miss.
-// Unchecked because `hasMissed` is mutable. One query owns the reader and never suspends.
+// Unchecked because it is mutable. One query owns the reader and never suspends.
 final class CachedReader: OrderedReader, @unchecked Sendable {
     private let store: any OrderedStore
     private(set) var hasMissed = false
+    /// A longer query would hold up the event loop, so it must take its turn in the pool.
+    private var rowsLeft = 256
 
     init(store: any OrderedStore) { self.store = store }
 
     func get(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
+        self.rowsLeft -= 1
+        guard self.rowsLeft >= 0 else { throw .aborted }
         switch self.store.getIfCached(family, key) {
         case .found(let value): return value
         case .absent: return nil

@@ -45,7 +45,8 @@ struct GroupWaiters {
             return
         }
         for waiter in batch.waiters {
-            let applied = AppliedCommands(at: outcome.index, results: waiter.results)
+            let applied = AppliedCommands(
+                at: outcome.index, results: waiter.results, cost: waiter.cost)
             waiter.answer?.resume(returning: .answer(applied))
         }
     }
@@ -126,6 +127,7 @@ struct ProposedBatch {
         let ticket: UInt64
         /// What the commands yielded when they were evaluated.
         let results: [CommandResult]
+        let cost: Int
         /// `nil` once the caller has been resumed.
         var answer: UnsafeContinuation<ProposeResponse?, Never>?
     }

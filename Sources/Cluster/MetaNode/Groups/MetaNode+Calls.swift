@@ -124,10 +124,16 @@ extension MetaNode {
     /// - Returns: `nil` if the outcome is unknown, as after cancellation or shutdown.
     package nonisolated func propose(_ request: ProposeRequest) async -> ProposeResponse? {
         let ticket = self.makeTicket()
-        let group = request.group
+        let (group, tenant) = (request.group, TenantContext.current.tenant)
+        let isUrgent = request.commands.allSatisfy {
+            CommandTable.urgentTags.contains(CatalogCommand.peek($0).tag)
+        }
         return await withTaskCancellationHandler {
             await withUnsafeContinuation { answer in
-                self.post(.propose(.init(request: request, ticket: ticket, answer: answer)))
+                let proposal = Evaluator.Proposal(
+                    request: request, ticket: ticket, tenant: tenant, arrival: self.environment.now,
+                    isUrgent: isUrgent, answer: answer)
+                self.post(.propose(proposal))
                 // If the task was already cancelled, `onCancel` ran before the proposal was posted.
                 if Task.isCancelled { self.post(.giveUp(group, ticket: ticket)) }
             }
@@ -176,7 +182,7 @@ extension MetaNode {
                 list.node, isDiskFull: list.isDiskFull, at: self.environment.now)
         }
         let found = try await self.query(request)
-        return QueryAnswer(found.answer.withoutSecrets, applied: found.applied)
+        return QueryAnswer(found.answer.withoutSecrets, applied: found.applied, cost: found.cost)
     }
 
     /// Answers a query without removing the wrapped secrets from the answer.
@@ -192,20 +198,22 @@ extension MetaNode {
         case .local: break
         case .leaderLocal: try await self.requireLeading(request.group)
         }
-        let answer = try await self.answer(request.query, from: state, reached: applied)
-        return QueryAnswer(answer, applied: applied)
+        return try await self.answer(request.query, from: state, reached: applied)
     }
 
     /// Queries a state, and retries on its replacement if it was closed meanwhile. The replacement
     /// must have reached the read index, which a re-added replica may not have.
     private nonisolated func answer(
         _ query: AnyQuery, from state: GroupState, reached: LogIndex
-    ) async throws -> CatalogAnswer {
+    ) async throws -> QueryAnswer {
         if let answer = state.answerFromCache(query) {
             self.counters.queriesFromCache.add()
-            return answer
+            return QueryAnswer(answer, applied: reached)
         }
-        do { return try await self.read(query, from: state) } catch let error as StoreError {
+        do {
+            return try await self.services.queries.answer(
+                query, from: state, applied: reached, on: self)
+        } catch let error as StoreError {
             if case .corrupt = error {
                 self.spawn { meta in await meta.comparison.verify(state, on: meta) }
             }
@@ -214,19 +222,6 @@ extension MetaNode {
             else { throw error }
             return try await self.answer(query, from: current, reached: reached)
         }
-    }
-
-    private nonisolated func read(
-        _ query: AnyQuery, from state: GroupState
-    ) async throws -> CatalogAnswer {
-        if let search = query.query as? SearchQuery {
-            let answer = try await self.services.searches.answer(
-                search, from: state, in: self.environment)
-            guard let answer else { throw GroupRefusal.overloaded }
-            return answer
-        }
-        let lane: BlockingLane = query.rules.mayAnswerFromMemory ? .metadata : .scan
-        return try await self.environment.blocking(lane) { try state.answer(query) }
     }
 
     private func requireLeading(_ group: GroupID) throws(GroupRefusal) {

@@ -47,6 +47,7 @@ final class SignInCalls: Sendable {
             }
         } catch {
             forgive()
+            if error as? GroupRefusal == .busy { throw error }
             throw CallFailure("cannot read the user's two-factor settings: \(error)")
         }
         if factor != nil, options.proof == nil {
@@ -72,7 +73,12 @@ final class SignInCalls: Sendable {
         session.options = options
         let proposal = ProposeRequest(
             group: request.group, commands: [CatalogCommand(session).encoded])
-        let result = try await meta.commit(proposal).results.first ?? .refused(.malformed)
+        let result: CommandResult
+        do { result = try await meta.commit(proposal).results.first ?? .refused(.malformed) } catch
+        {
+            if options.proof != nil, error as? GroupRefusal == .busy { forgive() }
+            throw error
+        }
         let outcome = result.read(as: CreateUserSession.Outcome.self)
         if outcome == .signInRefused {
             return options.proof == nil ? .wrongPassword : .codeNeeded

@@ -17,7 +17,10 @@ struct UserCommandCalls: Sendable {
     func answer(_ request: UserCommandRequest) async throws -> UserCommandAnswer {
         let command = try CatalogCommand(decoding: request.command)
         let proof: VerifiedCredential?
-        do throws(ClusterError) { proof = try await self.proof(by: request.secret) } catch {
+        // Waiting for a turn here would make the command late, and so extend its deadline.
+        do {
+            proof = try await TenantContext.system.run { try await self.proof(by: request.secret) }
+        } catch {
             throw CallFailure("cannot verify the session: \(error)")
         }
         guard let proof, command.identity == nil, command.operation.isAllowed(to: proof) else {

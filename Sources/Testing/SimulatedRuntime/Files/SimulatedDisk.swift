@@ -169,7 +169,8 @@ extension SimulatedDisk {
     func queueingDelay(_ lane: BlockingLane) -> Duration {
         let delay = self.draw(self.conditions.queueingDelay)
         switch lane {
-        case .disk, .cache, .metadata, .scan, .search, .log: return delay * self.conditions.slowdown
+        case .disk, .cache, .metadata, .lookup, .scan, .search, .log:
+            return delay * self.conditions.slowdown
         case .compute: return delay
         }
     }

@@ -1,0 +1,83 @@
+import Catalog
+import ClusterClient
+import IORuntime
+import OrderedStorage
+import Primitives
+import Synchronization
+
+/// Runs a node's queries in the blocking pools. Tenants take turns, and are charged by rows.
+///
+/// A tenant's query is answered within its caller's `attemptTimeout`, if only with a short page or
+/// "busy", so that a slow node isn't taken for a dead one.
+final class QueryLanes: Sendable {
+    private final class Cancellation: Sendable {
+        let isRequested = Atomic(false)
+    }
+
+    private static let maxWait: Duration = .milliseconds(400)
+    /// The running time after which a page ends.
+    private static let pageTime: Duration = .milliseconds(250)
+    /// The time after its arrival at which a query is aborted.
+    private static let timeout: Duration = .milliseconds(900)
+
+    private let lookups = FairBudget(capacity: 8, reserve: 8)
+    private let scans = FairBudget(capacity: 3, reserve: 2)
+    private let searches = FairBudget(capacity: 1)
+    private let indexes: Mutex<SearchCache>
+
+    init(searchIndexBytes: Int) {
+        self.indexes = Mutex(SearchCache(capacityBytes: searchIndexBytes))
+    }
+
+    /// Answers a query for the current tenant. Cancellation ends it, also while it runs.
+    ///
+    /// - Throws: `GroupRefusal` or `StoreError`.
+    func answer(
+        _ query: AnyQuery, from state: GroupState, applied: LogIndex, on meta: MetaNode
+    ) async throws -> QueryAnswer {
+        let (kind, environment) = (CallClass(query), meta.environment)
+        let lane: BlockingLane = kind == .lookups ? .lookup : kind == .scans ? .scan : .search
+        let budget = kind == .lookups ? self.lookups : kind == .scans ? self.scans : self.searches
+        let (arrival, isTenant) = (environment.now, TenantContext.current.tenant != .system)
+        let ticket =
+            isTenant ? await budget.take(1, on: meta.loop, by: arrival + Self.maxWait) : nil
+        if isTenant, ticket == nil { throw GroupRefusal.busy }
+
+        let (cancellation, start) = (Cancellation(), environment.now)
+        let advise: @Sendable (Int) -> MeteredReader.Advice = { rows in
+            let now = isTenant ? environment.now : arrival
+            if isTenant, rows > CatalogLimits.rowsPerQuery { return .abort }
+            if cancellation.isRequested.load(ordering: .relaxed) || now - arrival > Self.timeout {
+                // An aborted search would lose its index.
+                return kind == .searches ? .finish : .abort
+            }
+            return now - start > Self.pageTime ? .finish : .proceed
+        }
+        let (result, rows) = await withTaskCancellationHandler {
+            await environment.blocking(lane) { self.run(query, state, advise) }
+        } onCancel: {
+            cancellation.isRequested.store(true, ordering: .relaxed)
+        }
+        if let ticket { budget.release(ticket, charging: rows) }
+        if case .failure(.aborted) = result {
+            throw rows > CatalogLimits.rowsPerQuery ? GroupRefusal.overBudget : GroupRefusal.busy
+        }
+        return QueryAnswer(try result.get(), applied: applied, cost: rows)
+    }
+
+    /// Blocking. Searches have a single thread, so no index is newer than the snapshot.
+    private func run(
+        _ query: AnyQuery, _ state: GroupState,
+        _ advise: @escaping @Sendable (Int) -> MeteredReader.Advice
+    ) -> (Result<CatalogAnswer, StoreError>, rows: Int) {
+        let meter = MeteredReader(over: state.store.snapshot(), advise: advise)
+        let view = CatalogView(metering: meter)
+        let result = Result { () throws(StoreError) -> CatalogAnswer in
+            guard let search = query.query as? SearchQuery else { return try view.answer(query) }
+            return try self.indexes.withLock { (cache) throws(StoreError) in
+                try view.answer(search, using: &cache)
+            }
+        }
+        return (result, meter.rowsRead)
+    }
+}
