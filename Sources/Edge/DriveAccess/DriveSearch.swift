@@ -1,4 +1,5 @@
 import Catalog
+import ClusterClient
 import IORuntime
 import ObjectAccess
 import Primitives
@@ -17,6 +18,7 @@ package struct DriveSearch: Sendable {
         package fileprivate(set) var unavailable: Set<BucketName> = []
         /// Those among `unavailable` whose index is still being built.
         package fileprivate(set) var indexing: Set<BucketName> = []
+        fileprivate var failure: (any Error)?
     }
 
     /// How long to wait for a group, which allows for an election.
@@ -51,10 +53,12 @@ package struct DriveSearch: Sendable {
 
     /// Searches the user's own drive, their teams' drives, and all shares that they haven't
     /// declined.
-    package func page(deadline: Instant) async -> Page {
+    ///
+    /// - Throws: On overload, or if a drive failed and the others have no results.
+    package func page(deadline: Instant) async throws -> Page {
         var page = Page()
         var tops: [BucketName: [ItemNumber]] = [:]
-        for top in await self.tops(deadline, unavailable: &page.unavailable) {
+        for top in try await self.tops(deadline, &page) {
             tops[top.drive, default: []].append(top.number)
         }
         var rest = tops.sorted { $0.key < $1.key }.map { drive, tops in
@@ -75,15 +79,15 @@ package struct DriveSearch: Sendable {
                 switch answer {
                 case .success(let found): page.add(found, of: query.drive, limit: self.limit)
                 case .failure(is DriveRefusal): continue
-                case .failure: page.unavailable.insert(query.drive)
+                case .failure(let error): try page.add(error, of: query.drive)
                 }
             }
         }
+        if let failure = page.failure, page.results.isEmpty { throw failure }
         return page
     }
 
-    private func tops(_ deadline: Instant, unavailable: inout Set<BucketName>) async -> [DriveItem]
-    {
+    private func tops(_ deadline: Instant, _ page: inout Page) async throws -> [DriveItem] {
         if let item = self.subject.scope?.item { return [item] }
         let deadline = self.groupDeadline(deadline)
         let recipients = [self.subject.user] + self.subject.teams.map(\.team)
@@ -102,7 +106,7 @@ package struct DriveSearch: Sendable {
         for (recipient, answer) in zip(recipients, answers) {
             switch answer {
             case .success(let items): tops += items
-            case .failure: unavailable.insert(recipient.drive)
+            case .failure(let error): try page.add(error, of: recipient.drive)
             }
         }
         return tops
@@ -134,6 +138,12 @@ package struct DriveSearch: Sendable {
 }
 
 extension DriveSearch.Page {
+    fileprivate mutating func add(_ error: any Error, of drive: BucketName) throws {
+        if case ClusterError.overloaded = error { throw error }
+        self.unavailable.insert(drive)
+        self.failure = error
+    }
+
     fileprivate mutating func add(_ page: SearchPage, of drive: BucketName, limit: Int) {
         if page.status != .ready { self.unavailable.insert(drive) }
         if page.status == .indexing { self.indexing.insert(drive) }

@@ -18,6 +18,7 @@ enum FavoriteOperations {
             case .success(let located):
                 if located.isPresent { files.append(FileDocument.make(located, in: item.drive)) }
             case .failure(is DriveRefusal): continue
+            case .failure(let error) where Refusal(of: error).kind == .overloaded: throw error
             case .failure: unavailable.insert(item.drive)
             }
         }

@@ -20,7 +20,7 @@ enum SearchOperations {
             page = try await search.page(
                 below: DriveItem(folder.path.start, in: folder.drive), deadline: request.deadline)
         } else {
-            page = await search.page(deadline: request.deadline)
+            page = try await search.page(deadline: request.deadline)
         }
         let document = SearchDocument(
             files: page.results.map { self.describe($0, in: options.order) },
