@@ -17,6 +17,9 @@ struct ShareDelivery: LeaderDuty {
     /// undeliverable rows would block all later ones.
     private var lastNotice: ShareNotice?
     private var lastNotification: UserNotification?
+    /// Whether the last page was full and delivered. The next one then begins at another drive, so
+    /// that drives take turns.
+    private var isBusy = (notices: false, notifications: false)
 
     private static let pause: Duration = .milliseconds(500)
     private static let busyPause: Duration = .milliseconds(10)
@@ -31,10 +34,14 @@ struct ShareDelivery: LeaderDuty {
 
     mutating func step() async throws(StoreError) -> Duration? {
         let (lastNotice, lastNotification) = (self.lastNotice, self.lastNotification)
+        let wasBusy = self.isBusy
         let queued = try await self.lead.read { (view) throws(StoreError) in
             (
-                try view.shareNotices(after: lastNotice, limit: Self.rowsPerStep),
-                try view.queuedNotifications(after: lastNotification, limit: Self.rowsPerStep)
+                try view.shareNotices(
+                    after: lastNotice, skipsDrive: wasBusy.notices, limit: Self.rowsPerStep),
+                try view.queuedNotifications(
+                    after: lastNotification, skipsDrive: wasBusy.notifications,
+                    limit: Self.rowsPerStep)
             )
         }
         guard let (notices, notifications) = queued else { return nil }
@@ -45,15 +52,20 @@ struct ShareDelivery: LeaderDuty {
         }
         for (notice, error) in failures { self.failed(notice.recipient, error) }
         self.lastNotice = notices.count == Self.rowsPerStep ? notices.last : nil
+        self.isBusy.notices = self.lastNotice != nil && failures.isEmpty
         // Notices go first, because a revoked share stays listed until its notice arrives.
-        if notices.count == Self.rowsPerStep, failures.isEmpty { return Self.busyPause }
-        for notification in notifications where !self.silent.contains(notification.recipient.slot) {
+        let hasNotices = self.isBusy.notices || wasBusy.notices
+        let limit = hasNotices ? 1 : Self.rowsPerStep
+        let page = notifications.prefix(limit)
+        for notification in page where !self.silent.contains(notification.recipient.slot) {
             do throws(ClusterError) {
                 try await self.deliver(notification)
             } catch { self.failed(notification.recipient, error) }
         }
-        self.lastNotification = notifications.count == Self.rowsPerStep ? notifications.last : nil
-        return notifications.count == Self.rowsPerStep && self.silent.isEmpty ? Self.busyPause : nil
+        self.lastNotification = page.count == limit ? page.last : nil
+        self.isBusy.notifications = page.count == limit && self.silent.isEmpty
+        let hasMore = hasNotices || self.isBusy.notifications || wasBusy.notifications
+        return hasMore ? Self.busyPause : nil
     }
 
     private var deadline: Instant { self.lead.now + Self.timeout }

@@ -4,18 +4,24 @@ import Wire
 
 extension CatalogView {
     /// Returns up to `limit` undelivered notices from the slots that the group owns.
+    ///
+    /// - Parameter skipsDrive: Whether to also skip the other notices of the drive of `last`.
     package func shareNotices(
-        after last: ShareNotice? = nil, limit: Int
+        after last: ShareNotice? = nil, skipsDrive: Bool = false, limit: Int
     ) throws(StoreError) -> [ShareNotice] {
-        let start = last.map { $0.key.bytes + [0] }
+        let start = last.flatMap {
+            skipsDrive ? Tables.shareNotices.prefix($0.item.drive).keys.end : $0.key.bytes + [0]
+        }
         return try self.ownedValues(Tables.shareNotices.all.from(start), limit: limit)
     }
 
     /// Returns up to `limit` queued notifications from the slots that the group owns.
     package func queuedNotifications(
-        after last: UserNotification? = nil, limit: Int
+        after last: UserNotification? = nil, skipsDrive: Bool = false, limit: Int
     ) throws(StoreError) -> [UserNotification] {
-        let start = last.map { $0.topic.bytes + [0] }
+        let start = last.flatMap {
+            skipsDrive ? Tables.notifications.prefix($0.origin).keys.end : $0.topic.bytes + [0]
+        }
         return try self.ownedValues(Tables.notifications.all.from(start), limit: limit)
     }
 
