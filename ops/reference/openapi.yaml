@@ -1228,8 +1228,8 @@ paths:
     get:
       summary: List the WebDAV locks that cover an item, and those on anything below it
       description: >
-        Any request that would change, move or delete a locked item fails with 423 (`locked`). A drive has at most
-        1,000 locks.
+        Any request that would change, move or delete a locked item fails with 423 (`locked`). A drive's owner may
+        have 1,000 locks in it, and any other user up to 200.
       parameters:
         - {$ref: "#/components/parameters/id"}
       responses:
@@ -1444,6 +1444,7 @@ paths:
   /v1/shares/with-me:
     get:
       summary: List the items that are shared with the user
+      description: Of each sender's pending shares, the newest 100 are listed. Answering them reveals the others.
       responses:
         "200":
           description: The files and folders

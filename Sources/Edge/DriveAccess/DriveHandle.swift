@@ -40,6 +40,7 @@ package struct DriveHandle {
     /// Returns the user's resumable uploads.
     package func uploads() async throws -> [FileUpload] {
         try await self.all(FileUploadsQuery(of: self.subject.user, in: self.name))
+            .sorted { $0.id < $1.id }
     }
 
     /// Returns a file's old versions.

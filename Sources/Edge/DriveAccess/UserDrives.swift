@@ -21,14 +21,20 @@ package struct UserDrives: Sendable {
     /// current shares of one item have the same state.
     ///
     /// - Parameter includesRevoked: Whether to add those that were revoked in the last 90 days.
-    package func shares(includesRevoked: Bool = false) async throws -> [Share] {
+    package func shares(
+        _ selection: SharesQuery.Selection = .listed, includesRevoked: Bool = false
+    ) async throws -> [Share] {
         var shares: [Share] = []
         for recipient in [self.subject.user] + self.subject.teams.map(\.team) {
-            let query = SharesQuery(with: recipient, for: self.subject.user)
+            var query = SharesQuery(with: recipient, for: self.subject.user)
+            query.selection = selection
             // Skip what the user has shared with their own teams.
             let all = try await self.access.all(query, limit: .max, deadline: self.deadline)
             shares += all.filter {
                 ($0.revoked == nil || includesRevoked) && $0.notice.sharedBy != self.subject.user
+            }.sorted {
+                let (a, b) = ($0.notice.item, $1.notice.item)
+                return (a.drive, a.number) < (b.drive, b.number)
             }
         }
         var answers: [DriveItem: ShareState] = [:]

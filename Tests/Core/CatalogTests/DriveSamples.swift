@@ -218,7 +218,7 @@ enum DriveSamples {
             AnyCommand(LockItem($0, on: path("f"), in: drive, by: holder, seconds: 60))
         } + [
             AnyCommand(put.with(conditions)), AnyCommand(put.with(stale)),
-            AnyCommand(RevokeLocks(of: ada, in: drive, keeping: self.subject.teams)),
+            AnyCommand(RevokeClaims(of: ada, in: drive, keeping: self.subject.teams)),
             AnyCommand(UnlockItem(self.lockToken, on: path("f"), in: drive, by: ada)),
             AnyCommand(FenceWriter(7, at: ItemPath(), in: drive, by: ada)),
             AnyCommand(CreateFolder(path("late"), in: drive, by: fenced)),

@@ -128,7 +128,7 @@ private final class LargestAnswers {
             ShareLinksQuery(to: file, in: drive, for: ada), limit: CatalogLimits.linksPerItem
         ) { $0.count }
         let locks = LocksQuery(path("locked"), in: drive, for: ada, at: self.rows.world.group.time)
-        try self.list(locks, limit: CatalogLimits.locksPerDrive) { $0.below.count }
+        try self.list(locks, limit: CatalogLimits.claimsPerDrive) { $0.below.count }
     }
 
     func queryBuckets() throws {

@@ -113,7 +113,7 @@ struct LargestRows {
         try self.world.change(PutFile(listed, .object(content), to: key, in: self.drive, by: ada))
         self.files = files.dropLast()
         try self.world.change(DeleteItem(paths[Self.fileCount], in: self.drive, by: self.writer))
-        try self.world.send(OpenFileUpload(plan, to: paths[1], in: self.drive, by: self.writer))
+        try self.world.send(OpenFileUpload(plan, to: paths[1], in: self.drive, by: ada))
     }
 
     private func addSharing() throws {
@@ -155,6 +155,8 @@ struct LargestRows {
                 SetMembership(of: ada, in: Self.longUser($0), as: .editor)
             })
         try self.send(try self.group.view.shareNotices(limit: 9).map { RecordShare($0) })
+        let shared = DriveItem(self.files[0], in: self.drive)
+        try self.world.send(AnswerShare(shared, by: ada, in: self.team, isDeclined: false))
         var changes = UserChanges()
         (changes.displayName, changes.email) = (Self.label, "a@" + Self.label.dropFirst(2))
         try self.world.send(ChangeUser(ada, changes))

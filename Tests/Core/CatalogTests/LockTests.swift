@@ -1,4 +1,6 @@
 import Catalog
+import CatalogSupport
+import OrderedStorage
 import Primitives
 import Testing
 
@@ -213,12 +215,12 @@ import Testing
         try self.grant(.editor, to: user("crew"))
         try self.lock("top/in/a", by: member)
         try self.lock("top/b", 2)
-        try self.world.send(RevokeLocks(of: member.user, in: self.drive, keeping: member.teams))
-        try self.world.send(RevokeLocks(of: self.bob, in: self.drive, keeping: []))
+        try self.world.send(RevokeClaims(of: member.user, in: self.drive, keeping: member.teams))
+        try self.world.send(RevokeClaims(of: self.bob, in: self.drive, keeping: []))
         #expect(try self.locks().count == 2)
-        try self.world.send(RevokeLocks(of: member.user, in: self.drive, keeping: []))
+        try self.world.send(RevokeClaims(of: member.user, in: self.drive, keeping: []))
         #expect(try self.locks().map(\.holder) == [self.bob])
-        try self.world.send(RevokeLocks(of: self.bob, in: self.drive, keeping: nil))
+        try self.world.send(RevokeClaims(of: self.bob, in: self.drive, keeping: nil))
         #expect(try self.locks() == [])
     }
 
@@ -235,11 +237,11 @@ import Testing
         #expect(try self.refusal(unlock(by: self.bob)) == nil)
     }
 
-    @Test func `locks are limited per item and per drive, and one command can release them all`()
+    @Test func `locks are limited per item and per user, and one command can release them all`()
         throws
     {
         let perItem = CatalogLimits.locksPerItem
-        for number in 0..<CatalogLimits.locksPerDrive {
+        for number in 0..<CatalogLimits.claimsPerUser {
             let file = "top/in/\(number / perItem)"
             if number % perItem == 0 { try self.world.change(self.put(file)) }
             try #require(try self.lock(file, number, shared: true) == nil)
@@ -248,9 +250,34 @@ import Testing
             }
         }
         #expect(try self.lock("top/b", 9_999) == .limitReached)
+        try self.grant(.editor, to: user("eve"))
+        for name in [ada, user("eve")] {
+            #expect(try self.lock("top/b", by: Subject(name)) == nil)
+            try self.world.change(
+                UnlockItem(Self.token(1), on: path("top/b"), in: self.drive, by: name))
+        }
         try self.grant(nil, to: self.bob)
         #expect(try self.locks() == [])
         #expect(try self.lock("top/b", by: Subject(ada)) == nil)
+    }
+
+    @Test func `refused moves and listings read no more rows as locks are added`() throws {
+        let group = self.world.group
+        func rowsRead(afterLocking numbers: Range<Int>) throws -> Int {
+            for number in numbers {
+                try self.world.change(self.put("top/in/\(number)"))
+                try self.lock("top/in/\(number)", number)
+            }
+            let meter = MeteredReader(over: group.store)
+            let move = self.world.move(path("top"), to: path("d"))
+            #expect(try self.refusal(move) == .locked)
+            _ = try group.catalog.execute(
+                [group.command(move)], at: group.index.next, clock: group.time, reading: meter)
+            _ = try ChildrenQuery(of: path(""), in: self.drive, for: ada)
+                .answer(from: CatalogView(meter))
+            return .max - meter.remainingRows
+        }
+        #expect(try rowsRead(afterLocking: 0..<3) == rowsRead(afterLocking: 3..<30))
     }
 
     @Test func `saving a file checks the client's conditions, and tells whether it was new`() throws

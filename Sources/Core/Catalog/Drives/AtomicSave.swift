@@ -11,7 +11,8 @@ import Wire
 struct AtomicSave {
     /// The maximum time between the steps of one save.
     static let window: Duration = .seconds(60)
-    /// The maximum number of backups tracked per drive. Beyond that, the oldest is dropped.
+    /// The maximum number of backups tracked per drive. Beyond that, the user who has the most
+    /// loses their oldest.
     static let maxBackups = 4
     /// The maximum number of empty versions of a temporary file. WebDAV clients create an empty
     /// file before they write to it.
@@ -21,6 +22,7 @@ struct AtomicSave {
     /// A file that has a backup name while a save is in progress.
     @Wire struct Backup: WireMessage, Equatable {
         let item: ItemNumber
+        let user: UserName
         /// The original's previous name, or `nil` for the copy that `reclaim` created.
         let formerName: ItemName?
         let time: Timestamp
@@ -146,15 +148,22 @@ struct AtomicSave {
     func isRedundantBackup(_ item: Item) -> Bool {
         self.tree.entry.now < item.updated + Self.window
             && self.tree.drive.backups.contains(
-                Backup(item: item.number, formerName: nil, time: item.updated))
+                Backup(item: item.number, user: item.updatedBy, formerName: nil, time: item.updated)
+            )
     }
 
     private func track(_ item: Item, formerName: ItemName?) {
         self.forgetExpired()
-        let others = self.tree.drive.backups.filter { $0.item != item.number }
-        self.tree.drive.backups =
-            others.suffix(Self.maxBackups - 1)
-            + [Backup(item: item.number, formerName: formerName, time: item.updated)]
+        var all = self.tree.drive.backups.filter { $0.item != item.number }
+        all.append(
+            Backup(
+                item: item.number, user: item.updatedBy, formerName: formerName, time: item.updated)
+        )
+        let counts = all.map { backup in all.count { $0.user == backup.user } }
+        if all.count > Self.maxBackups, let index = counts.firstIndex(of: counts.max() ?? 0) {
+            all.remove(at: index)
+        }
+        self.tree.drive.backups = all
     }
 
     private func forgetExpired() {

@@ -43,11 +43,7 @@ import Wire
             page.shared = try drive.items(among: page.children.items, in: Tables.grants)
             page.linked = try drive.items(among: page.children.items, in: Tables.linksByItem)
         }
-        let below = try locks.rows(below: target.path.items).flatMap(\.locks)
-        if !below.isEmpty {
-            let children = Set(page.children.map(\.number))
-            page.locks += below.filter { children.contains($0.item) }
-        }
+        page.locks += try locks.on(page.children.items, of: target.path.items)
         return page
     }
 }
@@ -69,7 +65,7 @@ import Wire
     package func role(on child: Item) -> DriveRole { self.roles[child.number] ?? self.folder.role }
 
     /// The locks that cover the folder, and those on `children`. Some may have expired.
-    @Limit(CatalogLimits.locksPerDrive) fileprivate var locks: [Lock] = []
+    @Limit(CatalogLimits.claimsPerDrive) fileprivate var locks: [Lock] = []
 
     /// Returns a function that gives the unexpired locks that cover the folder or one of
     /// `children`, from the top down. Of those on the folder and above, it gives only the nearest

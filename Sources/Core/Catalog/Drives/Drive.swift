@@ -26,6 +26,8 @@ import Wire
     @Limit(AtomicSave.maxBackups) var backups: [AtomicSave.Backup] = []
     /// The number of locks in `Tables.locks`. While it is 0, nothing looks for locks.
     @Limit(Int(UInt16.max)) var lockCount = 0
+    /// The number of unfinished uploads in `Tables.fileUploads`.
+    @Limit(Int(UInt16.max)) var uploadCount = 0
     /// When the latest `ExtendAllowance` expires, or `nil` if there was none.
     var allowanceExtendedUntil: Timestamp?
 

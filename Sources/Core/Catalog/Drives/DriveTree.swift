@@ -61,6 +61,7 @@ package final class DriveTree {
     }
     var allowance: HistoryAllowance { HistoryAllowance(tree: self) }
     var atomicSave: AtomicSave { AtomicSave(tree: self) }
+    var claims: DriveClaims { DriveClaims(tree: self) }
     var locks: DriveLocks { DriveLocks(tree: self) }
     /// The subject of the running command, if it has one.
     var subject: Subject? { (self.entry.command as? any SubjectCommand)?.subject }
@@ -397,7 +398,9 @@ package final class DriveTree {
             guard left > 0, self.entry.hasSpareRows else { return false }
             left -= 1
             try self.entry.set(row.key, to: nil)
-            self.notify(try row.fields().2, of: nil, on: item, by: try row.value().grantedBy)
+            let basis = ClaimBasis(principal: try row.fields().2, grantedOn: item.number)
+            try self.claims.abortUploads(on: basis)
+            self.notify(basis.principal, of: nil, on: item, by: try row.value().grantedBy)
         }
         for link in try view.links(to: DriveItem(item.number, in: self.name)) {
             guard left > 0, self.entry.hasSpareRows else { return false }

@@ -18,7 +18,7 @@ struct DriveLocks {
     /// lifetime. Only this method writes lock rows.
     ///
     /// - Parameter change: Takes the unexpired locks, and returns the new ones.
-    /// - Throws: `StoreError.aborted` if the item or the drive would have too many locks.
+    /// - Throws: `StoreError.aborted` if the item would have too many locks.
     func update(_ key: RowKey<ItemLocks>, _ change: ([Lock]) -> [Lock]) throws(StoreError) {
         let (tree, entry) = (self.tree, self.tree.entry)
         let before = try entry.view.get(key)?.locks ?? []
@@ -27,11 +27,8 @@ struct DriveLocks {
             after[place].refreshed = entry.now
             after[place].expires = entry.now + (lock.expires - lock.refreshed)
         }
-        let count = max(tree.drive.lockCount - before.count, 0) + after.count
-        guard after.count <= CatalogLimits.locksPerItem, count <= CatalogLimits.locksPerDrive else {
-            throw tree.abort(.limitReached)
-        }
-        tree.drive.lockCount = count
+        guard after.count <= CatalogLimits.locksPerItem else { throw tree.abort(.limitReached) }
+        tree.drive.lockCount = max(tree.drive.lockCount - before.count, 0) + after.count
         try entry.set(key, to: after.isEmpty ? nil : ItemLocks(locks: after))
     }
 
@@ -69,26 +66,6 @@ struct DriveLocks {
             throw self.tree.abort(.locked)
         }
         try self.release(below: items) { _ in true }
-    }
-
-    /// Returns why the subject may edit an item, or `nil` if they may not. Of several reasons it
-    /// returns the broadest.
-    func basis(of subject: Subject, on items: [Item]) throws(StoreError) -> Lock.Basis? {
-        let tree = self.tree
-        guard try tree.allows(.editor, to: subject, on: items) else { return nil }
-        let editors = [subject.user] + subject.teams.filter { $0.role >= .editor }.map(\.team)
-        if let owner = editors.first(where: { $0.owner == tree.owner }) {
-            return Lock.Basis(principal: owner, grantedOn: .none)
-        }
-        for item in items {
-            for principal in [subject.user] + subject.teams.map(\.team) {
-                let grant = try tree.view.grant(on: item.number, to: principal)
-                if let grant, grant.role >= .editor {
-                    return Lock.Basis(principal: principal, grantedOn: item.number)
-                }
-            }
-        }
-        return nil
     }
 }
 

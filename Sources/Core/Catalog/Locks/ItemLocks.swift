@@ -18,6 +18,12 @@ import Wire
         items.reduce(into: KeyWriter()) { $0.write($1.number.rawValue) }.key
     }
 
+    func indexKeys(in drive: BucketName) -> [RowKey<Void>] {
+        self.locks.map {
+            Tables.claims[drive, $0.holder, (.lock, $0.token.bytes, UInt128($0.item.rawValue))]
+        }
+    }
+
     static func expire(_: Self, at key: RowKey<Self>, in entry: OpenEntry) throws(StoreError) {
         guard let tree = try entry.tree(of: key.fields(in: Tables.locks).0) else {
             return try entry.set(key, to: nil)

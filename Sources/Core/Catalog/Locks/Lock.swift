@@ -12,7 +12,7 @@ import Wire
     /// The log time at which the lock ends unless it is refreshed.
     package internal(set) var expires: Timestamp
     /// The lock ends when this stops giving the holder write access.
-    let basis: Basis
+    let basis: ClaimBasis
 
     var lifespan: Lifespan { Lifespan(start: self.refreshed, end: self.expires) }
 
@@ -25,20 +25,12 @@ import Wire
         /// `CatalogLimits.lockOwnerBytes`.
         @Limit(CatalogLimits.lockOwnerBytes) package private(set) var owner = ""
     }
-
-    /// The reason why a holder may edit the locked item.
-    @Wire struct Basis: WireMessage, Equatable {
-        /// The holder or one of their teams.
-        let principal: UserName
-        /// The item on which the principal has a grant, or `.none` if they own the drive.
-        let grantedOn: ItemNumber
-    }
 }
 
 /// The random, 128-bit ID of a lock. It is no secret: only the holder can use it.
 package struct LockToken: Hashable, Sendable, CustomStringConvertible {
     package static let sizeBytes = 16
-    private let bytes: [UInt8]
+    let bytes: [UInt8]
 
     package init(random bytes: [UInt8]) {
         invariant(bytes.count == Self.sizeBytes, "a lock token has a fixed size")

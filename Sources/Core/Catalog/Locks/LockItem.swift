@@ -34,12 +34,13 @@ import Wire
         let locks = tree.locks.view
         switch self.request {
         case .new(let token, let options):
-            let others =
-                try options.isDeep
-                ? locks.coveringOrBelow(found.items) : locks.covering(found.items)
-            guard others.allSatisfy({ $0.options.isShared && options.isShared }) else {
-                throw DriveRefusal.locked
+            let conflicts = { (others: [Lock]) in
+                others.contains { !$0.options.isShared || !options.isShared }
             }
+            guard try !conflicts(locks.covering(found.items)),
+                try !options.isDeep || !locks.hasRow(below: found.items, where: conflicts)
+            else { throw DriveRefusal.locked }
+            try tree.claims.admit(.lock, of: self.subject.user)
             return try self.grant(token, options, on: found.items, in: tree)
         case .refresh:
             guard let lock = try locks.covering(found.items).first(where: self.subject.holds) else {
@@ -53,7 +54,8 @@ import Wire
     private func grant(
         _ token: LockToken, _ options: Lock.Options, on items: [Item], in tree: DriveTree
     ) throws -> Outcome {
-        guard let item = items.last, let basis = try tree.locks.basis(of: self.subject, on: items)
+        guard let item = items.last, try tree.allows(.editor, to: self.subject, on: items),
+            let basis = try tree.claims.basis(of: self.subject, on: items)
         else { throw DriveRefusal.forbidden }
         let lifetime = Duration.seconds(Int64(min(self.seconds, CatalogLimits.lockSeconds)))
         let lock = Lock(

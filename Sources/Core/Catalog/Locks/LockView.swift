@@ -54,10 +54,32 @@ struct LockView {
         }
     }
 
-    /// Returns the locks that cover an item, followed by those on its descendants.
-    func coveringOrBelow(_ items: [Item]) throws(StoreError) -> [Lock] {
-        try self.covering(items)
-            + self.rows(below: items).flatMap(\.locks).filter { $0.item != items.last?.number }
+    /// Returns whether the locks of an item or of a descendant match. It stops at the first match.
+    func hasRow(below items: [Item], where matches: ([Lock]) -> Bool) throws(StoreError) -> Bool {
+        guard !self.isEmpty else { return false }
+        let cursor = self.view.scan(Tables.locks.prefix(self.name, ItemLocks.path(items)))
+        while let row = try cursor.next() {
+            if matches(try self.unexpired(row.value())) { return true }
+        }
+        return false
+    }
+
+    /// Returns the locks on some children of an item. It seeks past those further down.
+    func on(_ children: [Item], of items: [Item]) throws(StoreError) -> [Lock] {
+        guard !self.isEmpty else { return [] }
+        let path = ItemLocks.path(items)
+        let cursor = self.view.scan(Tables.locks.prefix(self.name, path))
+        var (locks, row) = ([Lock](), try cursor.next())
+        for child in children.map(\.number).sorted() {
+            guard let current = row?.key else { break }
+            let rows = Tables.locks.prefix(self.name, path).narrowed { $0.write(child.rawValue) }
+            if current.bytes.lexicographicallyPrecedes(rows.prefix) {
+                cursor.seek(rows)
+                row = try cursor.next()
+            }
+            if let row, row.key.bytes == rows.prefix { locks += try self.unexpired(row.value()) }
+        }
+        return locks
     }
 
     /// Returns whether the subject may change an item, or add a child to it.
@@ -68,7 +90,7 @@ struct LockView {
     /// Returns whether the subject may move or delete an item, which also changes its folder.
     func allowsRemoving(_ items: [Item], by subject: Subject) throws(StoreError) -> Bool {
         guard try self.allowsChanging(items.dropLast(), by: subject) else { return false }
-        return subject.satisfies(try self.rows(below: items).flatMap(\.locks))
+        return try !self.hasRow(below: items) { !subject.satisfies($0) }
     }
 
     private func unexpired(_ row: ItemLocks?) throws(StoreError) -> [Lock] {

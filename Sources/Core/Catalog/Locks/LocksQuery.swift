@@ -29,9 +29,9 @@ import Wire
 @Wire package struct FoundLocks: WireMessage, Equatable {
     package let located: LocatedItem
     /// The locks on the item, and the deep locks on its ancestors, which the subject may not see.
-    @Limit(CatalogLimits.locksPerDrive) package let covering: [Lock]
+    @Limit(CatalogLimits.claimsPerDrive) package let covering: [Lock]
     /// The locks on the item's descendants.
-    @Limit(CatalogLimits.locksPerDrive) package let below: [Lock]
+    @Limit(CatalogLimits.claimsPerDrive) package let below: [Lock]
     /// Whether the locks let the subject change the item, or add a child to it.
     package let allowsChanging: Bool
     /// Whether the locks let the subject move or delete the item.

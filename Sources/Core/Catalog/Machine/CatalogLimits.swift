@@ -141,16 +141,21 @@ package enum CatalogLimits {
     package static let downloadsPerLink = 1_000
     /// How long a download can be resumed without being counted again.
     package static let downloadLifetime: Duration = .seconds(86_400)
-    /// The maximum number of concurrent chunked file uploads per drive.
-    package static let fileUploadsPerDrive = 1_000
+    /// The maximum number of locks, and of unfinished file uploads, in a drive. One log entry can
+    /// release them all.
+    package static let claimsPerDrive = 3_000
+    /// How many of them the drive's owner may have, whatever other users do.
+    package static let claimsPerOwner = 1_000
+    /// How many any other user may have, and all links of one user. One link may have half.
+    package static let claimsPerUser = 200
+    /// The number of one sender's unanswered shares that their recipient sees at a time.
+    package static let unansweredSharesPerSender = 100
     /// The size of the blocks whose hashes make up a file's content hash.
     package static let blockBytes: UInt64 = 4 << 20
     /// The maximum number of descendants and file versions that one command permanently deletes.
     package static let itemsPurgedPerCommand = 128
     /// The maximum number of shared locks on one item.
     package static let locksPerItem = 16
-    /// The maximum number of locks in a drive. Moving or deleting a folder may read them all.
-    package static let locksPerDrive = 1_000
     /// The longest log time for which a lock lasts without being refreshed.
     package static let lockSeconds: UInt32 = 3_600
     package static let lockOwnerBytes = 1_024

@@ -111,7 +111,7 @@ package enum CommandTable {
         // Locks.
         LockItem.self,
         UnlockItem.self,
-        RevokeLocks.self,
+        RevokeClaims.self,
 
         // Sharing.
         SetGrant.self,

@@ -4,8 +4,10 @@ import Wire
 
 /// A user's notifications.
 @Wire package struct Inbox: WireMessage, Equatable {
-    /// Beyond this, the oldest read entry is dropped, or else the oldest of the most common kind.
+    /// Beyond this, an entry is dropped for each new one.
     package static let maxEntries = 100
+    /// In a full inbox, whoever has caused more entries than this loses one first.
+    private static let entriesPerSender = 10
 
     /// The entries, newest first.
     @Limit(Self.maxEntries) package fileprivate(set) var entries: [Entry] = []
@@ -38,14 +40,22 @@ import Wire
         return true
     }
 
-    /// A flood of one kind must not push out the others, such as a password reset.
+    /// A flood from one sender or of one kind must not push out the others, such as a password
+    /// reset. Without such a sender, read entries go first.
     private mutating func evict() {
-        let kinds = self.entries.map(\.notification.kind)
-        let common = UserNotification.Kind.allCases.max { a, b in
-            kinds.count { $0 == a } < kinds.count { $0 == b }
+        let events = self.entries.map(\.notification)
+        // The visitors of file requests choose their names, so they count as one sender.
+        let senders = events.map { $0.kind == .filesReceived ? nil : $0.actors.first }
+        let bySender = Dictionary(grouping: senders) { $0 }
+        let byKind = Dictionary(grouping: events, by: \.kind)
+        func rank(_ index: Int) -> (Int, Int, Int, Int) {
+            let sent = max(bySender[senders[index]]?.count ?? 0, Self.entriesPerSender)
+            let isRead = self.entries[index].isRead
+            return (sent, isRead ? 1 : 0, byKind[events[index].kind]?.count ?? 0, index)
         }
-        let index = self.entries.lastIndex(where: \.isRead) ?? kinds.lastIndex { $0 == common }
-        if let index { self.entries.remove(at: index) }
+        if let index = events.indices.max(by: { rank($0) < rank($1) }) {
+            self.entries.remove(at: index)
+        }
     }
 }
 

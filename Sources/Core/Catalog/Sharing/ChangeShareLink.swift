@@ -29,6 +29,7 @@ import Wire
             return try tree.report(target, as: nil)
         }
         try entry.set(key, to: link)
+        if link.options.role != .uploader { try link.abortUploads(in: entry) }
         entry.invalidateAccess(to: self.drive)
         return try tree.report(
             target, as: .linkChanged,

@@ -34,16 +34,19 @@ extension Grant {
 }
 
 extension DriveTree {
-    /// Writes or deletes a grant, releases the locks that it no longer allows, and informs the
+    /// Writes or deletes a grant, releases the claims that it no longer allows, and informs the
     /// recipient.
     func setGrant(
         _ grant: Grant?, of recipient: UserName, on item: Item, in folders: [Item],
         by user: UserName
     ) throws(StoreError) {
-        try self.entry.set(Tables.grants[self.name, item.number, recipient], to: grant)
-        if grant?.role ?? .viewer < .editor {
-            let basis = Lock.Basis(principal: recipient, grantedOn: item.number)
+        let key = Tables.grants[self.name, item.number, recipient]
+        let before = try self.entry.view.get(key)?.role ?? .viewer
+        try self.entry.set(key, to: grant)
+        if before != .viewer, before != grant?.role, grant?.role ?? .viewer < .editor {
+            let basis = ClaimBasis(principal: recipient, grantedOn: item.number)
             try self.locks.release(below: folders + [item]) { $0.basis == basis }
+            try self.claims.abortUploads(on: basis)
         }
         self.notify(recipient, of: grant?.role, on: item, by: user)
     }

@@ -38,8 +38,11 @@ import Wire
         if stored?.role == self.role && stored?.expires == expires || isIgnored {
             return try tree.report(item, in: found.folders, for: self.subject, as: nil)
         }
-        if self.role != nil, before == nil, try self.isFull(item.number, entry) {
-            throw DriveRefusal.limitReached
+        if self.role != nil, before == nil {
+            let grants = try entry.view.values(Tables.grants.prefix(self.drive, item.number))
+            try tree.claims.admit(
+                self.subject.user, beside: grants.map(\.grantedBy),
+                limit: CatalogLimits.grantsPerItem)
         }
         let seen = before?.role == .uploader ? nil : before
         let grant = self.role.map {
@@ -83,10 +86,5 @@ import Wire
             }
         }
         return min(wanted ?? limit, limit)
-    }
-
-    private func isFull(_ item: ItemNumber, _ entry: OpenEntry) throws(StoreError) -> Bool {
-        let grants = try entry.view.collect(Tables.grants.prefix(self.drive, item)) { $0.key }
-        return grants.count >= CatalogLimits.grantsPerItem
     }
 }

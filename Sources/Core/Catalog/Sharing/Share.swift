@@ -24,6 +24,20 @@ import Wire
     /// Leaves space for former members. Beyond it, the oldest answer is forgotten.
     static let maxAnswers = 2 * CatalogLimits.usersPerTeam
 
+    /// Separates the shares that the recipient has dealt with from those that anybody can add.
+    enum Stage: UInt8, KeyNumber {
+        case answered = 1
+        case unanswered = 2
+        case revokedUnanswered = 3
+    }
+
+    func indexKey(in recipient: BucketName) -> RowKey<Void> {
+        var stage: Stage = self.revoked == nil ? .unanswered : .revokedUnanswered
+        if self.state != .pending || !self.answers.isEmpty { stage = .answered }
+        let item = (self.recorded, self.notice.item.drive, self.notice.item.number)
+        return Tables.sharesBySender[recipient, (stage, self.notice.sharedBy), item]
+    }
+
     /// Returns the share with one user's answer as its state.
     fileprivate func resolved(for user: UserName) -> Share {
         var share = self
@@ -55,6 +69,17 @@ package enum ShareState: UInt8, CaseIterable, WireMessage {
     package let member: UserName
     package var after: KeySuffix?
     @Limit(CatalogLimits.listPage) package let limit: Int
+    package var selection: Selection = .listed
+
+    /// Which shares to return. The others aren't read.
+    package enum Selection: UInt8, WireMessage {
+        /// Those that the user, or any member of the team, has accepted or declined.
+        case answered = 1
+        /// Also each sender's newest unanswered ones. See `unansweredSharesPerSender`.
+        case listed = 2
+        /// Any one share from each drive.
+        case onePerDrive = 3
+    }
 
     package init(
         with user: UserName, for member: UserName? = nil, after: KeySuffix? = nil,
@@ -71,11 +96,39 @@ package enum ShareState: UInt8, CaseIterable, WireMessage {
     package func answer(
         from view: CatalogView
     ) throws(StoreError) -> QueryResult<Page<Share, KeySuffix>> {
-        let prefix = Tables.shares.prefix(self.user.drive)
+        let (own, budget) = (self.user.drive, PageBudget(self.limit, in: view))
+        guard self.selection == .onePerDrive else { return .found(try self.page(budget, view)) }
+        let rows = Tables.shares.prefix(own)
+        let cursor = view.scan(rows.after(suffix: self.after?.bytes))
         return .found(
-            try PageBudget(self.limit, in: view).page(at: prefix, after: self.after?.bytes) {
-                (row) throws(StoreError) in
-                try row.value().resolved(for: self.member)
+            try budget.page(of: cursor) { (row) throws(StoreError) in
+                cursor.seek(past: Tables.shares.prefix(own, try row.fields().1))
+                let next = KeySuffix(Array(row.key.bytes[rows.prefix.count...]))
+                return (try row.value().resolved(for: self.member), next)
             })
+    }
+
+    private func page(
+        _ budget: PageBudget, _ view: CatalogView
+    ) throws(StoreError) -> Page<Share, KeySuffix> {
+        var rows = Tables.sharesBySender.prefix(self.user.drive)
+        if self.selection == .answered {
+            rows = rows.narrowed { $0.write(Share.Stage.answered.rawValue) }
+        }
+        let cursor = view.scan(rows.after(suffix: self.after?.bytes))
+        // The count restarts with each page, which at worst doubles one sender's part.
+        var counts: [[UInt8]: Int] = [:]
+        return try budget.page(of: cursor) { (row) throws(StoreError) in
+            let (own, sender, (_, drive, item)) = try row.fields()
+            if sender.0 != .answered, !PlantedBug.ignoreTenants.isPlanted {
+                let sent = Tables.sharesBySender.prefix(own, sender)
+                counts[sent.prefix, default: 0] += 1
+                if counts[sent.prefix] == CatalogLimits.unansweredSharesPerSender {
+                    cursor.seek(past: sent)
+                }
+            }
+            let share = try view.get(Tables.shares[own, drive, item])?.resolved(for: self.member)
+            return (share, KeySuffix(Array(row.key.bytes[rows.prefix.count...])))
+        }
     }
 }

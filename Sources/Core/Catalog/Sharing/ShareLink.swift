@@ -8,6 +8,7 @@ import Wire
 /// link therefore stops working when the creator loses access.
 @Wire package struct ShareLink: WireMessage, Equatable {
     static let maxSecretBytes = 128
+    static let uploadPrefixBytes = 8
 
     /// The hash of the link's secret.
     package let token: TokenHash
@@ -37,7 +38,7 @@ import Wire
     }
 
     /// What the fingerprints of resumable uploads through this link begin with.
-    package var uploadPrefix: [UInt8] { Array(self.token.sha256.suffix(8)) }
+    package var uploadPrefix: [UInt8] { Array(self.token.sha256.suffix(Self.uploadPrefixBytes)) }
 }
 
 /// The permissions of a share link.
@@ -52,18 +53,14 @@ extension ShareLink {
     static func delete(_ links: [ShareLink], in entry: OpenEntry) throws(StoreError) {
         for link in links {
             try entry.set(Tables.links[link.item.drive.slot, link.token.sha256], to: nil)
+            try link.abortUploads(in: entry)
         }
-        let requests = links.filter { $0.options.role == .uploader }
-        guard let drive = requests.first?.item.drive else { return }
-        // A scan for each link could exceed the command's row budget.
-        let uploads = try entry.view.fileUploads(in: drive) { upload in
-            guard upload.finished == nil, let fingerprint = upload.plan.fingerprint else {
-                return false
-            }
-            return requests.contains {
-                upload.user == $0.creator && fingerprint.starts(with: $0.uploadPrefix)
-            }
-        }
+    }
+
+    func abortUploads(in entry: OpenEntry) throws(StoreError) {
+        let drive = self.item.drive
+        let uploads = try entry.view.fileUploads(
+            of: self.creator, in: drive, startingWith: self.uploadPrefix)
         for upload in uploads { try entry.uploads.abort(UploadName(bucket: drive, id: upload.id)) }
     }
 }
@@ -95,9 +92,9 @@ extension ShareLink {
             throw DriveRefusal.wrongKind
         }
         let place = DriveItem(target.item.number, in: self.drive)
-        guard try entry.view.links(to: place).count < CatalogLimits.linksPerItem else {
-            throw DriveRefusal.limitReached
-        }
+        try tree.claims.admit(
+            self.subject.user, beside: entry.view.links(to: place).map(\.creator),
+            limit: CatalogLimits.linksPerItem)
         // A link never grants more access than its creator has.
         var link = ShareLink(
             token: self.token, item: place, creator: self.subject.user, label: self.label,

@@ -88,6 +88,7 @@ extension RawRepresentable where RawValue: FixedWidthInteger {
 extension UInt8: KeyNumber {}
 extension UInt16: KeyNumber {}
 extension UInt64: KeyNumber {}
+extension UInt128: KeyNumber {}
 extension Int64: KeyNumber {}
 extension BucketSetting: KeyNumber {}
 extension ChunkQueue: KeyNumber {}

@@ -30,13 +30,14 @@ package enum RowSchema {
         Tables.tombstones.kind, Tables.fileVersions.kind, Tables.trash.kind, Tables.history.kind,
         Tables.historyIDs.kind, Tables.changeTimes.kind, Tables.audit.kind, Tables.locks.kind,
         Tables.fences.kind, Tables.fileUploads.kind, Tables.receipts.kind, Tables.grants.kind,
-        Tables.shareNotices.kind, Tables.links.kind, Tables.linksByItem.kind,
+        Tables.shareNotices.kind, Tables.links.kind, Tables.linksByItem.kind, Tables.claims.kind,
+        Tables.uploadsByBasis.kind,
         // Users.
         Tables.users.kind, Tables.teams.kind, Tables.accountPolicy.kind, Tables.emailClaims.kind,
         Tables.accessKeys.kind, Tables.twoFactors.kind, Tables.userSessions.kind,
         Tables.sessionsByUser.kind, Tables.loginApprovals.kind, Tables.shares.kind,
         Tables.mounts.kind, Tables.favorites.kind, Tables.jobs.kind, Tables.inboxes.kind,
-        Tables.notifications.kind,
+        Tables.notifications.kind, Tables.sharesBySender.kind,
     ]
 
     /// The tables of the `rows` family, by the first byte of their keys.

@@ -75,15 +75,24 @@ extension Tables {
     /// Moving or deleting an item releases the locks on it and below it (RFC 4918 §7.6), so a key
     /// never changes, and the locks of a subtree are one key range.
     static let locks = Table<Key2<InBucket, TrailingBytes>, ItemLocks>(
-        0x70, section: 40, lifespan: { $0.lifespan }, expire: ItemLocks.expire)
+        0x70, section: 40, indexes: { IndexEntries(keys: $1.indexKeys(in: $0.0)) },
+        lifespan: { $0.lifespan }, expire: ItemLocks.expire)
     static let fences = Table<Key2<InBucket, Trailing<UserName>>, Fences>(
         0x75, section: 41, lifespan: { Lifespan(until: $0.expires, for: Fences.lifetime) })
     // Only finished uploads expire here. The upload sweep aborts abandoned ones.
     static let fileUploads = Table<Key2<InBucket, UploadID>, FileUpload>(
-        0x6b, section: 32,
+        0x6b, section: 32, indexes: { IndexEntries(keys: $1.indexKeys(in: $0.0)) },
         lifespan: {
             $0.finished.map { Lifespan(from: $0.time, for: CatalogLimits.completedUploadLifetime) }
         })
+    /// The locks and unfinished file uploads of each user. See `DriveClaims`.
+    static let claims = IndexTable<ClaimKey>(0x90)
+    /// Ends with a lock's token and item, or with an upload's fingerprint and ID.
+    typealias ClaimKey = Key3<InBucket, Escaped<UserName>, Key3<ClaimKind, EscapedBytes, UInt128>>
+    /// The unfinished file uploads by their `ClaimBasis`.
+    static let uploadsByBasis = IndexTable<
+        Key3<InBucket, Key2<Escaped<UserName>, ItemNumber>, UploadID>
+    >(0x91)
     static let receipts = Table<ReceiptKey, UploadReceipt>(
         0x74, section: 39,
         lifespan: { Lifespan(until: $0.expires, for: UploadReceipt.lifetime).stamped() })

@@ -33,10 +33,14 @@ extension Tables {
 
     /// The items shared with each user or team.
     static let shares = Table<Key3<InBucket, Escaped<BucketName>, ItemNumber>, Share>(
-        0x5b, section: 26,
+        0x5b, section: 26, indexes: { IndexEntries(keys: [$1.indexKey(in: $0.0)]) },
         lifespan: {
             $0.revoked.map { Lifespan(from: $0, for: CatalogLimits.itemTombstoneLifetime) }
         })
+    static let sharesBySender = IndexTable<
+        Key3<InBucket, Key2<Share.Stage, Escaped<UserName>>, NewestItem>
+    >(0x92)
+    typealias NewestItem = Key3<Descending<Timestamp>, Escaped<BucketName>, ItemNumber>
     static let mounts = Table<ByName<UserName>, MountTable>(0x6e, section: 34)
     static let favorites = Table<ByName<UserName>, Favorites>(0x87, section: 42)
     /// The running and recent jobs. Correcting a stamp lets a stalled job be resumed.

@@ -57,7 +57,8 @@ import Wire
         let size = upload.plan.sizeBytes
         let replaced = place.item?.file?.head.version
         let sharedBytes = self.shared.flatMap { $0.version == replaced ? $0.count : nil } ?? 0
-        try tree.requireSpace(for: size, at: place, reserved: size, sharedBytes: sharedBytes)
+        let held = try entry.view.heldBytes(of: name)
+        try tree.requireSpace(for: size, at: place, reserved: held, sharedBytes: sharedBytes)
 
         try entry.uploads.assemble(self.parts, self.blocks, of: name)
         var details = upload.plan.details

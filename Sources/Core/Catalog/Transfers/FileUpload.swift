@@ -21,6 +21,8 @@ import Wire
     package internal(set) var plan: Plan
     package internal(set) var base: Base?
     package let opened: Timestamp
+    let kind: ClaimKind
+    let basis: ClaimBasis
     /// The chunks that are durably stored, numbered from 1.
     package internal(set) var received = PartSet()
     /// The resulting file and the time of completion. Kept for a day, for clients that missed the
@@ -102,6 +104,15 @@ import Wire
         self.finished != nil || self.received.count == self.plan.chunkCount
     }
 
+    func indexKeys(in drive: BucketName) -> [RowKey<Void>] {
+        guard self.finished == nil else { return [] }
+        let claim = (self.kind, self.plan.fingerprint ?? [], self.id.rawValue)
+        return [
+            Tables.claims[drive, self.user, claim],
+            Tables.uploadsByBasis[drive, (self.basis.principal, self.basis.grantedOn), self.id],
+        ]
+    }
+
     /// Returns whether a request to open an upload matches this unfinished one.
     func isSame(as plan: Plan, to name: ItemName, in folder: ItemNumber, by user: UserName)
         -> Bool
@@ -117,6 +128,11 @@ import Wire
 
 extension Uploads {
     func set(_ upload: FileUpload?, _ name: UploadName) throws(StoreError) {
+        func count(_ row: FileUpload?) -> Int { row != nil && row?.finished == nil ? 1 : 0 }
+        let growth = count(upload) - count(try self.entry.view.fileUpload(name))
+        if growth != 0, let tree = try self.entry.tree(of: name.bucket) {
+            tree.drive.uploadCount = max(0, tree.drive.uploadCount + growth)
+        }
         try self.entry.set(Tables.fileUploads[name.bucket, name.id], to: upload)
     }
 

@@ -16,11 +16,13 @@ import Wire
         in drive: DriveView, from view: CatalogView
     ) throws -> Page<FileUpload, KeySuffix> {
         let budget = PageBudget(CatalogLimits.listPage, in: view)
+        if let user {
+            let rows = Tables.claims.prefix(self.drive, user)
+            return try budget.page(at: rows, after: self.after?.bytes, view.fileUpload(claimedBy:))
+        }
         return try budget.page(at: Tables.uploads.prefix(self.drive), after: self.after?.bytes) {
             (row) throws(StoreError) in
-            let name = UploadName(bucket: self.drive, id: try row.value().id)
-            let upload = try view.fileUpload(name)
-            return self.user == nil || upload?.user == self.user ? upload : nil
+            try view.fileUpload(UploadName(bucket: self.drive, id: try row.value().id))
         }
     }
 }

@@ -50,8 +50,10 @@ import Wire
         guard let parent = found.folders.last, let name = found.item?.name ?? found.missing.last
         else { throw DriveRefusal.isRoot }
         guard self.plan.attributes.fitsDrive else { throw DriveRefusal.mediaTypeTooLong }
-        let all = try tree.entry.view.fileUploads(in: self.drive) { _ in true }
-        let known = all.first {
+        let similar = try self.plan.fingerprint.map {
+            try tree.entry.view.fileUploads(of: self.subject.user, in: self.drive, startingWith: $0)
+        }
+        let known = similar?.first {
             $0.isSame(as: self.plan, to: name, in: parent.number, by: self.subject.user)
                 && $0.deferredFolders == later && found.missing.count <= 1
         }
@@ -60,13 +62,8 @@ import Wire
         // How much the upload shares with its base is known only on completion.
         try tree.requireSpace(
             for: self.plan.sizeBytes, at: found, sharedBytes: self.base == nil ? 0 : .max)
-        guard try self.fitsBesideOtherUploads(in: tree) else {
-            throw DriveRefusal.quotaExceeded
-        }
-        let own = all.count { $0.user == self.subject.user && !$0.plan.isOpenEnded }
-        guard all.count < CatalogLimits.fileUploadsPerDrive,
-            free == nil || own < Self.maxPerUploader
-        else { throw DriveRefusal.limitReached }
+        let reservedBytes = try self.bytesToReserve(in: tree)
+        let basis = try self.admit(on: found.items, in: tree)
 
         let entry = tree.entry
         let folders = try tree.createFolders(
@@ -76,9 +73,9 @@ import Wire
             id: UploadID(entry.version), user: self.subject.user,
             item: target?.number ?? tree.allocateNumber(), isNewItem: target == nil,
             folder: (folders.last ?? parent).number, deferredFolders: later, name: name,
-            plan: self.plan, base: self.base, opened: entry.now)
+            plan: self.plan, base: self.base, opened: entry.now, kind: self.kind, basis: basis)
         // An uploader may be anonymous, so only the chunks that they send count against the quota.
-        return try self.add(upload, reservedBytes: free == nil ? self.plan.sizeBytes : 0, to: tree)
+        return try self.add(upload, reservedBytes: free == nil ? reservedBytes : 0, to: tree)
     }
 
     private func openWithoutDestination(in tree: DriveTree) throws -> FileUpload {
@@ -88,13 +85,25 @@ import Wire
         guard let item = found.item, let name = ItemName("file") else {
             throw DriveRefusal.noSuchItem
         }
-        let all = try entry.view.fileUploads(in: self.drive) { _ in true }
-        guard all.count < CatalogLimits.fileUploadsPerDrive else { throw DriveRefusal.limitReached }
+        let basis = try self.admit(on: found.items, in: tree)
         let upload = FileUpload(
             id: UploadID(entry.version), user: self.subject.user, item: item.number,
             isNewItem: false, folder: item.number, name: name, plan: self.plan,
-            opened: entry.now)
+            opened: entry.now, kind: self.kind, basis: basis)
         return try self.add(upload, reservedBytes: 0, to: tree)
+    }
+
+    private var kind: ClaimKind { self.subject.scope?.role == .uploader ? .linkUpload : .upload }
+
+    /// Checks that the subject may have another upload, and returns what it will depend on.
+    private func admit(on items: [Item], in tree: DriveTree) throws -> ClaimBasis {
+        let link = self.plan.fingerprint?.prefix(ShareLink.uploadPrefixBytes) ?? []
+        try tree.claims.admit(self.kind, of: self.subject.user, link: Array(link))
+        let basis =
+            try tree.claims.basis(of: self.subject, on: items)
+            ?? tree.claims.basis(of: self.subject, on: items, as: [.uploader])
+        guard let basis else { throw DriveRefusal.forbidden }
+        return basis
     }
 
     private func add(
@@ -110,14 +119,23 @@ import Wire
         return upload
     }
 
-    /// Returns whether the unfinished uploads, with this one, stay within the quota. The check of
-    /// the file's size doesn't ensure that, since it lets a full drive's files be replaced.
-    private func fitsBesideOtherUploads(in tree: DriveTree) throws(StoreError) -> Bool {
-        guard let quota = tree.drive.quotaBytes else { return true }
+    /// Returns the bytes that count against the quota before any chunk arrives.
+    ///
+    /// - Throws: `.quotaExceeded` if the unfinished uploads would exceed the quota. The check of
+    ///   the file's size doesn't prevent that, since it lets a full drive's files be replaced.
+    private func bytesToReserve(in tree: DriveTree) throws -> UInt64 {
+        let size = self.plan.sizeBytes
+        guard let quota = tree.drive.quotaBytes else { return size }
         let buckets = try tree.entry.view.bucketCharges(of: self.drive).totalBytes
         let others = tree.drive.reservedBytes.adding(-Int64(clamping: buckets))
         // After the quota is lowered, a single file may exceed it. It can still be replaced.
-        return others == 0 || others.adding(Int64(clamping: self.plan.sizeBytes)) <= quota
+        let all = others.adding(Int64(clamping: size))
+        guard others == 0 || all <= quota else { throw DriveRefusal.quotaExceeded }
+        // Announcing a file costs nothing, so other users reserve at most half of the free space.
+        // Beyond that, their chunks count as they arrive.
+        let free = try tree.view.item(.root).flatMap(tree.drive.freeBytes) ?? 0
+        let leavesHalf = all.adding(Int64(clamping: size)) <= free
+        return leavesHalf || self.subject.user.owner == tree.owner ? size : 0
     }
 
     /// Updates an unfinished upload with the client's current options, such as `keepsBoth`.
@@ -167,9 +185,6 @@ import Wire
         }
         return key
     }()
-
-    /// The maximum number of unfinished uploads per uploader and drive.
-    private static let maxPerUploader = 100
 
     private func check(_ found: FoundPath, in tree: DriveTree) throws {
         try tree.view.require(.editor, of: self.subject, on: found.items)

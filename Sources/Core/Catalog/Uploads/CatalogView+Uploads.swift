@@ -146,18 +146,22 @@ extension CatalogView {
         try self.get(Tables.fileUploads[name.bucket, name.id])
     }
 
-    /// Returns a drive's open file uploads, in the order they were opened.
+    /// Returns a user's unfinished file uploads whose fingerprints begin with `prefix`.
     func fileUploads(
-        in drive: BucketName, where isWanted: (FileUpload) -> Bool
+        of user: UserName, in drive: BucketName, startingWith prefix: [UInt8] = []
     ) throws(StoreError) -> [FileUpload] {
         var uploads: [FileUpload] = []
-        for name in try self.uploads(of: drive, limit: Self.maxUploadsExamined)
-        where uploads.count < CatalogLimits.fileUploadsPerDrive {
-            if let upload = try self.fileUpload(name), isWanted(upload) { uploads.append(upload) }
+        for kind in [ClaimKind.upload, .linkUpload] {
+            let rows = kind.rows(of: user, in: drive, startingWith: prefix)
+            uploads += try self.collect(rows, self.fileUpload(claimedBy:))
         }
         return uploads
     }
 
-    /// The scan also passes over the multipart uploads of S3 clients, hence the margin.
-    private static let maxUploadsExamined = 10 * CatalogLimits.fileUploadsPerDrive
+    func fileUpload(claimedBy row: ScannedRow<Tables.ClaimKey, Void>) throws(StoreError)
+        -> FileUpload?
+    {
+        let (drive, _, (kind, _, id)) = try row.fields()
+        return kind == .lock ? nil : try self.get(Tables.fileUploads[drive, UploadID(rawValue: id)])
+    }
 }

@@ -54,7 +54,7 @@ import Wire
         let held = progress.heldBytes
         let willHold = try self.heldBytes(after: held, of: file, entry.view)
         let growth = Int64(clamping: willHold) - Int64(clamping: held)
-        let replaced = file?.plan.isOpenEnded == true ? file?.item : nil
+        let replaced = file?.isNewItem == false ? file?.item : nil
         if try !entry.quotas.hasQuota(for: growth, in: open, replacing: replaced),
             try !self.hasCredit(for: growth, entry)
         {

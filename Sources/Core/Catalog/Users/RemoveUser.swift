@@ -41,9 +41,9 @@ extension OpenEntry {
         _ drive: BucketName, from former: UserName, to newOwner: UserName?
     ) throws(StoreError) {
         try self.quotas.set(BucketCharges(), of: drive)
-        try self.tree(of: drive)?.locks.release(below: []) {
-            newOwner == nil || $0.basis == Lock.Basis(principal: former, grantedOn: .none)
-        }
+        let basis = ClaimBasis(principal: former, grantedOn: .none)
+        try self.tree(of: drive)?.locks.release(below: []) { newOwner == nil || $0.basis == basis }
+        try self.tree(of: drive)?.claims.abortUploads(on: basis)
         guard let newOwner else {
             if let tree = try self.tree(of: drive), let root = try tree.view.item(.root) {
                 try tree.purge(root)

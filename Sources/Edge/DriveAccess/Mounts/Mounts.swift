@@ -84,7 +84,7 @@ package final class Mounts: Sendable {
 
     private func read(_ subject: Subject, deadline: Instant) async throws -> MountList {
         let found = try await self.find(subject, deadline: deadline)
-        let table = try await self.name(found.map(\.wanted), for: subject.user, deadline)
+        let table = try await self.name(found, for: subject.user, deadline)
         let names = Dictionary(uniqueKeysWithValues: table.mounts.map { ($0.item, $0.name) })
         // Declined mounts keep their names.
         let items = found.filter { !$0.isDeclined }.compactMap { found in
@@ -107,7 +107,7 @@ package final class Mounts: Sendable {
                 origin: .teamDrive)
         }
         var items = Set(found.map(\.wanted.item))
-        let shares = try await user.shares()
+        let shares = try await user.shares(.answered)
         for share in shares.sorted(by: { $0.recorded < $1.recorded })
         where share.state != .pending {
             let notice = share.notice
@@ -127,10 +127,14 @@ package final class Mounts: Sendable {
 
     /// Returns the user's mount table, after assigning names to new mounts.
     private func name(
-        _ wanted: [MountPlan.Wanted], for user: UserName, _ deadline: Instant
+        _ found: [Found], for user: UserName, _ deadline: Instant
     ) async throws -> MountTable {
         for _ in 0..<Self.maxAttempts {
             let table = try await self.drives.query(MountsQuery(of: user), deadline: deadline)
+            // Declining a stranger's shares must not fill the table.
+            let named = Set(table.mounts.map(\.item))
+            let wanted = found.filter { !$0.isDeclined || named.contains($0.wanted.item) }
+                .map(\.wanted)
             var taken = Set<[UInt8]>()
             var mounts: [Mount]
             repeat {

@@ -222,7 +222,9 @@ package struct FileUploads: Sendable {
     ) async throws -> [FileUpload] {
         let usage = try await self.drives.drive(drive, for: subject, deadline: deadline).usage()
         guard usage.role == .manager else { throw DriveRefusal.forbidden }
-        return try await self.drives.all(FileUploadsQuery(of: nil, in: drive), deadline: deadline)
+        return try await self.drives.all(
+            FileUploadsQuery(of: nil, in: drive), limit: CatalogLimits.claimsPerDrive,
+            deadline: deadline)
     }
 
     // MARK: Open-ended uploads (see `FileUpload.Plan.isOpenEnded`)

@@ -111,7 +111,7 @@ extension Accounts {
         case .limitReached: throw AccountError.tooManyMembers
         }
         if role ?? .viewer < .editor {
-            await self.revokeLocks(of: user, through: [team])
+            await self.revokeClaims(of: user, through: [team])
         }
         if role == nil {
             try await self.list(user, as: nil, in: team)

@@ -168,7 +168,7 @@ package struct Accounts: Sendable {
         guard try await self.submit(change) == .userChanged else {
             throw AccountError.noSuchUser(name)
         }
-        if changes.isDisabled == true { await self.revokeLocks(of: name) }
+        if changes.isDisabled == true { await self.revokeClaims(of: name) }
     }
 
     /// Claims the email address that the changes confirm, if any.
@@ -245,7 +245,7 @@ package struct Accounts: Sendable {
         guard try await self.submit(remove) == .userRemoved else {
             throw AccountError.noSuchUser(name)
         }
-        await self.revokeLocks(of: name)
+        await self.revokeClaims(of: name)
     }
 
     /// Throws if the user is the only enabled administrator.

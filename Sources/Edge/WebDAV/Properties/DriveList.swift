@@ -51,7 +51,7 @@ enum DriveList {
         for drive in try await request.userDrives.teamDrives() {
             items.append(Listed(item: DriveItem(.root, in: drive), name: drive.text))
         }
-        for share in try await request.userDrives.shares()
+        for share in try await request.userDrives.shares(.answered)
         where share.state == .accepted
             && !items.contains(where: { $0.item == share.notice.item })
         {

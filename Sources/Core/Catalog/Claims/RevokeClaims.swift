@@ -2,9 +2,9 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// Releases a user's locks in a drive after they lost access in a way that the drive's group can't
+/// Releases a user's claims in a drive after they lost access in a way that the drive's group can't
 /// see: their account was disabled or removed, or their role in a team changed.
-@Wire package struct RevokeLocks: Command {
+@Wire package struct RevokeClaims: Command {
     package static let rules = CommandRules(
         tag: 202, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
@@ -14,19 +14,26 @@ import Wire
     @Label("keeping") @Limit(CatalogLimits.teamsPerUser) package let teams: [Membership]?
 
     package enum Outcome: UInt8, CommandOutcome {
-        case locksRevoked = 202
+        case claimsRevoked = 202
     }
 
     package var slot: Slot? { self.drive.slot }
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        try entry.tree(of: self.drive)?.locks.release(below: []) {
+        guard let tree = try entry.tree(of: self.drive) else { return .claimsRevoked }
+        try tree.locks.release(below: []) {
             $0.holder == self.holder && !self.remains($0.basis)
         }
-        return .locksRevoked
+        // The uploads of a disabled owner take nothing from others, and may be resumed later.
+        guard self.holder.owner != tree.owner else { return .claimsRevoked }
+        for upload in try entry.view.fileUploads(of: self.holder, in: self.drive)
+        where !self.remains(upload.basis) {
+            try entry.uploads.abort(UploadName(bucket: self.drive, id: upload.id))
+        }
+        return .claimsRevoked
     }
 
-    private func remains(_ basis: Lock.Basis) -> Bool {
+    private func remains(_ basis: ClaimBasis) -> Bool {
         guard let teams else { return false }
         // A grant to a team applies to all its members, whatever their role.
         return basis.principal == self.holder

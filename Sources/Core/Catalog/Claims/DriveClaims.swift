@@ -1,0 +1,98 @@
+import OrderedStorage
+import Primitives
+import Wire
+
+/// Limits and releases the *claims* in one drive: the locks and unfinished uploads of its users.
+struct DriveClaims {
+    let tree: DriveTree
+
+    /// Checks that a user may have another claim.
+    ///
+    /// The owner's limit is independent of other users. Theirs shrinks as the drive fills, so that
+    /// even dozens of them leave some for the next (Choudhury and Hahne, "Dynamic queue length
+    /// thresholds for shared-memory packet switches", 1998).
+    ///
+    /// - Parameter link: The `ShareLink.uploadPrefix` of a `.linkUpload`.
+    func admit(_ kind: ClaimKind, of user: UserName, link: [UInt8] = []) throws {
+        let tree = self.tree
+        let total = kind == .lock ? tree.drive.lockCount : tree.drive.uploadCount
+        func require(fewerThan limit: Int, _ prefix: [UInt8]) throws {
+            guard total >= limit else { return }
+            let rows = kind.rows(of: user, in: tree.name, startingWith: prefix)
+            let held = try tree.entry.view.collect(rows, limit: limit) { $0.key }
+            guard held.count < limit else { throw DriveRefusal.limitReached }
+        }
+        guard total < CatalogLimits.claimsPerDrive else { throw DriveRefusal.limitReached }
+        if PlantedBug.ignoreTenants.isPlanted {
+            guard total < CatalogLimits.claimsPerOwner else { throw DriveRefusal.limitReached }
+        } else if user.owner == tree.owner, kind != .linkUpload {
+            try require(fewerThan: CatalogLimits.claimsPerOwner, [])
+        } else {
+            let free = CatalogLimits.claimsPerDrive - CatalogLimits.claimsPerOwner - total
+            let limit = min(CatalogLimits.claimsPerUser, free / 8)
+            try require(fewerThan: limit, [])
+            if kind == .linkUpload { try require(fewerThan: limit / 2, link) }
+        }
+    }
+
+    /// Checks that a user may add to an item's grants or links. Only the owner may take more than
+    /// half of what the others have left.
+    func admit(_ user: UserName, beside creators: [UserName], limit: Int) throws {
+        let own = user.owner == self.tree.owner ? 0 : creators.count { $0 == user }
+        guard creators.count + own < limit else { throw DriveRefusal.limitReached }
+    }
+
+    /// Returns the broadest reason why the subject has one of `roles` on an item, if there is one.
+    ///
+    /// - Parameter items: The item's ancestors from the root down, followed by the item.
+    func basis(
+        of subject: Subject, on items: [Item], as roles: [DriveRole] = [.editor, .manager]
+    ) throws(StoreError) -> ClaimBasis? {
+        let teams = subject.teams.filter { roles.contains($0.role) }.map(\.team)
+        if let owner = ([subject.user] + teams).first(where: { $0.owner == self.tree.owner }) {
+            return ClaimBasis(principal: owner, grantedOn: .none)
+        }
+        for item in items {
+            for principal in [subject.user] + subject.teams.map(\.team) {
+                let grant = try self.tree.view.grant(on: item.number, to: principal)
+                if let grant, roles.contains(grant.role) {
+                    return ClaimBasis(principal: principal, grantedOn: item.number)
+                }
+            }
+        }
+        return nil
+    }
+
+    /// Aborts the uploads that depend on a grant or on owning the drive.
+    func abortUploads(on basis: ClaimBasis) throws(StoreError) {
+        let (entry, drive) = (self.tree.entry, self.tree.name)
+        let rows = Tables.uploadsByBasis.prefix(drive, (basis.principal, basis.grantedOn))
+        let ids = try entry.view.collect(rows) { (row) throws(StoreError) in try row.fields().2 }
+        for id in ids { try entry.uploads.abort(UploadName(bucket: drive, id: id)) }
+    }
+}
+
+/// The reason why a user may write where they have a claim. The claim ends with it.
+@Wire struct ClaimBasis: WireMessage, Equatable {
+    /// The user or one of their teams.
+    let principal: UserName
+    /// The item on which the principal has a grant, or `.none` if they own the drive.
+    let grantedOn: ItemNumber
+}
+
+/// The claims that are counted together. Raw values are stored and never change.
+enum ClaimKind: UInt8, WireMessage, KeyNumber {
+    case lock = 1
+    case upload = 2
+    /// An upload through one of the user's file requests or upload-only sessions.
+    case linkUpload = 3
+
+    func rows(
+        of user: UserName, in drive: BucketName, startingWith label: [UInt8]
+    ) -> RowRange<Tables.ClaimKey, Void> {
+        Tables.claims.prefix(drive, user).narrowed {
+            $0.write(self.rawValue)
+            $0.writeEscapedPrefix(label)
+        }
+    }
+}

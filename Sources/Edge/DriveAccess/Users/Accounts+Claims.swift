@@ -1,0 +1,47 @@
+import Catalog
+import ClusterClient
+import IORuntime
+import Primitives
+
+extension Accounts {
+    /// Releases the locks and uploads that a user's current account and teams no longer allow.
+    ///
+    /// Revoking access must not depend on the groups of other drives, so errors are ignored. A
+    /// claim that is missed can't be used and expires, and a manager can release it.
+    ///
+    /// - Parameter teams: The teams whose drives and shares to visit, or `nil` to visit those of
+    ///   the user and all their teams.
+    func revokeClaims(of name: UserName, through teams: [UserName]? = nil) async {
+        var brief = self
+        brief.credential = .clusterOperator
+        brief.deadline = min(self.deadline, self.environment.now + Self.revocationTimeout)
+        do {
+            let user = try await brief.find(UserQuery(name))
+            let remaining = user.flatMap { $0.isDisabled || $0.isRemoved ? nil : $0.teams }
+            for principal in teams ?? [name] + (user?.teams.map(\.team) ?? []) {
+                let drives = try await brief.drives(reachableBy: principal)
+                _ = await DriveAccess.concurrently(drives) { [brief] drive in
+                    try await brief.submit(RevokeClaims(of: name, in: drive, keeping: remaining))
+                }
+            }
+        } catch {
+            // The remaining claims expire.
+        }
+    }
+
+    private static let revocationTimeout: Duration = .seconds(2)
+
+    /// Returns the drives that a user or team owns, and those of their shares.
+    private func drives(reachableBy principal: UserName) async throws -> [BucketName] {
+        var drives = try await self.drives(of: principal)
+        var query = SharesQuery(with: principal)
+        query.selection = .onePerDrive
+        repeat {
+            let page = try await self.find(query)
+            drives += page?.map(\.notice.item.drive) ?? []
+            query.after = page?.next
+        } while query.after != nil
+        var known: Set<BucketName> = []
+        return drives.filter { known.insert($0).inserted }
+    }
+}

@@ -1,0 +1,134 @@
+import Catalog
+import OrderedStorage
+import Primitives
+import Testing
+
+/// What others may hold in `ada`'s drive of 100 bytes, where `bob` and `eve` manage `in`.
+@Suite struct ClaimTests {
+    private let world: DriveWorld
+    private let folder: ItemNumber
+    private let bob = user("bob")
+    private let eve = user("eve")
+
+    init() throws {
+        self.world = try DriveWorld(quotaBytes: 100)
+        self.folder = try self.world.change(self.world.makeFolder(path("in"))).item.number
+        for name in [self.bob, self.eve] { try self.grant(.manager, to: name) }
+    }
+
+    private func grant(_ role: DriveRole?, to name: UserName) throws {
+        try self.world.change(SetGrant(role, to: name, on: path("in"), in: ada.drive, by: ada))
+    }
+
+    /// Announces uploads, and returns how many were admitted.
+    @discardableResult
+    private func open(
+        _ count: Int = 1, size: UInt64 = 0, by subject: Subject, link: UInt8 = 0
+    ) throws -> Int {
+        var plan = FileUpload.Plan(sizeBytes: size, chunkBytes: 100)
+        return try (0..<count).count { number in
+            plan.fingerprint = Array(repeating: link, count: 31) + [UInt8(number)]
+            let open = OpenFileUpload(
+                plan, to: path("a", from: self.folder), in: ada.drive, by: subject)
+            return try self.world.send(open) != .driveRefused(.limitReached)
+        }
+    }
+
+    private func holders() throws -> [UserName]? {
+        try self.world.query(FileUploadsQuery(of: nil, in: ada.drive)).found?.map(\.user)
+    }
+
+    @Test func `an editor's uploads use up only their own limit`() throws {
+        #expect(try self.open(201, by: Subject(self.bob)) == CatalogLimits.claimsPerUser)
+        #expect(try self.open(by: Subject(self.eve)) == 1)
+        #expect(try self.open(by: Subject(ada)) == 1)
+        try self.grant(nil, to: self.bob)
+        #expect(try self.holders() == [self.eve, ada])
+    }
+
+    @Test func `a link's uploads use up neither another link's limit nor its creator's`() throws {
+        var visitor = Subject(ada)
+        visitor.scope = AccessScope(.uploader, on: DriveItem(self.folder, in: ada.drive))
+        #expect(try self.open(101, by: visitor, link: 1) == 100)
+        #expect(try self.open(101, by: visitor, link: 2) == 100)
+        #expect(try self.open(by: visitor, link: 3) == 0)
+        #expect(try self.open(by: Subject(ada)) == 1)
+    }
+
+    @Test func `announced uploads leave the owner half of the free space`() throws {
+        try self.open(20, size: 10, by: Subject(self.bob))
+        try self.world.change(self.world.put(path("own"), size: 50))
+    }
+
+    enum Ending: CaseIterable { case revoked, demoted, leftTeam, disabled, purged }
+
+    @Test(arguments: Ending.allCases)
+    func `an upload and its quota are released when access ends`(ending: Ending) throws {
+        let crew = user("crew")
+        var member = Subject(user("max"))
+        member.teams = [Membership(.viewer, in: crew)]
+        try self.grant(.editor, to: crew)
+        try self.open(size: 10, by: member)
+        try self.open(size: 1, by: Subject(ada))
+        try self.world.send(RevokeClaims(of: member.user, in: ada.drive, keeping: member.teams))
+        #expect(try self.world.group.drive(ada.drive)?.reservedBytes == 11)
+        switch ending {
+        case .revoked: try self.grant(nil, to: crew)
+        case .demoted: try self.grant(.viewer, to: crew)
+        case .leftTeam, .disabled:
+            let teams: [Membership]? = ending == .leftTeam ? [] : nil
+            try self.world.send(RevokeClaims(of: member.user, in: ada.drive, keeping: teams))
+        case .purged:
+            try self.world.change(self.world.delete(path("in")))
+            try self.world.change(PurgeItem(self.folder, in: ada.drive, by: ada))
+        }
+        #expect(try self.holders() == [ada])
+        #expect(try self.world.group.drive(ada.drive)?.reservedBytes == 1)
+    }
+
+    @Test func `a manager can take only half of an item's links`() throws {
+        func create(_ number: UInt8, by name: UserName) -> CreateShareLink {
+            CreateShareLink(UsersTests.token(number), to: path("in"), in: ada.drive, by: name)
+        }
+        for number: UInt8 in 0..<50 { try self.world.change(create(number, by: self.bob)) }
+        #expect(try self.world.send(create(50, by: self.bob)) == .driveRefused(.limitReached))
+        try self.world.change(create(50, by: self.eve))
+    }
+
+    /// Shares items of the sender's drive with `ada`.
+    private func share(_ numbers: Range<UInt64>, from sender: UserName) throws {
+        let group = self.world.group
+        let notices = numbers.map {
+            ShareNotice(
+                item: DriveItem(ItemNumber(rawValue: $0), in: sender.drive), recipient: ada,
+                role: .editor, name: "a", isFolder: true, sharedBy: sender,
+                change: VersionID(rawValue: 1))
+        }
+        try group.apply(notices.map { CatalogCommand(RecordShare($0)) })
+    }
+
+    @Test(arguments: [(SharesQuery.Selection.answered, 1), (.listed, 102), (.onePerDrive, 2)])
+    func `a flood of shares isn't read, and hides nobody else's`(
+        selection: SharesQuery.Selection, count: Int
+    ) throws {
+        try self.share(10..<310, from: self.bob)
+        try self.share(10..<12, from: self.eve)
+        let accepted = DriveItem(ItemNumber(rawValue: 10), in: self.eve.drive)
+        try self.world.send(AnswerShare(accepted, by: ada, isDeclined: false))
+        var query = SharesQuery(with: ada)
+        query.selection = selection
+        let meter = MeteredReader(over: self.world.group.store)
+        meter.remainingRows = 2 * count + 1
+        #expect(try query.answer(from: CatalogView(meter)).found?.count == count)
+    }
+
+    @Test func `a flood of shares doesn't push out another sender's notification`() throws {
+        try self.share(10..<11, from: self.bob)
+        try self.share(10..<112, from: self.eve)
+        for notification in try self.world.group.view.queuedNotifications(limit: 200) {
+            try self.world.send(RecordNotification(notification, for: ada))
+        }
+        let entries = unwrap(try self.world.query(InboxQuery(of: ada)).found).entries
+        #expect(entries.count == Inbox.maxEntries && entries.last?.notification.actors == ["bob"])
+    }
+}
