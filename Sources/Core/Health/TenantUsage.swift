@@ -18,8 +18,8 @@ import Wire
         [\.requests, \.bytes, \.rows, \.waitMilliseconds, \.refusals]
     }
 
-    /// Adds up the entries of each tenant, and returns the heaviest tenants first. A tenant's weight
-    /// is the sum of its shares of all measures.
+    /// Adds up the entries of each tenant, and returns the heaviest tenants first. A tenant's
+    /// weight is the sum of its shares of all measures.
     package static func heaviest(_ count: Int, of entries: some Sequence<Self>) -> [Self] {
         let measures = Self.measures
         var total = Self(name: "")

@@ -145,7 +145,7 @@ package final class APIExchange {
 
     /// Requires that the request's credential stays valid for as long as the request runs.
     ///
-    /// - Parameter check: Authenticates again. `false` or a lasting error revokes the authorization.
+    /// - Parameter check: Authenticates again. `false` or a final error revokes the authorization.
     package func requireCredential(
         hasGracePeriod: Bool = false,
         _ check: @escaping @Sendable (_ deadline: Instant) async throws -> Bool

@@ -74,7 +74,8 @@ import Testing
     }
 
     @Test func `the meter keeps heavy tenants among many light ones, for a minute`() {
-        let (registry, now) = (MetricsRegistry(), Atomic<Int64>(0))
+        let registry = MetricsRegistry()
+        let now = Atomic<Int64>(0)
         let meter = TenantMeter(registry) {
             Instant(nanoseconds: 0) + .seconds(now.load(ordering: .relaxed))
         }
