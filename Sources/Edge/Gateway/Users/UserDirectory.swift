@@ -57,10 +57,10 @@ package final class UserDirectory: Sendable {
     private let cluster: ClusterClient
     private let callTimeout: Duration
     private let policies = TTLCache<Key, AccountPolicy>(
-        lifetime: UserDirectory.lifetime, maxStaleAge: UserDirectory.maxPolicyAge, maxEntries: 2,
+        lifetime: UserDirectory.lifetime, maxStaleAge: UserDirectory.maxPolicyAge, maxEntries: 1,
         maxNegativeEntries: 0)
     private let entries = TTLCache<Key, [Entry]>(
-        lifetime: UserDirectory.lifetime, refreshAge: UserDirectory.lifetime, maxEntries: 2,
+        lifetime: UserDirectory.lifetime, refreshAge: UserDirectory.lifetime, maxEntries: 1,
         maxNegativeEntries: 0)
 
     init(environment: any Environment, cluster: ClusterClient, callTimeout: Duration) {
