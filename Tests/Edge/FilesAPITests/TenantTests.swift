@@ -31,10 +31,12 @@ import Testing
             }
             try await ben.at(2).expect(403, "GET cluster")
             try await ben.anonymous.expect(401, "GET cluster")
+            let tenants = try await ada.get("cluster").list("tenants").map { tenant in
+                let requests = tenant["requests"]?.integer(as: Int.self) ?? 0
+                return "\(tenant.string("name")) \(requests)"
+            }
             expectEqual(
-                try await ada.get("cluster").rows("tenants", "name", "requests").filter {
-                    !$0.hasPrefix("ada ")
-                }.sorted(),
+                tenants.filter { !$0.hasPrefix("ada ") }.sorted(),
                 ["(unauthenticated) 1", "ben (anonymous) \(anonymous)", "ben \(own + 1)"])
         }
     }
