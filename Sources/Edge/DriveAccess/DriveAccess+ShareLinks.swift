@@ -58,6 +58,7 @@ extension DriveAccess {
             case .active(var subject) = try await self.state(of: link, deadline: deadline)
         else { return nil }
         subject.scope = link.subject.scope
+        subject.link = link.token
         subject.origin = RequestOrigin(
             address: address,
             label: link.label.isEmpty

@@ -250,19 +250,17 @@ package final class DriveAccess: Sendable {
         }
     }
 
-    /// Returns a drive's free quota, or `nil` if it is unlimited. It asks as the owner, since an
-    /// uploader may not see the usage.
-    func freeBytes(in drive: BucketName, deadline: Instant) async throws -> UInt64? {
+    /// Returns a drive's usage. It asks as the owner, since an uploader may not see it.
+    func usage(of drive: BucketName, deadline: Instant) async throws -> DriveUsage? {
         let owner = try await self.objects.buckets.owner(of: drive, deadline: deadline)
         guard let user = UserName(owner.text) else { return nil }
-        let usage = try await self.query(DriveQuery(drive, for: user), deadline: deadline)
-        return usage.row.freeBytes(beside: usage.root)
+        return try await self.query(DriveQuery(drive, for: user), deadline: deadline)
     }
 
     /// Returns the size at which to cut off a body without a length, which no preflight can judge.
     func quotaBytes(for upload: Upload, deadline: Instant) async throws -> UInt64 {
         guard upload.declared.sizeBytes == nil,
-            let free = try await self.freeBytes(in: upload.drive, deadline: deadline)
+            let free = try await self.usage(of: upload.drive, deadline: deadline)?.freeBytes
         else { return .max }
         let query = ItemQuery(upload.path, in: upload.drive, for: upload.subject)
         let replaced = try await self.objects.metadata.query(query, deadline: deadline).found

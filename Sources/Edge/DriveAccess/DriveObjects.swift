@@ -194,10 +194,17 @@ package struct DriveObjects: ObjectStore {
     ) async throws -> StoredPart {
         try Self.check(options.attributes)
         return try await self.withDrive(object.bucket, deadline) { drive in
-            let free = try await self.drives.freeBytes(in: drive.name, deadline: deadline)
+            let usage = try await self.drives.usage(of: drive.name, deadline: deadline)
+            var credit: UInt64 = 0
+            if let usage, usage.freeBytes != nil {
+                let query = ItemQuery(try object.key.path(), in: drive.name, for: drive.subject)
+                let replaced = try await self.objects.metadata.query(query, deadline: deadline)
+                credit = usage.creditBytes(replacing: replaced.found?.item.file?.head.size ?? 0)
+            }
             return try await self.objects.putPart(
                 number, of: id, of: object.key, in: drive.name, source, declared: options.declared,
-                chunks: options.declaredChunks, freeBytes: free, on: loop, deadline: deadline)
+                chunks: options.declaredChunks, freeBytes: usage?.freeBytes, creditBytes: credit,
+                on: loop, deadline: deadline)
         }
     }
 
@@ -348,6 +355,7 @@ extension DriveRefusal {
         case .locked: DriveObjectError.locked
         case .noSuchUpload: AccessError.noSuchUpload
         case .quotaExceeded, .trashFull: AccessError.quotaExceeded
+        case .tooManyFiles, .changeQuotaExceeded: AccessError.itemQuotaExceeded(self.description)
         case .wrongKind, .nameTaken, .tooDeep, .mediaTypeTooLong:
             DriveObjectError.unusablePath(self.description)
         case .insideItself, .isRoot, .notDeleted, .isOwner, .limitReached, .noSuchLock,

@@ -186,7 +186,7 @@ package struct FolderRewind: Sendable {
             let reason =
                 switch refusal {
                 case .locked: "locked"
-                case .quotaExceeded, .trashFull: "out of space"
+                case .quotaExceeded, .trashFull, .tooManyFiles, .changeQuotaExceeded: "out of space"
                 case .forbidden: "not permitted"
                 case _: "changed in the meantime"
                 }

@@ -88,14 +88,20 @@ package struct Authority: Sendable {
         throw refusal
     }
 
-    /// Returns the share of the owner's quota that is available to a bucket, or `nil` if there is
-    /// no limit. See `BucketUsage.limitBytes`.
-    package func limitBytes(
-        for name: BucketName, ownedBy owner: OwnerID, deadline: Instant
-    ) async throws -> UInt64? {
+    /// Returns the drive whose quota a new bucket will share, or `nil` if its owner has none.
+    ///
+    /// - Throws: `AccessError.itemQuotaExceeded` if the quota allows no further bucket.
+    package func drive(
+        charging name: BucketName, ownedBy owner: OwnerID, deadline: Instant
+    ) async throws -> DriveUsage? {
         guard let user = UserName(owner.text) else { return nil }
         let drive = try await self.access.metadata.cluster.ownDrive(of: user, deadline: deadline)
-        return drive?.limitBytes(for: name)
+        guard let limit = drive?.maxBuckets else { return drive }
+        let buckets = try await self.access.buckets.listBuckets(of: owner, deadline: deadline)
+        guard buckets.count(where: { !$0.isDrive && $0.name != name }) < limit else {
+            throw AccessError.itemQuotaExceeded("Your quota allows at most \(limit) buckets")
+        }
+        return drive
     }
 
     /// Returns whether the principal owns the bucket. Only the owner has access to a plain bucket.

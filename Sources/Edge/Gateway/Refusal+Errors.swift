@@ -62,7 +62,8 @@ extension Refusal {
             case .rewindInProgress: (.conflict, "rewind-in-progress")
             case .isOwner: (.conflict, "is-owner")
             case .limitReached: (.conflict, "too-many")
-            case .quotaExceeded: (.insufficientStorage, "quota-exceeded")
+            case .quotaExceeded, .tooManyFiles, .changeQuotaExceeded:
+                (.insufficientStorage, "quota-exceeded")
             case .trashFull: (.insufficientStorage, "trash-full")
             }
         self.init(
@@ -126,6 +127,7 @@ extension Refusal {
                 .notImplemented,
                 "This needs cluster version \(version). Ask the operator to confirm the upgrade")
         case .quotaExceeded: self.init(.quotaExceeded)
+        case .itemQuotaExceeded(let message): self.init(.quotaExceeded, message)
         case .diskFull(let reason): self.init(.diskFull, cause: reason)
         case .unreadable(let reason): self.init(.unavailable, cause: reason)
         // Never 412 or 409: the write may have been applied.

@@ -30,6 +30,8 @@ package enum AccessError: Error, Equatable, Sendable {
     case diskFull(String)
     /// The write would exceed the owner's quota. Nothing was committed.
     case quotaExceeded
+    /// Like `quotaExceeded`, but for metadata. The text tells the user which limit was reached.
+    case itemQuotaExceeded(String)
     /// No copy of a chunk is readable at the moment. The data may still exist.
     case unreadable(String)
     /// The tenant's turn at a shared resource didn't come in time. Nothing was committed.
@@ -40,6 +42,8 @@ package enum AccessError: Error, Equatable, Sendable {
     case outcomeUnknown(String)
     /// An internal error: the state violates an invariant.
     case broken(String)
+
+    static let tooManyFiles = Self.itemQuotaExceeded(DriveRefusal.tooManyFiles.description)
 
     package init(_ error: ClusterError) {
         switch error {

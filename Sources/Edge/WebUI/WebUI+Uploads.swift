@@ -190,7 +190,7 @@ extension WebUI {
             if refusal.status == noSpace.status { return noSpace }
             return refusal.status == .notFound ? Self.linkNotFound : refusal
         case .forbidden: return Refusal(.forbidden)
-        case .quotaExceeded, .trashFull: return noSpace
+        case .quotaExceeded, .trashFull, .tooManyFiles, .changeQuotaExceeded: return noSpace
         case .noSuchUpload: return Self.noSuchUpload
         case .limitReached:
             return Refusal(

@@ -234,7 +234,8 @@ extension AccessError {
         case .outcomeUnknown: .unknown
         case .noSuchBucket, .noSuchKey, .noSuchVersion, .isDeleteMarker, .noSuchUpload,
             .bucketNotEmpty, .bucketTaken, .preconditionFailed, .forbidden, .bodyMismatch,
-            .bodyIncomplete, .bodyTooLarge, .quotaExceeded, .upgradeRequired, .broken:
+            .bodyIncomplete, .bodyTooLarge, .quotaExceeded, .itemQuotaExceeded, .upgradeRequired,
+            .broken:
             .unexpected
         }
     }

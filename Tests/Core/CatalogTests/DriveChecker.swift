@@ -55,8 +55,12 @@ struct DriveChecker {
     func checkSums() throws {
         let children = Dictionary(grouping: self.items.values.filter(\.isPresent), by: \.folder)
         var trashBytes: UInt64 = 0
+        var trashItems: UInt64 = 0
         for item in self.items.values {
-            if case .deleted = item.state { trashBytes += item.bytes }
+            if case .deleted = item.state {
+                trashBytes += item.bytes
+                trashItems += item.weight
+            }
             // A purged folder is emptied incrementally, and its sums are never read.
             if case .purged = item.state { continue }
             guard let sums = item.sums else { continue }
@@ -64,7 +68,12 @@ struct DriveChecker {
             let bytes = below.reduce(0) { $0 + $1.bytes }
             let files = below.reduce(0) { $0 + ($1.sums?.files ?? 1) }
             let folders = below.reduce(0) { $0 + ($1.sums.map { $0.folders + 1 } ?? 0) }
-            guard (sums.bytes, sums.files, sums.folders) != (bytes, files, folders) else {
+            let weight = below.reduce(0) { $0 + $1.weight }
+            guard
+                (sums.bytes, sums.files, sums.folders, sums.weight) != (
+                    bytes, files, folders, weight
+                )
+            else {
                 continue
             }
             Issue.record("folder \(item.number) has wrong sums")
@@ -76,6 +85,7 @@ struct DriveChecker {
         let held = try self.rows(0x50).map { (upload: Upload) in
             try self.group.view.heldBytes(of: UploadName(bucket: self.drive, id: upload.id))
         }
+        try #require(row.historyItems == versions.reduce(trashItems) { $0 + $1.weight })
         try #require(row.trashBytes == trashBytes)
         try #require(row.versionBytes == versions.reduce(0) { $0 + $1.chargedBytes })
         // The owner's buckets also count as reserved bytes.

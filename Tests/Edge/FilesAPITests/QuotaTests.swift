@@ -54,6 +54,37 @@ import Testing
         }
     }
 
+    @Test func `the metadata of empty objects fills the quota of buckets and drive`() throws {
+        try APIClient.run(withSlotsFor: ["one"]) { ada, _ in
+            try await ada.call("PATCH", "/v1/users/ada", ["quota_bytes": .integer(1_000)])
+            #expect(try await ada.send("PUT", "/one").status == .ok)
+            let headers = [("Cache-Control", String(repeating: "a", count: 7 << 10))]
+            for index in 0..<125 {
+                try #require(try await ada.send("PUT", "/one/\(index)", headers).status == .ok)
+            }
+            try await ada.wait(.seconds(11))
+            for target in ["/one/more", "/ada/more", "/v1/content/ada/more"] {
+                let response = try await ada.send("PUT", target, body: [1])
+                #expect(response.status == .insufficientStorage)
+                #expect(response.text.contains("too many files"))
+            }
+            try await ada.call("DELETE", "/one/0")
+            #expect(try await ada.send("PUT", "/one/more", headers).status == .ok)
+        }
+    }
+
+    @Test func `a multipart upload replaces a file in a full drive`() throws {
+        try APIClient.run { ada, _ in
+            try await ada.call("PATCH", "/v1/users/ada", ["quota_bytes": .integer(1_000)])
+            try await ada.send("PUT", "/ada/a", body: Self.body(900))
+            let part = try await Self.multipart(ada, "/ada/a") + "&partNumber="
+            for (number, status) in [(1, Status.ok), (2, .ok), (3, .insufficientStorage)] {
+                let response = try await ada.send("PUT", part + "\(number)", body: Self.body(500))
+                #expect(response.status == status)
+            }
+        }
+    }
+
     @Test func `unfinished uploads count against the quota, but an uploader reserves none`() throws
     {
         try APIClient.run { ada, ben in

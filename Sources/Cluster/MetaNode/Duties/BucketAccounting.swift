@@ -45,15 +45,21 @@ struct BucketAccounting: LeaderDuty {
         let drive = try await cluster.ownDrive(of: owner, deadline: self.lead.now + Self.timeout)
         for usage in usages {
             let charged = drive?.buckets.sizeBytes(of: usage.bucket) ?? 0
+            let items = drive?.buckets.items(of: usage.bucket) ?? 0
             // Charge a bucket only while it has a limit, which keeps its row after deletion.
-            if drive != nil, usage.limitBytes != nil, charged != usage.sizeBytes {
+            if drive != nil, usage.limitBytes != nil,
+                (charged, items) != (usage.sizeBytes, usage.items)
+            {
                 _ = try await cluster.submit(
-                    ChargeBucket(usage.bucket, sizeBytes: usage.sizeBytes, to: owner),
+                    ChargeBucket(
+                        usage.bucket, sizeBytes: usage.sizeBytes, to: owner, items: usage.items),
                     deadline: self.lead.now + Self.timeout)
             }
             let limit = usage.isDeleted ? nil : drive?.limitBytes(for: usage.bucket)
-            guard limit != usage.limitBytes else { continue }
-            let set = SetBucketLimit(limit, of: usage.bucket, ownedBy: usage.owner)
+            let maxItems = drive?.maxItems(for: usage.bucket) ?? .max
+            guard limit != usage.limitBytes || maxItems != usage.maxItems else { continue }
+            let set = SetBucketLimit(
+                limit, of: usage.bucket, ownedBy: usage.owner, maxItems: maxItems)
             guard await self.lead.propose([AnyCommand(set)]) != nil else { return }
         }
     }

@@ -67,7 +67,9 @@ extension OpenEntry {
         _ action: AuditAction, by subject: Subject, item: ItemNumber? = nil, name: String,
         in drive: BucketName, count: UInt32 = 1, ordinal: UInt16 = 0, details: AuditDetails = [:]
     ) throws(StoreError) {
-        guard let origin = subject.origin else { return }
+        guard let origin = subject.origin,
+            try self.tree(of: drive)?.quota.admitsAudit(of: action) ?? true
+        else { return }
         let entry = AuditEntry(
             action, by: subject.user, from: origin, at: self.now, item: item, name: name,
             count: count, details: details)

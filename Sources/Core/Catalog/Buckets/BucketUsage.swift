@@ -16,6 +16,9 @@ import Wire
     /// The bucket's maximum size. It is `UInt64.max` without a quota, and `nil` if the owner has no
     /// drive to charge.
     package internal(set) var limitBytes: UInt64?
+    /// The `ItemQuota` weight of all versions, delete markers, open uploads and small parts.
+    package internal(set) var items: UInt64 = 0
+    package internal(set) var maxItems: UInt64 = .max
 
     /// The total size of all object versions and of the parts of open multipart uploads.
     package var sizeBytes: UInt64 { UInt64(clamping: self.balance) }

@@ -11,6 +11,8 @@ import Wire
     /// Replaces the bucket's previous charge.
     package let sizeBytes: UInt64
     @Label("to") package let owner: UserName
+    /// See `BucketUsage.items`.
+    package private(set) var items: UInt64 = 0
 
     package enum Outcome: UInt8, CommandOutcome {
         case bucketCharged = 236
@@ -26,10 +28,11 @@ import Wire
         guard try entry.tree(of: drive)?.owner == self.owner.owner else { return .noSuchDrive }
         var charges = try entry.view.bucketCharges(of: drive)
         charges.entries.removeAll { $0.bucket == self.bucket }
-        if self.sizeBytes > 0 {
+        if self.sizeBytes > 0 || self.items > 0 {
             guard charges.entries.count < BucketCharges.maxBuckets else { return .limitReached }
             let size = min(self.sizeBytes, BucketCharges.maxChargeBytes)
-            charges.entries.append(BucketCharges.Entry(bucket: self.bucket, sizeBytes: size))
+            charges.entries.append(
+                BucketCharges.Entry(bucket: self.bucket, sizeBytes: size, items: self.items))
         }
         try entry.quotas.set(charges, of: drive)
         return .bucketCharged
@@ -46,6 +49,7 @@ import Wire
     @Wire fileprivate struct Entry: WireMessage, Equatable {
         let bucket: BucketName
         let sizeBytes: UInt64
+        let items: UInt64
     }
 
     @Limit(Self.maxBuckets) fileprivate var entries: [Entry] = []
@@ -53,6 +57,11 @@ import Wire
     init() {}
 
     package var totalBytes: UInt64 { self.entries.reduce(0) { $0 &+ $1.sizeBytes } }
+    var totalItems: UInt64 { self.entries.reduce(0) { $0 &+ $1.items } }
+
+    package func items(of bucket: BucketName) -> UInt64 {
+        self.entries.first { $0.bucket == bucket }?.items ?? 0
+    }
 
     package func sizeBytes(of bucket: BucketName) -> UInt64 {
         self.entries.first { $0.bucket == bucket }?.sizeBytes ?? 0
@@ -60,12 +69,28 @@ import Wire
 }
 
 extension DriveUsage {
+    /// A bucket's settings and revoked URLs can take the space of this many items.
+    private static let itemsPerBucket: UInt64 = 100
+
+    /// The number of buckets that the owner may have, or `nil` without a quota.
+    package var maxBuckets: Int? {
+        self.row.maxItems.map { min(Int($0 / Self.itemsPerBucket), BucketCharges.maxBuckets) }
+    }
+
+    /// Returns the items left for one of the owner's buckets, or `UInt64.max` without a quota.
+    package func maxItems(for bucket: BucketName) -> UInt64 {
+        var others = self.row
+        others.bucketItems -= min(others.bucketItems, self.buckets.items(of: bucket))
+        return others.freeItems(beside: self.root)
+    }
+
     /// Returns the quota left for one of the owner's buckets, or `UInt64.max` without a quota.
     package func limitBytes(for bucket: BucketName) -> UInt64 {
         let charged = self.buckets.sizeBytes(of: bucket)
         var others = self.row
         others.reservedBytes = others.reservedBytes.adding(-Int64(clamping: charged))
         guard let free = others.freeBytes(beside: self.root) else { return .max }
-        return charged > 0 || self.buckets.entries.count < BucketCharges.maxBuckets ? free : 0
+        let isListed = self.buckets.entries.contains { $0.bucket == bucket }
+        return isListed || self.buckets.entries.count < BucketCharges.maxBuckets ? free : 0
     }
 }

@@ -13,6 +13,7 @@ import Wire
     @Limit(CatalogLimits.wrappedBytes) package let wrappedKey: [UInt8]
     /// See `BucketUsage.limitBytes`.
     package private(set) var limitBytes: UInt64?
+    package private(set) var maxItems: UInt64 = .max
 
     package enum Outcome: UInt8, CommandOutcome, SecretOutcome {
         case bucketCreated = 16
@@ -37,7 +38,9 @@ import Wire
             wrappedKey: self.wrappedKey)
         try entry.add(Tables.buckets[self.name], bucket)
         entry.quotas.set(
-            BucketUsage(bucket: self.name, owner: self.owner, limitBytes: self.limitBytes))
+            BucketUsage(
+                bucket: self.name, owner: self.owner, limitBytes: self.limitBytes,
+                maxItems: self.maxItems))
         entry.invalidate(.bucket(self.name))
         return .bucketCreated
     }

@@ -33,7 +33,7 @@ import Wire
         if usage.limitBytes == nil {
             entry.quotas.deleteUsage(of: self.name, ownedBy: bucket.owner)
         } else {
-            (usage.balance, usage.isDeleted) = (0, true)
+            (usage.balance, usage.items, usage.isDeleted) = (0, 0, true)
             entry.quotas.set(usage)
         }
         try entry.set(Tables.buckets[self.name], to: nil)

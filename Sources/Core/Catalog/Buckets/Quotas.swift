@@ -29,15 +29,33 @@ struct Quotas {
     }
 
     /// Adds bytes to a bucket's usage, or to a drive's reserved bytes.
-    func addUsage(_ bytes: Int64, to name: BucketName) throws(StoreError) {
-        guard bytes != 0, let bucket = try self.entry.anyBucket(name) else { return }
+    ///
+    /// - Parameters:
+    ///   - items: The weight to add to the bucket, or to the drive's auxiliary rows.
+    ///   - mayExceed: Whether a bucket takes the items even beyond its limit.
+    /// - Throws: `StoreError.aborted`, which rolls the command back, if the items don't fit.
+    func addUsage(
+        _ bytes: Int64, items: Int64 = 0, to name: BucketName, mayExceed: Bool = false
+    ) throws(StoreError) {
+        guard bytes != 0 || items != 0, let bucket = try self.entry.anyBucket(name) else { return }
         guard bucket.isDrive else {
             var usage = try self.entry.view.usage(of: name, ownedBy: bucket.owner)
             usage.balance &+= bytes
+            usage.items = usage.items.adding(items)
+            if items > 0, usage.items > usage.maxItems, !mayExceed { throw self.abort() }
             return self.set(usage)
         }
         guard let tree = try self.entry.tree(of: name) else { return }
         tree.drive.reservedBytes = tree.drive.reservedBytes.adding(bytes)
+        tree.drive.auxiliaryItems = tree.drive.auxiliaryItems.adding(items)
+        if items > 0, tree.drive.auxiliaryItems > tree.drive.maxItems ?? .max { throw self.abort() }
+    }
+
+    private func abort() -> StoreError {
+        let scoped = (self.entry.command as? any ScopedCommand)?.outcome(refusedFor: .limitReached)
+        // All other commands that add items have this outcome, under the same tag.
+        return self.entry.abort(
+            with: scoped.map { CommandResult($0) } ?? CommandResult(PutObject.Outcome.tooManyFiles))
     }
 
     func set(_ usage: BucketUsage) {
@@ -54,6 +72,7 @@ struct Quotas {
         guard charges != before else { return }
         try self.addUsage(
             Int64(clamping: charges.totalBytes) - Int64(clamping: before.totalBytes), to: drive)
+        try self.entry.tree(of: drive)?.drive.bucketItems = charges.totalItems
         try self.entry.set(Tables.charges[drive], to: charges == BucketCharges() ? nil : charges)
     }
 }

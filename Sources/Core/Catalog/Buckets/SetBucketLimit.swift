@@ -12,6 +12,7 @@ import Wire
     @Label("_") package let limitBytes: UInt64?
     @Label("of") package let bucket: BucketName
     @Label("ownedBy") package let owner: OwnerID
+    package private(set) var maxItems: UInt64 = .max
 
     package enum Outcome: UInt8, CommandOutcome {
         case bucketLimitSet = 235
@@ -28,7 +29,7 @@ import Wire
             return .noSuchBucket
         }
         var usage = try entry.view.usage(of: self.bucket, ownedBy: self.owner)
-        usage.limitBytes = self.limitBytes
+        (usage.limitBytes, usage.maxItems) = (self.limitBytes, self.maxItems)
         entry.quotas.set(usage)
         return .bucketLimitSet
     }

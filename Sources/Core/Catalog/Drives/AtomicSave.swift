@@ -47,7 +47,9 @@ struct AtomicSave {
         var target = place
         if let replaced = place.item {
             let kept = replaced.bytes.adding(isTemporary ? 0 : Int64(clamping: source.bytes))
-            guard try tree.allowance.admits(kept) else { throw DriveRefusal.trashFull }
+            guard try tree.allowance.admits(kept, items: replaced.weight) else {
+                throw DriveRefusal.trashFull
+            }
             try tree.allowance.evict(toFit: kept)
         } else {
             guard isTemporary, let original = try self.reclaim(place, for: source, by: subject)
@@ -122,7 +124,7 @@ struct AtomicSave {
                 original.updated == backup.time, original.updatedBy == subject.user,
                 let file = original.file,
                 try tree.allows(.editor, to: subject, on: place.folders),
-                try tree.allowance.admits(original.bytes),
+                try tree.allowance.admits(original.bytes, items: original.weight),
                 try tree.locks.view.rows(below: place.folders + [original]).isEmpty
             else { continue }
             try tree.detach(original, of: place.folders)

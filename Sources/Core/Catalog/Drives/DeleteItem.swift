@@ -84,7 +84,7 @@ extension DriveTree {
         deleted.placedChange = self.entry.version
         deleted.recordChange(self.entry.version)
         try self.write(deleted, from: item)
-        self.drive.trashBytes = self.drive.trashBytes.adding(Int64(clamping: item.bytes))
+        self.drive.addToTrash(FolderDelta(of: item, isAdded: true))
         return deleted
     }
 }

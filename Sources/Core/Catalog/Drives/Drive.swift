@@ -30,6 +30,18 @@ import Wire
     @Limit(Int(UInt16.max)) var uploadCount = 0
     /// When the latest `ExtendAllowance` expires, or `nil` if there was none.
     var allowanceExtendedUntil: Timestamp?
+    /// The weight of the trash and old versions. See `ItemQuota`.
+    package internal(set) var historyItems: UInt64 = 0
+    /// The weight of the owner's buckets, which share `maxItems` with the files.
+    var bucketItems: UInt64 = 0
+    /// The weight of links, unfinished uploads and small parts.
+    package internal(set) var auxiliaryItems: UInt64 = 0
+    package internal(set) var thumbnailBytes: UInt64 = 0
+    var changes = RowBudget()
+    var audited = RowBudget()
+
+    /// Thumbnails may use as much space as the quota, and at least this.
+    private static let minThumbnailBytes: UInt64 = 16 << 20
 
     init(quotaBytes: UInt64?) { self.quotaBytes = quotaBytes }
 
@@ -37,6 +49,27 @@ import Wire
     package func freeBytes(beside root: Item) -> UInt64? {
         let used = root.bytes.adding(Int64(clamping: self.reservedBytes))
         return self.quotaBytes.map { $0 - min($0, used) }
+    }
+
+    /// The limit on the weight of the files, or `nil` without a quota. History and auxiliary rows
+    /// may each have the same again.
+    var maxItems: UInt64? {
+        self.quotaBytes.map { max($0 / ItemQuota.bytesPerItem, ItemQuota.minItems) }
+    }
+
+    /// Returns the weight that can still be added, or `UInt64.max` without a quota.
+    func freeItems(beside root: Item) -> UInt64 {
+        let used = self.bucketItems.adding(Int64(clamping: root.sums?.weight ?? 0))
+        return self.maxItems.map { $0 - min($0, used) } ?? .max
+    }
+
+    var hasSpaceForThumbnails: Bool {
+        self.thumbnailBytes < max(self.quotaBytes ?? .max, Self.minThumbnailBytes)
+    }
+
+    mutating func addToTrash(_ delta: FolderDelta) {
+        self.trashBytes = self.trashBytes.adding(delta.bytes)
+        self.historyItems = self.historyItems.adding(delta.weight)
     }
 
     /// The total size of the trash and old versions.

@@ -24,6 +24,16 @@ import Wire
     package let role: DriveRole
     package let buckets: BucketCharges
 
+    /// The unused quota, or `nil` if it is unlimited.
+    package var freeBytes: UInt64? { self.row.freeBytes(beside: self.root) }
+
+    /// Returns what all unfinished uploads may hold if one replaces a file of `sizeBytes`.
+    package func creditBytes(replacing sizeBytes: UInt64) -> UInt64 {
+        let used = self.root.bytes.adding(Int64(clamping: self.buckets.totalBytes))
+        return (self.row.quotaBytes ?? .max).adding(-Int64(clamping: used)).adding(
+            Int64(clamping: sizeBytes))
+    }
+
     /// The quota reserved by unfinished uploads, in bytes.
     package var uploadBytes: UInt64 {
         self.row.reservedBytes.adding(-Int64(clamping: self.buckets.totalBytes))

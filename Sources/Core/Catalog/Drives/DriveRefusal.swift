@@ -42,6 +42,10 @@ package enum DriveRefusal: UInt8, Error, CaseIterable, WireMessage {
     case contentMismatch = 226
     /// A file's media type exceeds `CatalogLimits.mediaTypeBytes`.
     case mediaTypeTooLong = 227
+    /// The drive, bucket or link has as many items as the `ItemQuota` allows.
+    case tooManyFiles = 238
+    /// The drive or link has used up the changes that the `ItemQuota` allows for now.
+    case changeQuotaExceeded = 239
 }
 
 extension DriveRefusal: CustomStringConvertible {
@@ -58,6 +62,12 @@ extension DriveRefusal: CustomStringConvertible {
         case .insideItself: "You can't move or copy a folder into itself"
         case .quotaExceeded:
             "This drive is out of space. Delete some files, or ask an administrator for more space"
+        case .tooManyFiles:
+            "There are too many files and folders for this quota. Delete some, or ask an "
+                + "administrator for more space"
+        case .changeQuotaExceeded:
+            "There have been too many changes for this quota. Try again tomorrow, or ask an "
+                + "administrator for more space"
         case .isRoot: "You can't move or delete the drive itself"
         case .notDeleted: "Only items in the trash can be permanently deleted"
         case .noSuchUpload: "This upload has expired or was canceled. Upload the file again"

@@ -60,6 +60,7 @@ package final class DriveTree {
         DriveView(self.entry.view, self.name, self.folders, self.grants, ownedBy: self.owner)
     }
     var allowance: HistoryAllowance { HistoryAllowance(tree: self) }
+    var quota: ItemQuota { ItemQuota(tree: self) }
     var atomicSave: AtomicSave { AtomicSave(tree: self) }
     var claims: DriveClaims { DriveClaims(tree: self) }
     var locks: DriveLocks { DriveLocks(tree: self) }
@@ -163,10 +164,13 @@ package final class DriveTree {
     /// Writes an item's row and its index entries.
     ///
     /// - Throws: `StoreError.aborted`, which rolls the command back, if the write violates
-    ///   `WriteRules`.
+    ///   `WriteRules` or exceeds the `ItemQuota`.
     func write(_ item: Item, from before: Item? = nil) throws(StoreError) {
         if let violation = try WriteRules(tree: self).violation(writing: item, over: before) {
             throw self.abort(violation)
+        }
+        if let excess = try self.quota.charge(writing: item, over: before) {
+            throw self.abort(excess)
         }
         self.newChange = self.entry.version
         self.replace(before, with: item)
@@ -258,7 +262,7 @@ package final class DriveTree {
         change(&item)
         item.markUpdated(by: target.subject.user, self.entry)
         try self.write(item, from: target.item)
-        let folders = self.propagate(target.path.folders, FolderDelta())
+        let folders = self.propagate(target.path.folders, FolderDelta(from: target.item, to: item))
         return try self.report(
             item, in: folders, for: target.subject, as: .changed, [.changed: aspect])
     }
@@ -314,10 +318,10 @@ package final class DriveTree {
         try self.locks.itemWillLeave(item, folders)
         let difference = FolderDelta(of: item, isAdded: false)
         if !item.isPresent {
-            self.drive.trashBytes = self.drive.trashBytes.adding(-Int64(clamping: item.bytes))
+            self.drive.addToTrash(difference)
         } else if let top = folders.lastIndex(where: { !$0.isPresent }) {
             // A deleted folder no longer counts towards its own ancestors.
-            self.drive.trashBytes = self.drive.trashBytes.adding(-Int64(clamping: item.bytes))
+            self.drive.addToTrash(difference)
             self.propagate(folders[top...], difference)
         } else {
             self.propagate(folders, difference)
@@ -337,7 +341,7 @@ package final class DriveTree {
             file: file, updatedBy: item.author, replaced: self.entry.now,
             replacedChange: self.entry.version,
             sharedBytes: sharedBytes)
-        try self.allowance.evict(toFit: version.chargedBytes)
+        try self.allowance.evict(toFit: version.chargedBytes, items: item.weight)
         try self.allowance.add(version, of: item.number)
     }
 
@@ -356,9 +360,15 @@ package final class DriveTree {
         let sum = root.bytes.adding(Int64(clamping: size)).adding(-Int64(clamping: replaced))
             .adding(Int64(clamping: self.drive.reservedBytes)).adding(-Int64(clamping: reserved))
         if size > replaced, sum > quota { throw DriveRefusal.quotaExceeded }
+        // `write` would refuse too, but by rolling back a whole batch, or after an upload.
+        if place.missing.count > self.drive.freeItems(beside: root) {
+            throw DriveRefusal.tooManyFiles
+        }
         // The replaced content becomes an old version, which must fit too.
         let charge = HistoryAllowance.charge(for: replaced, sharedBytes: sharedBytes)
-        guard try self.allowance.admits(charge) else { throw DriveRefusal.trashFull }
+        guard try self.allowance.admits(charge, items: place.item?.weight ?? 0) else {
+            throw DriveRefusal.trashFull
+        }
     }
 
     /// Permanently deletes an item. What exceeds one command's budget is left to the expiry queue.
@@ -375,9 +385,7 @@ package final class DriveTree {
     @discardableResult
     func markPurged(_ item: Item) -> Item {
         if case .purged = item.state { return item }
-        if !item.isPresent {
-            self.drive.trashBytes = self.drive.trashBytes.adding(-Int64(clamping: item.bytes))
-        }
+        if !item.isPresent { self.drive.addToTrash(FolderDelta(of: item, isAdded: false)) }
         var purged = item
         purged.state = .purged(at: self.entry.now)
         self.replace(item, with: purged)

@@ -22,6 +22,7 @@ import Wire
     /// The maximum number of `readers`. Any others lose access to the version in a move.
     static let maxReaders = 32
 
+    package var weight: UInt64 { self.file.head.attributes.weight() }
     var isShortLived: Bool { self.file.isShortLived(at: self.replaced) }
 
     /// The estimated number of rows that deleting the version touches, including those of its

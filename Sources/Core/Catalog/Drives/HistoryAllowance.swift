@@ -2,7 +2,8 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// Keeps a drive's history (trash and old versions) within its allowance, which equals the quota.
+/// Keeps a drive's history (trash and old versions) within its allowance, which equals the quota,
+/// both in bytes and in items.
 ///
 /// Short-lived versions are evicted first, oldest first. Trash and all other versions follow, but
 /// only after `minRetention`, so that a flood of saves can't push out a good copy.
@@ -20,11 +21,14 @@ struct HistoryAllowance {
     let tree: DriveTree
 
     /// The allowance, or `nil` if it is unlimited. `ExtendAllowance` doubles it for a while.
-    private var limitBytes: UInt64? {
+    private var limit: (bytes: UInt64, items: UInt64)? {
+        guard let bytes = self.tree.drive.quotaBytes, let items = self.tree.drive.maxItems else {
+            return nil
+        }
         let until = self.tree.drive.allowanceExtendedUntil
         let span = until.map { Lifespan(until: $0, for: ExtendAllowance.duration) }
         let isExtended = span.map { !self.tree.entry.clock.hasEnded($0) } ?? false
-        return self.tree.drive.quotaBytes.map { isExtended ? $0.adding(Int64(clamping: $0)) : $0 }
+        return isExtended ? (bytes.adding(Int64(clamping: bytes)), 2 * items) : (bytes, items)
     }
 
     /// Returns what a version of `sizeBytes` is charged. Even one that shares all its chunks costs
@@ -37,19 +41,20 @@ struct HistoryAllowance {
     ///
     /// If one entry's budget doesn't suffice to find out, the bytes are accepted provisionally, up
     /// to twice the allowance.
-    func admits(_ bytes: UInt64) throws(StoreError) -> Bool {
+    func admits(_ bytes: UInt64, items: UInt64 = 0) throws(StoreError) -> Bool {
         let used = self.tree.drive.historyBytes
-        guard let limit = self.limitBytes, let plan = try self.plan(adding: bytes) else {
+        guard let limit = self.limit, let plan = try self.plan(adding: bytes, items) else {
             return true
         }
         // After the quota is lowered, a single file may exceed it. It can still be replaced.
-        if plan.missingBytes == 0 || plan.freedBytes >= used { return true }
-        return plan.rowsLeft <= 0 && used / 2 <= limit
+        if plan.missingBytes == 0 || plan.freedBytes >= used, plan.missingItems == 0 { return true }
+        return plan.rowsLeft <= 0 && used / 2 <= limit.bytes
+            && self.tree.drive.historyItems / 2 <= limit.items
     }
 
     /// Evicts unprotected history until another `bytes` fit into the allowance.
-    func evict(toFit bytes: UInt64) throws(StoreError) {
-        guard let plan = try self.plan(adding: bytes) else { return }
+    func evict(toFit bytes: UInt64, items: UInt64 = 0) throws(StoreError) {
+        guard let plan = try self.plan(adding: bytes, items) else { return }
         self.tree.evictionRowsLeft = plan.rowsLeft
         for key in plan.versions { try self.deleteVersion(at: key) }
         for item in plan.trash { self.tree.markPurged(item) }
@@ -59,7 +64,7 @@ struct HistoryAllowance {
     func add(_ version: FileVersion, of item: ItemNumber) throws(StoreError) {
         let (tree, head) = (self.tree, version.file.head)
         let key = Tables.fileVersions[tree.name, item, head.version]
-        self.recharge(from: 0, to: version.chargedBytes)
+        self.recharge(from: 0, to: version.chargedBytes, items: Int64(version.weight))
         try tree.entry.add(key, version)
         let indexKey = Tables.history[tree.name, version.replaced, key.name].bytes
         if KeyOrder.precedes(indexKey, tree.drive.evictionCursor) {
@@ -75,7 +80,7 @@ struct HistoryAllowance {
         let entry = self.tree.entry
         guard let version = try entry.view.get(key) else { return }
         let head = version.file.head
-        self.recharge(from: version.chargedBytes, to: 0)
+        self.recharge(from: version.chargedBytes, to: 0, items: -Int64(version.weight))
         try entry.manifests.releaseManifest(of: head, in: self.tree.name)
         try entry.set(key, to: nil)
         entry.invalidateAccess(to: self.tree.name)
@@ -91,7 +96,8 @@ struct HistoryAllowance {
         entry.put(row.key, older)
     }
 
-    private func recharge(from old: UInt64, to new: UInt64) {
+    private func recharge(from old: UInt64, to new: UInt64, items: Int64 = 0) {
+        self.tree.drive.historyItems = self.tree.drive.historyItems.adding(items)
         let growth = Int64(clamping: new) - Int64(clamping: old)
         self.tree.drive.versionBytes = self.tree.drive.versionBytes.adding(growth)
     }
@@ -99,6 +105,7 @@ struct HistoryAllowance {
     private struct Plan {
         /// The bytes that still have to be freed after this plan's evictions.
         var missingBytes: UInt64
+        var missingItems: UInt64
         var freedBytes: UInt64 = 0
         /// The entry's remaining row budget after the plan is carried out.
         var rowsLeft: Int
@@ -106,19 +113,20 @@ struct HistoryAllowance {
         var versions: [RowKey<FileVersion>] = []
         var trash: [Item] = []
 
-        var isOpen: Bool { self.missingBytes > 0 && self.rowsLeft > 0 }
+        var isOpen: Bool { (self.missingBytes > 0 || self.missingItems > 0) && self.rowsLeft > 0 }
 
         mutating func add(_ version: FileVersion, at key: RowKey<FileVersion>) {
             self.versions.append(key)
-            self.free(version.chargedBytes, rows: version.rowsToDelete)
+            self.free(version.chargedBytes, version.weight, rows: version.rowsToDelete)
         }
 
         mutating func add(_ item: Item) {
             self.trash.append(item)
-            self.free(item.bytes, rows: 8)
+            self.free(item.bytes, item.weight, rows: 8)
         }
 
-        private mutating func free(_ bytes: UInt64, rows: Int) {
+        private mutating func free(_ bytes: UInt64, _ items: UInt64, rows: Int) {
+            self.missingItems -= min(self.missingItems, items)
             self.missingBytes -= min(self.missingBytes, bytes)
             self.freedBytes = self.freedBytes.adding(Int64(clamping: bytes))
             self.rowsLeft -= rows
@@ -126,10 +134,13 @@ struct HistoryAllowance {
     }
 
     /// Chooses what to evict. Returns `nil` if `bytes` already fit.
-    private func plan(adding bytes: UInt64) throws(StoreError) -> Plan? {
+    private func plan(adding bytes: UInt64, _ items: UInt64) throws(StoreError) -> Plan? {
         let needed = self.tree.drive.historyBytes.adding(Int64(clamping: bytes))
-        guard let limit = self.limitBytes, needed > limit else { return nil }
-        var plan = Plan(missingBytes: needed - limit, rowsLeft: self.tree.evictionRowsLeft)
+        let weight = self.tree.drive.historyItems.adding(Int64(clamping: items))
+        guard let limit, needed > limit.bytes || weight > limit.items else { return nil }
+        var plan = Plan(
+            missingBytes: needed - min(needed, limit.bytes),
+            missingItems: weight - min(weight, limit.items), rowsLeft: self.tree.evictionRowsLeft)
         try self.addShortLivedVersions(to: &plan)
         try self.addUnprotectedRows(to: &plan)
         return plan

@@ -34,6 +34,7 @@ import Wire
         guard try tree.entry.view.get(key) == nil else { throw DriveRefusal.nameTaken }
         let needed = tree.drive.historyBytes.adding(Int64(clamping: size))
         if needed > tree.drive.quotaBytes ?? .max { throw DriveRefusal.trashFull }
+        if tree.drive.historyItems >= tree.drive.maxItems ?? .max { throw DriveRefusal.trashFull }
     }
 
     /// Adds the version, leaving the file's current content unchanged.

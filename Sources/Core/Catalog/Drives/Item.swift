@@ -95,6 +95,15 @@ import Wire
         }
     }
 
+    /// What the item and its descendants count in the `ItemQuota`.
+    package var weight: UInt64 {
+        switch self.content {
+        case .folder(let sums):
+            sums.weight &+ ItemQuota.weight(metadataBytes: self.properties.count)
+        case .file(let file): file.head.attributes.weight()
+        }
+    }
+
     package var file: StoredFile? {
         if case .file(let file) = self.content { file } else { nil }
     }
@@ -139,6 +148,8 @@ import Wire
     /// Whether the folder was created only because an S3 key contained its name. S3 has no folders,
     /// so it is deleted along with its last file.
     let isImplicit: Bool
+    /// See `ItemQuota`.
+    package internal(set) var weight: UInt64 = 0
 
     /// The number of folder levels below this one.
     var height: Int { self.heights.count }
@@ -152,6 +163,7 @@ import Wire
         self.bytes = self.bytes.adding(difference.bytes)
         self.files = self.files.adding(difference.files)
         self.folders = self.folders.adding(difference.folders)
+        self.weight = self.weight.adding(difference.weight)
         guard difference.heightBefore != difference.height else { return }
         self.count(height: difference.heightBefore, isAdded: false)
         self.count(height: difference.height, isAdded: true)
@@ -171,6 +183,7 @@ struct FolderDelta {
     var bytes: Int64 = 0
     var files: Int64 = 0
     var folders: Int64 = 0
+    var weight: Int64 = 0
     /// The previous height of the direct subfolder that changed, or 0 if there was none.
     var heightBefore = 0
     var height = 0
@@ -181,12 +194,14 @@ struct FolderDelta {
         self.bytes = sign * Int64(clamping: item.bytes)
         self.files = sign * Int64(clamping: item.sums?.files ?? 1)
         self.folders = sign * (item.sums.map { Int64(clamping: $0.folders) + 1 } ?? 0)
+        self.weight = sign * Int64(clamping: item.weight)
         if isAdded { self.height = item.height } else { self.heightBefore = item.height }
     }
 
-    /// Creates the delta for a change in a file's size.
-    init(from before: UInt64, to bytes: UInt64) {
-        self.bytes = Int64(clamping: bytes) - Int64(clamping: before)
+    /// Creates the delta for an item that changes in place.
+    init(from before: Item, to item: Item) {
+        self.bytes = Int64(clamping: item.bytes) - Int64(clamping: before.bytes)
+        self.weight = Int64(clamping: item.weight) - Int64(clamping: before.weight)
     }
 
     /// Creates an empty delta, which only advances the change numbers.

@@ -195,7 +195,7 @@ extension DriveTree {
             item.content = .file(file)
             item.markUpdated(by: subject.user, self.entry)
             try self.write(item, from: before)
-            self.propagate(found.folders, FolderDelta(from: before.bytes, to: item.bytes))
+            self.propagate(found.folders, FolderDelta(from: before, to: item))
             return try self.report(item, in: found.folders, for: subject, as: .changed)
         }
         if number == nil, mayBeAtomicSave,

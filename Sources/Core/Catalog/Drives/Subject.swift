@@ -16,6 +16,8 @@ import Wire
     @Limit(CatalogLimits.lockTokensPerRequest) package var lockTokens: [LockToken] = []
     /// The token with which a sync client lets a later `FenceWriter` cancel the request.
     package var fencingToken: FencingToken?
+    /// The share link through which the request came, if any.
+    package var link: TokenHash?
 }
 
 /// A user's role in a team. It applies to the drives that the team owns. Items shared with the team

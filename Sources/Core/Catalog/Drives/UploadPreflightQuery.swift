@@ -40,6 +40,10 @@ import Wire
         guard let quota = row.quotaBytes, let root = found.items.first else {
             return UploadPreflight(refusal: nil)
         }
+        let added = isEditor ? found.missing.count : 1
+        if self.precondition != nil, added > row.freeItems(beside: root) {
+            return UploadPreflight(refusal: .tooManyFiles)
+        }
         let used = root.bytes.adding(Int64(clamping: row.reservedBytes))
         let replaced = isEditor ? found.item?.bytes ?? 0 : 0
         let sum = used.adding(Int64(clamping: self.sizeBytes)).adding(-Int64(clamping: replaced))

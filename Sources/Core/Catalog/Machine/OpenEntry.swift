@@ -92,8 +92,8 @@ package final class OpenEntry {
     // The per-domain writers. Each may call only those listed before it.
 
     var chunks: Chunks { Chunks(entry: self) }
-    var manifests: Manifests { Manifests(entry: self) }
     var quotas: Quotas { Quotas(entry: self) }
+    var manifests: Manifests { Manifests(entry: self) }
     var objects: Objects { Objects(entry: self) }
     var uploads: Uploads { Uploads(entry: self) }
     var secrets: Secrets { Secrets(entry: self) }

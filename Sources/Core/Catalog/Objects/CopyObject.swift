@@ -20,6 +20,7 @@ import Wire
     @Wire package enum Outcome: CommandOutcome, ConditionalOutcome {
         @Tag(22) case stored(VersionID, at: Timestamp)
         @Tag(21) case noSuchBucket
+        @Tag(238) case tooManyFiles
         @Tag(237) case quotaExceeded
         /// The source version no longer exists.
         @Tag(25) case sourceChanged

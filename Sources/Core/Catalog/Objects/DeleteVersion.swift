@@ -25,7 +25,7 @@ import Wire
         let current = try entry.view.head(key, in: name)
         if let current, VersionName(of: current.version) == self.version {
             entry.delete(Tables.heads[name, key.utf8])
-            try objects.release(current, in: name)
+            try objects.release(current, of: key, in: name)
             try objects.restoreLatest(of: key, in: name, olderThan: current.version)
             entry.invalidate(.object(name, key))
             return .versionDeleted(wasMarker: false)

@@ -14,6 +14,15 @@ import Wire
         self.contentType?.utf8.count ?? 0 <= CatalogLimits.mediaTypeBytes
     }
 
+    /// Returns the `ItemQuota` weight of a row with these attributes, and an object's key.
+    func weight(with key: ObjectKey? = nil) -> UInt64 {
+        let all = self.headers + self.metadata
+        let textBytes = (self.contentType?.utf8.count ?? 0) + (key?.utf8.count ?? 0)
+        // Each name and value is stored with its length.
+        return ItemQuota.weight(
+            metadataBytes: textBytes + ObjectHeader.sizeBytes(of: all) + 8 * all.count)
+    }
+
     private var isWellFormed: Bool {
         ObjectHeader.sizeBytes(of: self.headers) <= CatalogLimits.storedHeadersBytes
             && ObjectHeader.sizeBytes(of: self.metadata) <= CatalogLimits.userMetadataBytes

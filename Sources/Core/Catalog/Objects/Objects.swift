@@ -25,16 +25,19 @@ struct Objects {
     }
 
     /// Releases a deleted version's data and quota.
-    func release(_ head: ObjectHead, in bucket: BucketName) throws(StoreError) {
+    func release(_ head: ObjectHead, of key: ObjectKey, in bucket: BucketName) throws(StoreError) {
         try self.entry.manifests.releaseManifest(of: head, in: bucket)
-        try self.entry.quotas.addUsage(-Int64(clamping: head.size), to: bucket)
+        try self.entry.quotas.addUsage(
+            -Int64(clamping: head.size), items: -Int64(head.attributes.weight(with: key)),
+            to: bucket)
     }
 
     /// Stores a new version as the object's current one.
     func makeCurrent(_ head: ObjectHead, of key: ObjectKey, in bucket: BucketName)
         throws(StoreError)
     {
-        try self.entry.quotas.addUsage(Int64(clamping: head.size), to: bucket)
+        try self.entry.quotas.addUsage(
+            Int64(clamping: head.size), items: Int64(head.attributes.weight(with: key)), to: bucket)
         self.entry.put(Tables.heads[bucket, key.utf8], head)
         self.entry.invalidate(.object(bucket, key))
     }
@@ -50,7 +53,7 @@ struct Objects {
             if Self.isKept(current, in: bucket) {
                 self.keep(.object(current), of: key, in: bucket.name)
             } else {
-                try self.release(current, in: bucket.name)
+                try self.release(current, of: key, in: bucket.name)
             }
         }
         guard bucket.versioning == .suspended,
@@ -79,7 +82,9 @@ struct Objects {
     ) throws(StoreError) {
         self.deleteRows(of: version.id, of: key, in: bucket)
         if case .object(let head) = version {
-            try self.release(head, in: bucket)
+            try self.release(head, of: key, in: bucket)
+        } else {
+            try self.entry.quotas.addUsage(0, items: -1, to: bucket)
         }
     }
 

@@ -22,6 +22,7 @@ import Wire
     @Wire package enum Outcome: CommandOutcome, ConditionalOutcome {
         @Tag(22) case stored(VersionID, at: Timestamp)
         @Tag(21) case noSuchBucket
+        @Tag(238) case tooManyFiles
         @Tag(237) case quotaExceeded
         /// The bucket was deleted and recreated with a different key after the data was encrypted.
         @Tag(30) case bucketReplaced

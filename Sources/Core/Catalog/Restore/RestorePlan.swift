@@ -73,6 +73,7 @@ package struct RestorePlan: Sendable {
             var drive = try Drive(decoding: value)
             let charged = self.survey.chargedBytes[try Tables.drives.fields(ofKey: name.key)] ?? 0
             drive.reservedBytes -= min(drive.reservedBytes, charged)
+            drive.bucketItems = 0
             return drive.encoded
         case Tables.manifests.section:
             return try ManifestRow(decoding: value).withoutHolders.encoded

@@ -29,6 +29,9 @@ import Wire
     @Limit(Self.maxSecretBytes) package internal(set) var encryptedSecret: [UInt8] = []
     /// The heading of a file request, or empty. Unlike the label, visitors see it.
     @Limit(CatalogLimits.userLabelBytes) package internal(set) var title = ""
+    /// What visitors have used of the drive's `ItemQuota`.
+    package internal(set) var addedItems: UInt64 = 0
+    package internal(set) var changes = RowBudget()
 
     /// The subject under which requests through the link are authorized.
     package var subject: Subject {
@@ -54,6 +57,7 @@ extension ShareLink {
         for link in links {
             try entry.set(Tables.links[link.item.drive.slot, link.token.sha256], to: nil)
             try link.abortUploads(in: entry)
+            try entry.quotas.addUsage(0, items: -1, to: link.item.drive)
         }
     }
 
@@ -104,6 +108,7 @@ extension ShareLink {
         link.options = self.options
         link.encryptedSecret = self.encryptedSecret
         link.title = self.title
+        try entry.quotas.addUsage(0, items: 1, to: self.drive)
         try entry.set(Tables.links[self.drive.slot, self.token.sha256], to: link)
         return try tree.report(
             target, as: .linkCreated,

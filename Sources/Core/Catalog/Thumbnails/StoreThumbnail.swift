@@ -19,7 +19,7 @@ import Wire
         case thumbnailStored = 200
         /// The file or its drive has been deleted.
         case fileGone = 201
-        /// The thumbnails aren't in chunks, or a chunk is already marked for deletion.
+        /// The thumbnails exceed the quota or aren't in chunks, or a chunk is marked for deletion.
         case thumbnailUnusable = 132
     }
 
@@ -37,8 +37,10 @@ import Wire
         var head: ObjectHead?
         if let thumbnail {
             guard !thumbnail.content.manifest.isInline,
+                let tree = try entry.tree(of: self.drive), tree.drive.hasSpaceForThumbnails,
                 try entry.chunks.markedChunk(in: thumbnail.content, of: self.drive.slot) == nil
             else { return .thumbnailUnusable }
+            tree.drive.thumbnailBytes &+= thumbnail.size
             let id = ManifestID(entry.version)
             try entry.manifests.add(thumbnail.content, as: id, in: self.drive)
             head = ObjectHead(

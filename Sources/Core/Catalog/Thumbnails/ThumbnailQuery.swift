@@ -17,6 +17,7 @@ import Wire
         let target = try drive.require(self.path, for: self.subject, trash: .visible)
         let file = try drive.requireFile(of: target, version: self.version)
         guard let row = try view.thumbnails(of: file.head.manifest, in: self.drive) else {
+            guard try drive.row()?.hasSpaceForThumbnails == true else { return .unsupported }
             return .missing(try FoundObject(file.head, in: self.drive, withManifest: true, view))
         }
         guard let all = row.head,
@@ -34,7 +35,7 @@ import Wire
 /// The result of a `ThumbnailQuery`.
 @Wire package enum FoundThumbnail: WireMessage, Equatable {
     @Tag(1) case stored(FoundObject)
-    /// The file can't be decoded.
+    /// The file can't be decoded, or the drive has no space for more thumbnails.
     @Tag(2) case unsupported
     /// No thumbnail has been generated yet. Carries the file's content, to generate one from.
     @Tag(3) case missing(FoundObject)

@@ -46,6 +46,9 @@ extension Manifests {
             let row = try self.entry.view.get(key)
         else { return }
         self.entry.delete(key)
-        if let head = row.head { try self.releaseManifest(of: head, in: bucket) }
+        guard let head = row.head else { return }
+        try self.releaseManifest(of: head, in: bucket)
+        guard let tree = try self.entry.tree(of: bucket) else { return }
+        tree.drive.thumbnailBytes -= min(tree.drive.thumbnailBytes, head.size)
     }
 }

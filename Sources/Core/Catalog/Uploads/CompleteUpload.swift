@@ -29,6 +29,7 @@ import Wire
     @Wire package enum Outcome: CommandOutcome, ConditionalOutcome {
         @Tag(22) case stored(VersionID, at: Timestamp)
         @Tag(21) case noSuchBucket
+        @Tag(238) case tooManyFiles
         @Tag(237) case quotaExceeded
         /// The upload doesn't exist, was aborted, was completed more than
         /// `CatalogLimits.completedUploadLifetime` ago, or belongs to another key.

@@ -20,6 +20,7 @@ import Wire
     @Wire package enum Outcome: CommandOutcome {
         @Tag(40) case uploadOpened(UploadID)
         @Tag(21) case noSuchBucket
+        @Tag(238) case tooManyFiles
         /// The bucket was deleted and recreated with a different key.
         @Tag(30) case bucketReplaced
     }

@@ -23,6 +23,7 @@ import Wire
     @Wire package enum Outcome: CommandOutcome {
         @Tag(42) case partStored(revision: UInt64, at: Timestamp)
         @Tag(21) case noSuchBucket
+        @Tag(238) case tooManyFiles
         @Tag(237) case quotaExceeded
         /// The upload or the nested upload isn't open, or the nested upload isn't implicit.
         @Tag(41) case noSuchUpload
@@ -122,6 +123,7 @@ import Wire
         let part = ManifestPart(
             number: self.number, size: self.size, etag: self.etag, sha256: self.sha256,
             checksums: self.checksums, modified: entry.now, content: content, label: self.label)
+        try entry.quotas.addUsage(0, items: part.weight - (replaced?.weight ?? 0), to: bucket)
         entry.put(key, part)
         if let replaced { try entry.manifests.release(replaced.content, in: bucket) }
     }

@@ -51,6 +51,16 @@ package struct UploadID: RawRepresentable, Hashable, Comparable, WireMessage,
     package let isImplicit: Bool
 }
 
+extension Upload {
+    /// See `ItemQuota`. An implicit upload ends with its request.
+    var weight: Int64 { self.isImplicit ? 0 : Int64(self.attributes.weight(with: self.key)) }
+}
+
+extension ManifestPart {
+    /// See `ItemQuota`. The first part is paid for by its file, and others by their size.
+    var weight: Int64 { self.number != .min && self.size < ItemQuota.bytesPerItem ? 1 : 0 }
+}
+
 /// The mutable state of an upload.
 @Wire package struct UploadProgress: WireMessage, Equatable {
     /// Increases with each part that is stored or replaced. `CompleteUpload` must pass the current

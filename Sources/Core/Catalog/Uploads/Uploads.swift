@@ -16,7 +16,8 @@ struct Uploads {
         self.entry.put(Tables.uploads[name.bucket, name.id], upload)
         let progress = UploadProgress(revision: 0, touched: now, heldBytes: reservedBytes)
         self.setProgress(of: name, progress)
-        try self.entry.quotas.addUsage(Int64(clamping: reservedBytes), to: bucket)
+        try self.entry.quotas.addUsage(
+            Int64(clamping: reservedBytes), items: upload.weight, to: bucket)
         self.entry.put(Tables.uploadsByAge[now, name.bucket, name.id])
     }
 
@@ -31,8 +32,9 @@ struct Uploads {
     /// ignored: they must not crash every replica at the same entry.
     func deleteRows(of name: UploadName) throws(StoreError) {
         let held = try self.entry.view.heldBytes(of: name)
-        try self.entry.quotas.addUsage(-Int64(clamping: held), to: name.bucket)
         let upload = try self.entry.view.upload(name)
+        try self.entry.quotas.addUsage(
+            -Int64(clamping: held), items: -(upload?.weight ?? 0), to: name.bucket)
         self.entry.delete(Tables.uploads[name.bucket, name.id])
         try self.entry.set(Tables.uploadProgress[name.bucket, name.id], to: nil)
         if let upload, !upload.isImplicit {

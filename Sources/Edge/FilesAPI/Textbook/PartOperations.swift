@@ -30,8 +30,12 @@ enum PartOperations {
     /// `POST /api/initiate-upload {fileName}`.
     static func begin(_ request: FilesRequest) async throws {
         let (user, file) = (try request.user, try self.file(try await request.document()))
+        // An upload that is opened on the file that it replaces may use that file's quota.
+        let query = ItemQuery(file.path, in: user.drive, for: try request.subject)
+        let old = try await request.drives.objects.metadata.query(query, deadline: request.deadline)
+        let path = old.found?.item.file == nil ? ItemPath() : file.path
         let id = try await FileUploads(request.drives).open(
-            FileUpload.Plan(label: file.name), to: ItemPath(), in: user.drive, by: request.subject,
+            FileUpload.Plan(label: file.name), to: path, in: user.drive, by: request.subject,
             createsParents: false, deadline: request.deadline
         ).id
         await request.respond(.ok, .object([Member("uploadId", .text(id.description))]))

@@ -124,13 +124,15 @@ package struct Buckets: Sendable {
     /// - Throws: `.bucketTaken` if another owner has the name, or `.unavailable` if the group has
     ///   reached its bucket limit.
     package func createBucket(
-        _ name: BucketName, owner: OwnerID, limitBytes: UInt64? = nil, deadline: Instant
+        _ name: BucketName, owner: OwnerID, chargedTo drive: DriveUsage? = nil, deadline: Instant
     ) async throws -> BucketCreation {
         for _ in 0..<Self.bucketKeyAttempts {
             let wrapped = try await self.metadata.cluster.generateBucketKey(
                 for: name, deadline: deadline)
             let create = CreateBucket(
-                name: name, owner: owner, wrappedKey: wrapped.bytes, limitBytes: limitBytes)
+                name: name, owner: owner, wrappedKey: wrapped.bytes,
+                limitBytes: drive?.limitBytes(for: name),
+                maxItems: drive?.maxItems(for: name) ?? .max)
             switch try await self.metadata.submit(create, deadline: deadline) {
             case .bucketCreated: return .created
             case .bucketAlreadyOwned: return .alreadyOwned

@@ -22,6 +22,7 @@ extension BodyWriter {
     ) async throws -> UploadID {
         switch try await self.metadata.submit(open, deadline: deadline) {
         case .uploadOpened(let id): return id
+        case .tooManyFiles: throw AccessError.tooManyFiles
         case .noSuchBucket: throw AccessError.noSuchBucket(open.bucket)
         case .bucketReplaced: throw self.buckets.bucketReplaced(bucket)
         }

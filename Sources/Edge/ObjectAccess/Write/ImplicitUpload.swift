@@ -48,6 +48,7 @@ package struct ImplicitUpload: Sendable {
         case .partStored(let revision, _): self.revision = revision
         case .noSuchBucket: throw AccessError.noSuchBucket(self.name.bucket)
         case .quotaExceeded: throw AccessError.quotaExceeded
+        case .tooManyFiles: throw AccessError.tooManyFiles
         case .chunkMarkedForDeletion: throw writer.lateCommit()
         case .noSuchUpload, .bucketReplaced:
             throw AccessError.unavailable("the implicit upload was aborted during the request")

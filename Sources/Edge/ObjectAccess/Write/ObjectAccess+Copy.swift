@@ -53,6 +53,7 @@ extension ObjectAccess {
                 sizeBytes: head.size)
         case .sourceChanged: return nil
         case .quotaExceeded: throw AccessError.quotaExceeded
+        case .tooManyFiles: throw AccessError.tooManyFiles
         case .preconditionFailed: throw AccessError.preconditionFailed
         case .noSuchKey: throw AccessError.noSuchKey
         case .noSuchBucket: throw AccessError.noSuchBucket(target.bucket)

@@ -99,6 +99,7 @@ extension ObjectAccess {
         case .preconditionFailed: throw AccessError.preconditionFailed
         case .noSuchKey: throw AccessError.noSuchKey
         case .quotaExceeded: throw AccessError.quotaExceeded
+        case .tooManyFiles: throw AccessError.tooManyFiles
         case .noSuchBucket: throw AccessError.noSuchBucket(bucket.bucket.name)
         case .bucketReplaced: throw self.buckets.bucketReplaced(bucket)
         case .chunkMarkedForDeletion: throw self.bodies.lateCommit()
@@ -114,6 +115,7 @@ extension ObjectAccess {
         case .preconditionFailed: throw AccessError.preconditionFailed
         case .noSuchKey: throw AccessError.noSuchKey
         case .quotaExceeded: throw AccessError.quotaExceeded
+        case .tooManyFiles: throw AccessError.tooManyFiles
         case .noSuchBucket: throw AccessError.noSuchBucket(bucket)
         case .noSuchUpload: throw AccessError.noSuchUpload
         case .uploadChanged, .uploadAlreadyCompleted:

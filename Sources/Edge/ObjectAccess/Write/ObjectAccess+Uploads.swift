@@ -157,6 +157,7 @@ extension ObjectAccess {
         case .bucketReplaced: throw self.buckets.bucketReplaced(bucket)
         case .noSuchUpload: throw AccessError.noSuchUpload
         case .quotaExceeded: throw AccessError.quotaExceeded
+        case .tooManyFiles: throw AccessError.tooManyFiles
         case .chunkMarkedForDeletion: throw self.bodies.lateCommit()
         case .uploadChanged, .malformed:
             throw AccessError.broken("another edge modified the implicit upload of a part")

@@ -32,10 +32,10 @@ package enum BucketOperations {
         try await request.authority.authorizeCreation(
             of: name, by: request.requester.principal, deadline: request.deadline)
         // As in us-east-1, the owner may create a bucket again, which makes retries safe.
-        let limit = try await request.authority.limitBytes(
-            for: name, ownedBy: request.owner, deadline: request.deadline)
+        let drive = try await request.authority.drive(
+            charging: name, ownedBy: request.owner, deadline: request.deadline)
         _ = try await request.access.buckets.createBucket(
-            name, owner: request.owner, limitBytes: limit, deadline: request.deadline)
+            name, owner: request.owner, chargedTo: drive, deadline: request.deadline)
         var headers = request.exchange.makeHeaders()
         headers.addChecked("Location", "/\(name)")
         await request.exchange.respond(.ok, headers)

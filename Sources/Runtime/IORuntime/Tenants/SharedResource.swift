@@ -11,6 +11,7 @@ package enum SharedResource: String, CaseIterable, Sendable {
     case uploadMemory = "upload_memory"
     case requestMemory = "request_memory"
     case readMemory = "read_memory"
+    case discardedUploads = "discarded_uploads"
 }
 
 /// A tenant has waited for its share of a resource in vain. The work was not done.

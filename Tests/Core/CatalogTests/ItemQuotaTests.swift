@@ -1,0 +1,107 @@
+import Catalog
+import Primitives
+import Testing
+
+@Suite struct ItemQuotaTests {
+    private let world: DriveWorld
+
+    init() throws { self.world = try DriveWorld(quotaBytes: 1_000) }
+
+    private var row: Drive { get throws { unwrap(try self.world.group.drive(ada.drive)) } }
+
+    /// Stores an empty file whose headers make it count as `weight` items.
+    private func store(_ text: String, weight: Int = 8, by subject: Subject = ada.subject) throws
+        -> DriveRefusal?
+    {
+        let header = ObjectHeader(
+            name: "a", value: String(repeating: "a", count: (weight - 1) << 10))
+        let file = NewFile(size: 0, etag: tag("t"), attributes: ObjectAttributes(headers: [header]))
+        let put = PutFile(
+            file, self.world.put(path(text)).content, to: path(text), in: ada.drive, by: subject,
+            missingFolders: .created)
+        guard case .driveRefused(let refusal) = try self.world.send(put) else { return nil }
+        return refusal
+    }
+
+    /// Creates a folder of 1,000 items.
+    private func fill(_ folder: String) throws {
+        for index in 0..<125 {
+            try #require(try self.store("\(folder)/\(index)", weight: index == 0 ? 7 : 8) == nil)
+        }
+    }
+
+    @Test func `a drive full of metadata refuses only what adds to it`() throws {
+        let world = self.world
+        try self.fill("d")
+        #expect(try self.store("more", weight: 1) == .tooManyFiles)
+        #expect(try self.store("d/0") == .tooManyFiles)
+        #expect(try world.send(world.makeFolder(path("more"))) == .driveRefused(.tooManyFiles))
+        let properties = SetProperties(
+            Array(repeating: 1, count: 1_024), of: path("d"), in: ada.drive, by: ada)
+        #expect(try world.send(properties) == .driveRefused(.tooManyFiles))
+
+        #expect(try self.store("d/1") == nil)
+        try world.change(world.move(path("d"), to: path("e")))
+        let deleted = try world.change(world.delete(path("e/1"))).item
+        #expect(try self.store("more", weight: 1) == nil)
+        let restore = world.move(ItemPath(from: deleted.number), to: path("back"))
+        #expect(try world.send(restore) == .driveRefused(.tooManyFiles))
+    }
+
+    @Test func `empty versions are evicted, and empty trash blocks new items`() throws {
+        let world = self.world
+        for _ in 0..<130 { try #require(try self.store("a") == nil) }
+        #expect(try self.row.historyItems == 1_000)
+        try world.change(world.delete(path("a")))
+        try self.fill("d")
+        try world.change(world.delete(path("d")))
+        #expect(try world.send(world.makeFolder(path("e"))) == .driveRefused(.trashFull))
+        try world.send(EmptyTrash(of: ada.drive, by: ada))
+        try world.change(world.makeFolder(path("e")))
+    }
+
+    @Test func `a link adds a tenth of the items, and has a tenth of the changes`() throws {
+        let (world, token) = (self.world, unwrap(TokenHash(sha256: Array(repeating: 1, count: 32))))
+        try world.change(world.makeFolder(path("in")))
+        try world.change(CreateShareLink(token, to: path("in"), in: ada.drive, by: ada))
+        var visitor = ada.subject
+        visitor.link = token
+        for _ in 0..<5 {
+            for index in 0..<12 {
+                try #require(try self.store("in/d/\(index)", by: visitor) == nil)
+            }
+            #expect(try self.store("in/more", by: visitor) == .tooManyFiles)
+            try world.change(world.delete(path("in/d")))
+        }
+        #expect(try self.store("in/a", by: visitor) == nil)
+        #expect(try self.store("in/b", by: visitor) == .changeQuotaExceeded)
+        #expect(try self.store("in/own") == nil)
+        world.group.pass(.seconds(86_400))
+        try world.group.open(client)
+        #expect(try self.store("in/b", by: visitor) == nil)
+
+        #expect(try self.row.auxiliaryItems == 1)
+        try world.send(DeleteShareLink(token, in: ada.drive, by: ada))
+        #expect(try self.row.auxiliaryItems == 0)
+    }
+
+    @Test func `unfinished uploads are counted with their headers`() throws {
+        let open = OpenUpload(
+            bucket: ada.drive, key: unwrap(ObjectKey("a")), sealedFor: self.world.sealedFor,
+            attributes: ObjectAttributes(contentType: String(repeating: "a", count: 7 << 10)))
+        for _ in 0..<125 { try #require(try self.world.send(open) != .tooManyFiles) }
+        #expect(try self.world.send(open) == .tooManyFiles)
+        #expect(try self.store("a") == nil)
+    }
+
+    @Test func `thumbnails are counted until their file is gone`() throws {
+        let world = self.world
+        let file = try world.change(world.put(path("a"))).item
+        try world.send(world.storeThumbnail(of: path("a")))
+        #expect(try self.row.thumbnailBytes == 30)
+        try world.change(world.delete(path("a")))
+        try world.send(PurgeItem(file.number, in: ada.drive, by: ada))
+        try world.expireRows()
+        #expect(try self.row.thumbnailBytes == 0)
+    }
+}
