@@ -159,6 +159,8 @@ extension DriveAccess {
         guard !sent.isEmpty else { return [] }
         let drive = bucket.bucket.name
         let files = try await self.write(sent, in: bucket, on: loop, deadline: deadline)
+        var unused = files.map { $0.file.size > self.objects.bodies.inlineBytes ? $0.file.size : 0 }
+        defer { self.objects.bodies.discard(unused.reduce(0, +), sentTo: bucket.bucket.owner) }
         let subject = try await sender.current(deadline: deadline)
         let outcomes = try await self.submit(
             PutFiles(files, in: drive, by: subject), deadline: deadline)
@@ -167,6 +169,7 @@ extension DriveAccess {
             let file = files[index].file
             switch outcome {
             case .stored(let stored):
+                unused[index] = 0
                 self.newFiles.add(stored, file, in: drive)
                 results.append(.success(.stored(stored, file)))
             case .refused(.changed):

@@ -18,6 +18,7 @@ package struct BodyWriter: Sendable {
     let counters: WriteCounters
     /// The memory budget for bodies in flight.
     let budget: FairBudget
+    let discarded = DiscardedUploads()
     var buckets: Buckets
     private let chunkWriter: ChunkWriter
     private let chunkReader: ChunkReader
@@ -66,6 +67,7 @@ package struct BodyWriter: Sendable {
         _ source: any BodySource, _ declared: DeclaredBody, for destination: BodyDestination,
         on loop: any EventLoop, deadline: Instant
     ) async throws -> WrittenBody {
+        try await self.admit(declared, to: destination.bucket.bucket, deadline: deadline)
         var upload = BodyUpload(self, destination, declared, on: loop)
         let (content, digests) = try await upload.run(source, waitingUntil: deadline)
         return WrittenBody(
@@ -117,9 +119,15 @@ package struct BodyWriter: Sendable {
             return try await self.metadata.submit(command(content), deadline: deadline)
         case .chunks(let stored): chunks = stored
         }
+        var isStored = false
+        defer {
+            let bytes = chunks.reduce(0) { $0 + UInt64($1.reference.plainLength) }
+            if !isStored { self.discard(bytes, sentTo: bucket.bucket.owner) }
+        }
         while true {
             let content = ObjectContent(chunks, sealedFor: bucket.bucket.version)
             let outcome = try await self.metadata.submit(command(content), deadline: deadline)
+            isStored = outcome.isStored
             guard let name = outcome.markedChunk,
                 let place = chunks.firstIndex(where: {
                     $0.reference.name == name && $0.origin == .shared

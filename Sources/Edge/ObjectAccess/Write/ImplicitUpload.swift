@@ -8,6 +8,7 @@ import Telemetry
 package struct ImplicitUpload: Sendable {
     package let name: UploadName
     package let key: ObjectKey
+    let owner: OwnerID
     package private(set) var revision: UInt64 = 0
     package private(set) var parts = PartTable()
     private var next: PartNumber? = .min
@@ -22,9 +23,10 @@ package struct ImplicitUpload: Sendable {
         }
     }
 
-    init(name: UploadName, key: ObjectKey) {
+    init(name: UploadName, key: ObjectKey, owner: OwnerID) {
         self.name = name
         self.key = key
+        self.owner = owner
     }
 
     /// Commits a row of chunks as the next part.

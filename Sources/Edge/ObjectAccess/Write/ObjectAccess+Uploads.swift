@@ -133,6 +133,9 @@ extension ObjectAccess {
                 part(source), referencing: upload, on: loop, deadline: body.commitDeadline
             ) { outcome in try time(of: outcome) }
         }
+        if self.bodies.discarded.isResent(number, of: UploadName(bucket: bucket, id: id)) {
+            self.bodies.discard(body.sizeBytes, sentTo: open.bucket.owner)
+        }
         self.counters.writes.partsPut.add()
         self.counters.writes.bytesPut.add(body.sizeBytes)
         return StoredPart(
@@ -249,6 +252,16 @@ extension ObjectAccess {
         return (parts, revision, page.revision != revision)
     }
 
+    /// Charges the current tenant for the parts of an upload that it is about to abort.
+    package func discardParts(of name: UploadName, deadline: Instant) async throws {
+        do {
+            let parts = try await self.allParts(of: name.id, in: name.bucket, deadline: deadline)
+                .parts
+            let owner = try await self.buckets.owner(of: name.bucket, deadline: deadline)
+            self.bodies.discard(parts.reduce(0) { $0 + $1.size }, sentTo: owner)
+        } catch AccessError.noSuchUpload {}
+    }
+
     /// Aborts an upload and deletes its parts.
     ///
     /// - Throws: `.noSuchUpload` if the upload isn't open.
@@ -259,6 +272,7 @@ extension ObjectAccess {
             throw AccessError.noSuchUpload
         }
         let abort = AbortUpload(upload: UploadName(bucket: bucket, id: id))
+        try await self.discardParts(of: abort.upload, deadline: deadline)
         switch try await self.metadata.submit(abort, deadline: deadline) {
         case .uploadAborted: self.counters.writes.uploadsAborted.add()
         case .noSuchUpload: throw AccessError.noSuchUpload
