@@ -94,6 +94,21 @@ import Testing
         #expect(try self.store("a") == nil)
     }
 
+    @Test func `failed sign-ins leave half of the audit log to other events`() throws {
+        func record(_ action: AuditAction, count: Int) throws {
+            let origin = RequestOrigin(address: "", label: "")
+            let entry = AuditEntry(
+                action, by: ada, from: origin, at: self.world.group.time, name: "")
+            try self.world.send(RecordAudit(Array(repeating: entry, count: count), in: ada.drive))
+        }
+        for _ in 0..<10 { try record(.signInFailed, count: 1_000) }
+        let full = try self.row
+        try record(.signInFailed, count: 1)
+        #expect(try self.row == full)
+        try record(.linkCopied, count: 1)
+        #expect(try self.row != full)
+    }
+
     @Test func `thumbnails are counted until their file is gone`() throws {
         let world = self.world
         let file = try world.change(world.put(path("a"))).item

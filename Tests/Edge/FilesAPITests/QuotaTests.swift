@@ -73,6 +73,17 @@ import Testing
         }
     }
 
+    @Test func `the smallest quota allows ten buckets`() throws {
+        let names = (0...10).map { "bucket-\($0)" }
+        try APIClient.run(withSlotsFor: names) { ada, _ in
+            try await ada.call("PATCH", "/v1/users/ada", ["quota_bytes": .integer(1_000)])
+            for name in names + [names[0]] {
+                let expected: Status = name == names.last ? .insufficientStorage : .ok
+                #expect(try await ada.send("PUT", "/\(name)").status == expected)
+            }
+        }
+    }
+
     @Test func `a multipart upload replaces a file in a full drive`() throws {
         try APIClient.run { ada, _ in
             try await ada.call("PATCH", "/v1/users/ada", ["quota_bytes": .integer(1_000)])
