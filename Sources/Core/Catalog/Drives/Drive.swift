@@ -34,7 +34,7 @@ import Wire
     package internal(set) var historyItems: UInt64 = 0
     /// The weight of the owner's buckets, which share `maxItems` with the files.
     var bucketItems: UInt64 = 0
-    /// The weight of links, unfinished uploads and small parts.
+    /// The weight of grants, links, unfinished uploads and small parts.
     package internal(set) var auxiliaryItems: UInt64 = 0
     package internal(set) var thumbnailBytes: UInt64 = 0
     var changes = RowBudget()
