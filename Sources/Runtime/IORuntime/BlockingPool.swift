@@ -58,6 +58,24 @@ final class BlockingPool: Sendable {
         }
     }
 
+    /// Like `run`, in the current tenant's turn. The tenant is charged the microseconds it takes.
+    func run<Value: Sendable>(
+        _ work: @escaping @Sendable () -> Value, within threads: FairBudget
+    ) async -> Value {
+        let (ticket, tenant) = (threads.newTicket(), TenantContext.current.tenant)
+        return await withUnsafeContinuation { caller in
+            threads.claim(1, as: ticket, for: tenant) {
+                self.submit {
+                    let began = holdfast_monotonic_time()
+                    let value = work()
+                    let nanoseconds = Int(holdfast_monotonic_time() - began)
+                    threads.release(ticket, charging: nanoseconds / 1_000)
+                    caller.resume(returning: value)
+                }
+            }
+        }
+    }
+
     /// Stops the threads once the queue is empty.
     func stop() {
         self.queue.withLock { $0.isStopping = true }
@@ -98,6 +116,8 @@ extension BlockingLane {
     /// One more than tenants may occupy.
     static let scanThreads = 6
     static let computeThreads = 2
+    /// The threads for tenants that find all others taken. A job can last for a second.
+    static let reserveComputeThreads = 3
 
     var name: String {
         switch self {
@@ -119,7 +139,7 @@ extension BlockingLane {
         case .scan: Self.scanThreads
         case .search: 1
         case .log: Self.logThreads
-        case .compute: Self.computeThreads
+        case .compute: Self.computeThreads + Self.reserveComputeThreads
         }
     }
 }

@@ -90,7 +90,7 @@ package enum BlockingLane: Sendable, CaseIterable {
     case search
     /// Synced writes of the Raft log, which must never queue behind other work.
     case log
-    /// CPU-heavy work, such as hashing and encrypting large bodies.
+    /// CPU-heavy work, such as hashing and encrypting large bodies. Tenants take turns.
     case compute
 }
 
@@ -142,6 +142,14 @@ extension Environment {
             do throws(Failure) { return .success(try work()) } catch { return .failure(error) }
         }
         return try result.get()
+    }
+
+    /// Parses or hashes bytes, off the event loop unless they are too few to delay it.
+    package func process<Value: Sendable>(
+        _ bytes: [UInt8], with work: @escaping @Sendable ([UInt8]) throws -> Value
+    ) async throws -> Value {
+        guard bytes.count > 64 << 10 else { return try work(bytes) }
+        return try await self.blocking(.compute, throwing: { try work(bytes) })
     }
 }
 

@@ -19,6 +19,8 @@ package final class RealEnvironment: Environment {
     private let search: BlockingPool
     private let raftLog: BlockingPool
     private let compute: BlockingPool
+    private let computeThreads = FairBudget(
+        capacity: BlockingLane.computeThreads, reserve: BlockingLane.reserveComputeThreads)
     private let listeners = ListenerRegistry()
     private let droppedLogLines = Mutex(0)
 
@@ -93,7 +95,7 @@ package final class RealEnvironment: Environment {
         case .scan: await self.scan.run(work)
         case .search: await self.search.run(work)
         case .log: await self.raftLog.run(work)
-        case .compute: await self.compute.run(work)
+        case .compute: await self.compute.run(work, within: self.computeThreads)
         }
     }
 }

@@ -86,6 +86,25 @@ import Testing
         }
     }
 
+    @Test func `a tenant computes while another's jobs occupy the lane`() async throws {
+        try await withEnvironment { environment in
+            let gate = Rendezvous()
+            await withTaskGroup(of: Void.self) { group in
+                for name in Array(repeating: "greedy", count: 8) + ["victim"] {
+                    group.addTask {
+                        let isOpen = await TenantContext(.user(name)).run {
+                            await environment.blocking(.compute) {
+                                if name == "victim" { gate.open() }
+                                return gate.wait()
+                            }
+                        }
+                        #expect(isOpen)
+                    }
+                }
+            }
+        }
+    }
+
     /// A latch that one pool thread waits on and another opens.
     private final class Rendezvous: Sendable {
         private let isOpen = Atomic(false)

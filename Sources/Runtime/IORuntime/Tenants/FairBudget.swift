@@ -91,10 +91,13 @@ package final class FairBudget: Sendable {
         return nil
     }
 
-    /// Calls `grant` once an amount is available to the system, possibly before returning. The
-    /// budget must have no `maxWaiting`.
-    package func claim(_ size: Int, as ticket: Ticket, grant: @escaping @Sendable () -> Void) {
-        let claim = FairQueue.Claim(ticket: ticket, tenant: .system, size: size, cost: size)
+    /// Calls `grant` once an amount is available, possibly before returning. The budget must have
+    /// no `maxWaiting`.
+    package func claim(
+        _ size: Int, as ticket: Ticket, for tenant: Tenant = .system,
+        grant: @escaping @Sendable () -> Void
+    ) {
+        let claim = FairQueue.Claim(ticket: ticket, tenant: tenant, size: size, cost: size)
         if self.state.withLock({ $0.grantAtOnce(claim) }) { return grant() }
         self.enqueue(claim) { isGranted in
             invariant(isGranted, "an unbounded queue drops nothing")
