@@ -136,12 +136,6 @@ extension DriveHandle {
 
     private func record(of password: String?) async throws -> PasswordRecord? {
         guard let password else { return nil }
-        guard
-            let record = await self.access.passwords.record(
-                of: password, from: self.subject.origin?.address)
-        else {
-            throw AccessError.unavailable("too many passwords are being hashed")
-        }
-        return record
+        return try await self.access.passwords.record(of: password)
     }
 }

@@ -33,8 +33,6 @@ package final class ShareLinkPasswords: Sendable {
 
     /// The number of wrong passwords allowed before delays begin.
     private static let free = 5
-    /// The wait when too many passwords are queued for hashing.
-    private static let busyRetrySeconds: UInt64 = 3
 
     private let hashing: PasswordHashing
     private let environment: any Environment
@@ -52,7 +50,7 @@ package final class ShareLinkPasswords: Sendable {
     /// - Parameter address: The client's address.
     package func check(
         _ password: String, _ record: PasswordRecord, of link: ShareLink, from address: String
-    ) async -> Verdict {
+    ) async throws(OverloadError) -> Verdict {
         let source = Source(link: link.token, address: ClientNetwork(address).text)
         let now = self.environment.now
         // Count the guess as wrong until it is verified, since many may arrive at once.
@@ -62,11 +60,13 @@ package final class ShareLinkPasswords: Sendable {
             return nil
         }
         if let wait { return .mustWait(seconds: UInt64(clamping: wait.components.seconds + 1)) }
-        let key = await self.hashing.key(
-            of: password, salt: record.salt, costBits: record.costBits, from: address)
-        guard let key else {
+        let key: [UInt8]
+        do {
+            key = try await self.hashing.key(
+                of: password, salt: record.salt, costBits: record.costBits)
+        } catch {
             self.delays.withLock { $0.forgive(source) }
-            return .mustWait(seconds: Self.busyRetrySeconds)
+            throw error
         }
         let isRight = ConstantTime.equal(SHA256.hash(key), record.sha256)
         self.metadata.cluster.broadcastToEdges(

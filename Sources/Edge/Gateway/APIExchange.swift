@@ -173,12 +173,12 @@ package final class APIExchange {
         let isZstd = self.head.headers.combined("content-encoding").map {
             String(decoding: $0, as: UTF8.self).lowercased() == ContentCoding.zstd.rawValue
         }
-        guard isAllowed, isZstd == true, let body = try CompressedBody(self.head, self.compression)
-        else {
-            let usable = isAllowed && isZstd != true ? ContentCoding.zstd.rawValue : "identity"
+        guard isAllowed, isZstd == true else {
+            let usable = isAllowed ? ContentCoding.zstd.rawValue : "identity"
             self.extendHeaders { $0.addChecked("Accept-Encoding", usable) }
             throw Refusal.encodedContent
         }
+        let body = try CompressedBody(self.head, self.compression)
         self.compressedBody = body
         self.head = self.head.with(contentLength: body.lengthBytes)
     }

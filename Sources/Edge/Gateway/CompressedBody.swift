@@ -11,28 +11,27 @@ final class CompressedBody {
     /// The length after decoding, or `nil` if the client hasn't declared it.
     let lengthBytes: UInt64?
     private let budget: CompressionBudget
-    private let decoder = ZstdDecoder()
+    /// Taken at the first read, when authentication has found the tenant.
+    private var ticket: FairBudget.Ticket?
+    private lazy var decoder = ZstdDecoder()
     private var decodedBytes: UInt64 = 0
     /// The input that hasn't been matched by output yet. It was counted against the client's
     /// bandwidth limit when it arrived.
     private var paidBytes = 0
 
-    /// Returns `nil` if the edge is decoding too many bodies.
-    ///
     /// - Throws: 400 if the declared length is malformed or too large.
-    init?(_ head: RequestHead, _ budget: CompressionBudget) throws {
+    init(_ head: RequestHead, _ budget: CompressionBudget) throws {
         let text = head.headers.text(ContentCoding.decodedLengthHeader)
         let length = text.flatMap { UInt64($0) }
         guard text == nil || length != nil else {
             throw Refusal(.invalidArgument, "X-Decoded-Content-Length must be a number")
         }
         guard length ?? 0 <= ContentCoding.maxDecodedBytes else { throw Self.tooLarge }
-        guard budget.reserveDecoder() else { return nil }
         self.lengthBytes = length
         self.budget = budget
     }
 
-    deinit { self.budget.releaseDecoder() }
+    deinit { if let ticket { self.budget.decoders.release(ticket) } }
 
     private static let tooLarge = Refusal(
         .bodyTooLarge,
@@ -41,7 +40,16 @@ final class CompressedBody {
         .invalidArgument, "The content's length differs from X-Decoded-Content-Length")
 
     /// Returns at most `limit` more bytes, or an empty array at the end.
+    ///
+    /// - Throws: 415 if the tenant has its share of decoders, or 400 if the body is invalid.
     func next(upTo limit: Int, from exchange: APIExchange) async throws -> [UInt8] {
+        if self.ticket == nil {
+            self.ticket = self.budget.decoders.takeNow(1, cost: Int(self.lengthBytes ?? 1))
+        }
+        guard self.ticket != nil else {
+            exchange.extendHeaders { $0.addChecked("Accept-Encoding", "identity") }
+            throw Refusal.encodedContent
+        }
         while true {
             let bytes: [UInt8]
             do throws(CompressionError) {

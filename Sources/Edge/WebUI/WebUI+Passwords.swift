@@ -64,7 +64,8 @@ extension WebUI {
     ) async throws -> [UInt8]? {
         // A cache node could state another client for every guess.
         let address = exchange.cacheNode?.address ?? exchange.clientAddress
-        switch await self.drives.linkPasswords.check(password, record, of: link, from: address) {
+        switch try await self.drives.linkPasswords.check(password, record, of: link, from: address)
+        {
         case .right(let key): return key
         case .wrong: return nil
         case .mustWait(let seconds): throw Refusal.tooManyPasswords(waitSeconds: seconds)

@@ -122,7 +122,8 @@ package struct NodeSetup: Sendable {
     private func createCluster() async throws(NodeError) {
         let passwords = PasswordHashing(self.environment)
         let password = passwords.generatePassword()
-        guard let record = await passwords.record(of: password, from: nil) else {
+        let record: PasswordRecord
+        do { record = try await passwords.record(of: password) } catch {
             throw .stopped("not enough memory to hash the password")
         }
         let node = NodeID(1)

@@ -109,9 +109,7 @@ struct InitCommand {
         }
         let passwords = PasswordHashing(environment)
         let password = passwords.generatePassword()
-        guard let record = await passwords.record(of: password, from: nil) else {
-            throw CommandError.failed("not enough memory to hash the password")
-        }
+        let record = try await passwords.record(of: password)
         let cluster: NewCluster
         do throws(NewCluster.Failure) {
             cluster = try NewCluster(

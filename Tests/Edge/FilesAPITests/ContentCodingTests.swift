@@ -137,7 +137,7 @@ import Testing
     }
 
     @Test func `an edge decodes a bounded number of bodies at once`() throws {
-        try APIClient.run { _, ben in
+        try APIClient.run { ada, ben in
             var stalled: [OpenRequest] = []
             for number in 0..<64 {
                 stalled.append(
@@ -148,6 +148,8 @@ import Testing
             try await ben.wait(.milliseconds(100))
             try await ben.expect(415, "PUT content/ben/a", body: Self.frame, headers: Self.coded())
             try await ben.expect(201, "PUT content/ben/plain", body: Self.text)
+            try await ada.expect(
+                201, "PUT content/ada/a", body: Self.frame, headers: Self.coded())
             for request in stalled { try await request.close() }
             try await ben.wait(.milliseconds(100))
             try await ben.expect(201, "PUT content/ben/a", body: Self.frame, headers: Self.coded())

@@ -270,8 +270,12 @@ import Testing
                 for number in 0...40 {
                     let address = number < 40 ? "2001:db8::\(number)" : "192.0.2.1"
                     group.addTask {
-                        await hashing.key(of: "", salt: [], costBits: 1, from: address) != nil
-                            || number < 40
+                        await TenantContext(.unauthenticated(from: address)).run {
+                            do {
+                                _ = try await hashing.key(of: "", salt: [], costBits: 1)
+                                return true
+                            } catch { return number < 40 }
+                        }
                     }
                 }
                 return await group.allSatisfy { $0 }

@@ -343,11 +343,7 @@ package struct Accounts: Sendable {
         guard Self.passwordBytes.contains(password.utf8.count) else {
             throw AccountError.badPassword
         }
-        guard let record = await self.passwords.record(of: password, from: self.origin?.address)
-        else {
-            throw ClusterError.unavailable("too many passwords are being hashed")
-        }
-        return record
+        return try await self.passwords.record(of: password)
     }
 }
 

@@ -6,8 +6,8 @@ import Primitives
 /// Hashes passwords one at a time.
 ///
 /// Unauthenticated clients can trigger hashing, and each hash takes 32 MiB and about 100 ms.
-/// Running one at a time keeps a flood of wrong passwords from delaying other work, and round-robin
-/// scheduling keeps it from delaying other clients' sign-ins.
+/// Running one at a time keeps a flood of wrong passwords from delaying other work, and the fair
+/// queue keeps it from delaying other clients' sign-ins.
 package final class PasswordHashing: Sendable {
     /// The queue's length. The last waiter waits about three seconds.
     private static let maxWaiting = 32
@@ -32,29 +32,29 @@ package final class PasswordHashing: Sendable {
             })
     }
 
-    /// Returns the record for a new password, or `nil` if the queue is full.
-    ///
-    /// - Parameter address: The client's address, or `nil` for the operator.
-    package func record(of password: String, from address: String?) async -> PasswordRecord? {
+    /// Returns the record for a new password.
+    package func record(of password: String) async throws(OverloadError) -> PasswordRecord {
         let salt = self.environment.randomBytes(Self.saltBytes)
         let cost = PasswordRecord.newCostBits
-        return await self.key(of: password, salt: salt, costBits: cost, from: address).map {
-            PasswordRecord(salt: salt, costBits: cost, sha256: SHA256.hash($0))
-        }
+        let key = try await self.key(of: password, salt: salt, costBits: cost)
+        return PasswordRecord(salt: salt, costBits: cost, sha256: SHA256.hash(key))
     }
 
-    /// Returns a password's scrypt output, or `nil` if the queue is full.
-    package func key(of password: String, salt: [UInt8], costBits: UInt8, from address: String?)
-        async -> [UInt8]?
-    {
+    /// Returns a password's scrypt output, in the current tenant's turn.
+    package func key(
+        of password: String, salt: [UInt8], costBits: UInt8
+    ) async throws(OverloadError) -> [UInt8] {
         let loop = self.environment.loops[0]
         guard let turn = await self.turns.take(1, on: loop, by: loop.now + Self.timeout) else {
-            return nil
+            throw OverloadError(.passwords)
         }
         defer { self.turns.release(turn) }
         let cost = Scrypt.Cost(costBits: costBits, blockSize: 8, parallelism: 1)
-        return await self.environment.blocking(.compute) {
+        let key = await self.environment.blocking(.compute) {
             Scrypt.derive(password: Array(password.utf8), salt: salt, cost: cost)
         }
+        // It fails only for lack of memory.
+        guard let key else { throw OverloadError(.passwords) }
+        return key
     }
 }

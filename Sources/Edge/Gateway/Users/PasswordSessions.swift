@@ -46,7 +46,8 @@ final class PasswordSessions: Sendable {
         return SHA256.hash(self.salt + Array(text.utf8))
     }
 
-    /// Admits a lookup. A miss counts as a wrong guess until `verified` is called.
+    /// Admits a lookup. A miss counts as a wrong guess until `verified` is called, even if its
+    /// hashing is refused for overload: a flood would otherwise allow unlimited lookups.
     ///
     /// - Throws: 429 if the source has to wait, whether its password is right or not.
     func admit(_ key: [UInt8], from source: Source, now: Instant) throws {

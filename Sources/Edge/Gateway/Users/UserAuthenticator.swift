@@ -25,8 +25,6 @@ package final class UserAuthenticator: Sendable {
     private static let sessionLifetime: Duration = .seconds(1)
     private static let maxSessions = 100_000
     private static let maxNegativeEntries = 1_000
-    /// The `Retry-After` when too many passwords are waiting to be hashed.
-    private static let busyRetrySeconds: UInt64 = 3
     /// How long a session lasts after its last use, by default.
     package static let lifetimeSeconds: UInt32 = 180 * 86_400
 
@@ -308,12 +306,7 @@ package final class UserAuthenticator: Sendable {
                 known == nil ? .unknownUser : reason, of: known, from: wanted.address)
         }
         let (salt, cost) = (record?.salt ?? [], record?.costBits ?? PasswordRecord.newCostBits)
-        guard
-            let key = await self.passwords.key(
-                of: wanted.password, salt: salt, costBits: cost, from: wanted.address)
-        else {
-            throw Refusal.tooManyPasswords(waitSeconds: Self.busyRetrySeconds)
-        }
+        let key = try await self.passwords.key(of: wanted.password, salt: salt, costBits: cost)
         // For the same reason, unknown users go to the group too. Only invalid names stop here.
         guard let user else {
             fail(.unknownUser)
