@@ -204,8 +204,8 @@ let all: [Target] = [
     module(
         "Sources/Edge/S3API",
         """
-        Catalog Cryptography DriveAccess Formats Gateway HTTPSyntax HTTPTransport ObjectAccess
-        Primitives Signing Wire
+        Catalog Cryptography DriveAccess Formats Gateway HTTPSyntax HTTPTransport IORuntime
+        ObjectAccess Primitives Signing Wire
         """),
     module(
         "Sources/Edge/SignedURLs",
@@ -385,7 +385,7 @@ let all: [Target] = [
         HTTPTransport IORuntime Node ObjectAccess Primitives Signing SimulatedAPI SimulatedRuntime
         Simulation Telemetry Wire
         """),
-    tests("Tests/Edge/DriveAccessTests", "Catalog DriveAccess Primitives"),
+    tests("Tests/Edge/DriveAccessTests", "Catalog DriveAccess IORuntime Primitives SimulatedRuntime"),
     tests(
         "Tests/Edge/EdgeNodeTests",
         """

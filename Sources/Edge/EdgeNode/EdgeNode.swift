@@ -85,9 +85,7 @@ package final class EdgeNode: Sendable {
         // A request goes to the first API that handles it, and otherwise to S3.
         let apis: [any EdgeAPI] = [
             signedURLs,
-            FilesAPI(
-                drives: drives, users: users, urls: urls, budgetBytes: settings.requestBudgetBytes
-            ) {
+            FilesAPI(drives: drives, users: users, urls: urls) {
                 EdgeOrigins(cluster, settings).mayUseSession(pageOf: $0, isSecure: $1, host: $2)
             },
             NextcloudAPI(dav, logger: logger), dav, web, CloudFrontAPI(signedURLs),

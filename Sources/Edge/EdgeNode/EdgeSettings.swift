@@ -19,8 +19,6 @@ package struct EdgeSettings: Sendable {
     package var clientBytes = 0
     /// The memory for leases.
     package var leaseCacheBytes = 32 << 20
-    /// The memory for the bodies that the files API buffers, and again for parsing them.
-    package var requestBudgetBytes = 128 << 20
     /// Whether every request is logged, whatever the log level.
     package var logsAccess = false
 

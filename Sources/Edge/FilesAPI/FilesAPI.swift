@@ -35,7 +35,6 @@ package struct FilesAPI: EdgeAPI {
     private let drives: DriveAccess
     private let users: UserAuthenticator
     private let urls: DriveURLs
-    private let budgets: RequestMemory.Budgets
 
     /// Returns whether a web page from another origin may use the session cookie of a request to
     /// this host.
@@ -44,12 +43,10 @@ package struct FilesAPI: EdgeAPI {
 
     private let mayUseSession: SessionSharing
 
-    /// - Parameter budgetBytes: The memory for buffered bodies, and again for parsing them.
     package init(
         drives: DriveAccess, users: UserAuthenticator,
-        urls: SignedURLAuthenticator, budgetBytes: Int, mayUseSession: @escaping SessionSharing
+        urls: SignedURLAuthenticator, mayUseSession: @escaping SessionSharing
     ) {
-        self.budgets = RequestMemory.Budgets(eachBytes: budgetBytes)
         self.drives = drives
         self.users = users
         self.urls = DriveURLs(urls: urls, users: users)
@@ -66,7 +63,7 @@ package struct FilesAPI: EdgeAPI {
         {
             return
         }
-        let document = try await Self.takeTokenFromBody(of: exchange)
+        let document = try await self.takeTokenFromBody(of: exchange)
         // A signed URL is the only credential of its request, so all its restrictions apply.
         let isSigned = isDownloadURL || SignedURL.isPresent(in: exchange.head.query)
         let signedURL = isSigned ? try await self.urls.authenticate(exchange) : nil
@@ -91,8 +88,7 @@ package struct FilesAPI: EdgeAPI {
             exchange.extendHeaders { $0.addChecked(Self.cacheNodeHeader, origin) }
         }
         var request = try FilesRequest(
-            exchange, self.drives, self.users, self.urls, signedIn, signedURL,
-            captures, self.budgets)
+            exchange, self.drives, self.users, self.urls, signedIn, signedURL, captures)
         defer { request.memory.release() }
         request.receivedDocument = document
         if route.acceptsCompressedBody { request.timedSince = exchange.loop.now }
@@ -108,10 +104,10 @@ package struct FilesAPI: EdgeAPI {
 
     /// Authenticates a textbook call by the `auth_token` in its body. Returns the body if it was
     /// read.
-    private static func takeTokenFromBody(of exchange: APIExchange) async throws -> JSONBody? {
+    private func takeTokenFromBody(of exchange: APIExchange) async throws -> JSONBody? {
         guard FilesRoute.mayHaveTokenInBody(exchange.head) else { return nil }
         let document = try await FilesRequest.readDocument(
-            of: exchange, limitBytes: TextbookOperations.documentLimitBytes)
+            of: exchange, limitBytes: TextbookOperations.documentLimitBytes, self.drives.objects)
         // Without a token, these calls must not fall back to a cookie.
         guard let token = try document.text("auth_token") else { throw Refusal.notSignedIn }
         exchange.addBearerToken(token)

@@ -34,7 +34,7 @@ struct FilesRequest: DriveRequest {
     init(
         _ exchange: APIExchange, _ drives: DriveAccess,
         _ users: UserAuthenticator, _ urls: DriveURLs, _ signedIn: SignedInUser?,
-        _ signedURL: DriveURLs.Verified?, _ captures: [String], _ budgets: RequestMemory.Budgets
+        _ signedURL: DriveURLs.Verified?, _ captures: [String]
     ) throws {
         self.exchange = exchange
         self.drives = DriveAccess(drives, authorization: exchange.authorization)
@@ -43,7 +43,7 @@ struct FilesRequest: DriveRequest {
         self.urls = urls
         self.signedURL = signedURL
         self.captures = captures
-        self.memory = RequestMemory(budgets, for: exchange)
+        self.memory = RequestMemory(drives.objects, on: exchange.loop)
         self.query = try Self.parameters(exchange.head.query)
     }
 
@@ -237,7 +237,8 @@ struct FilesRequest: DriveRequest {
     /// Reads a small JSON body.
     func document() async throws -> JSONBody {
         if let receivedDocument { return receivedDocument }
-        return try await Self.readDocument(of: self.exchange, limitBytes: Self.documentLimitBytes)
+        return try await Self.readDocument(
+            of: self.exchange, limitBytes: Self.documentLimitBytes, self.drives.objects)
     }
 
     /// Reads a JSON body that may be large, within the edge's memory budgets.
@@ -246,24 +247,19 @@ struct FilesRequest: DriveRequest {
     func document(limitBytes: Int, bufferBytes: Int = 0) async throws -> JSONBody {
         if let receivedDocument { return receivedDocument }
         try Self.checkIsJSON(self.exchange)
-        let bytes = try await self.largeBody(limitBytes: limitBytes)
-        try await self.memory.reserve(
-            forDocumentOf: bytes.count, bufferBytes: bufferBytes, by: try self.subject.user)
-        return try Self.parse(bytes)
+        let bytes = try await self.exchange.collectBody(limitBytes: limitBytes, in: self.memory)
+        try await self.memory.reserve(forDocumentOf: bytes.count, bufferBytes: bufferBytes)
+        return try await self.drives.environment.process(bytes) { try Self.parse($0) }
     }
 
-    /// Reads a whole body, once the edge has memory for it.
-    func largeBody(limitBytes: Int) async throws -> [UInt8] {
-        let sizeBytes = Int(min(self.exchange.head.contentLength ?? .max, UInt64(limitBytes)))
-        try await self.memory.reserve(forBodyOf: sizeBytes, by: try self.subject.user)
-        return try await ExchangeBody(self.exchange, limitBytes: UInt64(limitBytes))
-            .collect(capacityBytes: sizeBytes)
-    }
-
-    static func readDocument(of exchange: APIExchange, limitBytes: Int) async throws -> JSONBody {
+    static func readDocument(
+        of exchange: APIExchange, limitBytes: Int, _ objects: ObjectAccess
+    ) async throws -> JSONBody {
         try self.checkIsJSON(exchange)
-        let body = ExchangeBody(exchange, limitBytes: UInt64(limitBytes))
-        return try self.parse(try await body.collect())
+        let memory = RequestMemory(objects, on: exchange.loop)
+        defer { memory.release() }
+        let bytes = try await exchange.collectBody(limitBytes: limitBytes, in: memory)
+        return try await objects.environment.process(bytes) { try Self.parse($0) }
     }
 
     private static func checkIsJSON(_ exchange: APIExchange) throws {

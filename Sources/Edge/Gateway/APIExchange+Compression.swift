@@ -2,11 +2,23 @@ import Catalog
 import Compression
 import DriveAccess
 import HTTPSyntax
+import ObjectAccess
 import Primitives
 
 extension APIExchange {
     /// The amount of a streamed body that is compressed at a time.
     private static let compressedPieceBytes = 1 << 20
+
+    /// The largest window of a compressed body. A shorter body uses only its own length of it.
+    private static let windowBytes = 8 << 20
+
+    /// Reads and decodes a whole body, within the edge's memory budget.
+    package func collectBody(limitBytes: Int, in memory: RequestMemory) async throws -> [UInt8] {
+        let sizeBytes = Int(min(self.head.contentLength ?? .max, UInt64(limitBytes)))
+        return try await memory.collect(
+            ExchangeBody(self, limitBytes: UInt64(sizeBytes)), maxBytes: sizeBytes,
+            decoderBytes: self.compressedBody == nil ? 0 : min(sizeBytes, Self.windowBytes))
+    }
 
     /// The best coding that the client accepts, or `nil` if there is none or the edge is too busy.
     var responseCoding: ContentCoding? {

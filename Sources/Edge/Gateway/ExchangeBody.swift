@@ -35,11 +35,8 @@ package final class ExchangeBody: BodySource {
     }
 
     /// Reads the whole body into memory.
-    ///
-    /// - Parameter capacityBytes: The expected size, if it is known.
-    package func collect(capacityBytes: Int = 0) async throws -> [UInt8] {
+    package func collect() async throws -> [UInt8] {
         var bytes: [UInt8] = []
-        bytes.reserveCapacity(capacityBytes)
         while case let next = try await self.next(upTo: 64 << 10), !next.isEmpty {
             bytes += next
         }

@@ -106,7 +106,9 @@ package struct ObjectAccessSettings: Sendable, Equatable {
     package var chunkBytes = 8 << 20
     /// The number of chunks per upload that may be in flight while the next one is read.
     package var chunksInFlight = 2
-    /// The memory shared by the bodies of all uploads.
+    /// The memory for bodies that are buffered whole, and again for parsing them.
+    package var requestBudgetBytes = 128 << 20
+    /// The memory shared by the bodies of all uploads. A third more is in reserve.
     package var intakeBudgetBytes = 64 << 20
     /// How long an upload in progress waits for more of that memory.
     package var intakeTimeout: Duration = .seconds(30)

@@ -2,6 +2,7 @@ import Catalog
 import Formats
 import Gateway
 import HTTPSyntax
+import IORuntime
 import ObjectAccess
 import Primitives
 
@@ -55,24 +56,31 @@ package struct S3Request {
         S3RequestBody(ExchangeBody(self.exchange), form, chain: self.requester.chain)
     }
 
-    /// Reads a small body completely, and verifies its signature and checksums.
+    /// Reads and verifies a small body, like `document`.
+    func collectBody(limitBytes: Int = S3Request.documentLimitBytes) async throws -> [UInt8] {
+        try await self.document(limitBytes: limitBytes) { $0 }
+    }
+
+    /// Reads a whole body, verifies its signature and checksums, and parses it.
     ///
     /// - Parameter statesChecksum: Whether the checksum headers describe this body.
     /// - Throws: `MaxMessageLengthExceeded` beyond `limitBytes`, or the error of a failed check.
-    func collectBody(
-        limitBytes: Int = S3Request.documentLimitBytes, statesChecksum: Bool = true
-    ) async throws -> [UInt8] {
+    func document<Document: Sendable>(
+        limitBytes: Int, statesChecksum: Bool = true,
+        parse: @escaping @Sendable ([UInt8]) throws -> Document
+    ) async throws -> Document {
         let put = try PutRequest(
             self.exchange.head, payload: self.requester.payload, mayLackLength: true,
             statesChecksum: statesChecksum)
-        let body = self.body(put.form)
-        var collected: [UInt8] = []
-        while case let bytes = try await body.next(upTo: 64 << 10), !bytes.isEmpty {
-            collected += bytes
-            if collected.count > limitBytes { throw S3Refusal(.maxMessageLengthExceeded) }
+        let memory = RequestMemory(self.access, on: self.exchange.loop)
+        defer { memory.release() }
+        let maxBytes = Int(min(self.exchange.head.contentLength ?? .max, UInt64(limitBytes)))
+        let bytes = try await memory.collect(self.body(put.form), maxBytes: maxBytes)
+        guard bytes.count <= maxBytes else { throw S3Refusal(.maxMessageLengthExceeded) }
+        return try await self.access.environment.process(bytes) {
+            try put.check($0)
+            return try parse($0)
         }
-        try put.check(collected)
-        return collected
     }
 
     // MARK: Response

@@ -69,7 +69,7 @@ package struct NodeOptions: Sendable {
         self.edge.leaseCacheBytes = total / 32
         self.log.cachedBytes = total / 128
         // Enough for the largest requests of two users, and for five hundred stalled downloads.
-        self.edge.requestBudgetBytes = max(total / 8, 96 << 20)
+        self.access.requestBudgetBytes = max(total / 8, 96 << 20)
         self.access.readBudgetBytes = max(transfers, 48 << 20)
         self.access.intakeBudgetBytes = transfers
         self.peers.requestBudgetBytes = transfers

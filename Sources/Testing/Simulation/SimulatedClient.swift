@@ -224,7 +224,7 @@ extension AccessError {
     package init(of error: any Error) {
         self =
             error as? AccessError ?? (error as? ClusterError).map { AccessError($0) }
-            ?? .broken("\(error)")
+            ?? (error is OverloadError ? .unavailable("\(error)") : .broken("\(error)"))
     }
 
     package var classification: ErrorClass {

@@ -221,7 +221,7 @@ extension DriveAccess {
                 file.attributes, file.details, in: bucket, on: loop, deadline: deadline)
             new.checksums += file.checksums
             // A body this small becomes a multipart upload only after a long wait for memory.
-            guard case .row(let row) = body.content else { throw AccessError.overloaded }
+            guard case .row(let row) = body.content else { throw OverloadError(.uploadMemory) }
             return PutFiles.File(
                 new, row.content(in: bucket), to: file.path, precondition: file.precondition,
                 mayBeAtomicSave: file.mayBeAtomicSave)

@@ -1,7 +1,10 @@
 import Catalog
+import DriveAccess
 import Formats
 import Gateway
 import HTTPSyntax
+import IORuntime
+import ObjectAccess
 import Primitives
 
 /// The body of a request to `/v1/batch`: either a JSON document, or a line of JSON followed by the
@@ -21,13 +24,16 @@ struct BatchBody {
             self.content = []
             return
         }
-        let bytes = try await request.largeBody(
-            limitBytes: Self.documentLimitBytes + 1 + Self.contentLimitBytes)
+        let bytes = try await request.exchange.collectBody(
+            limitBytes: Self.documentLimitBytes + 1 + Self.contentLimitBytes, in: request.memory)
         let line = bytes.prefix { $0 != UInt8(ascii: "\n") }
         self.content = bytes.dropFirst(line.count + 1)
         guard line.count <= Self.documentLimitBytes else { throw Refusal(.bodyTooLarge) }
-        try await request.memory.reserve(forDocumentOf: line.count, by: try request.subject.user)
-        guard let document = JSONBody(parsing: Array(line)) else {
+        try await request.memory.reserve(forDocumentOf: line.count)
+        let document = try await request.drives.environment.process(Array(line)) {
+            JSONBody(parsing: $0)
+        }
+        guard let document else {
             throw Refusal.invalid("body", "The body must begin with a JSON object on one line")
         }
         self.document = document

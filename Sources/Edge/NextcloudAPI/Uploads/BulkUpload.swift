@@ -18,8 +18,13 @@ struct BulkUpload {
     /// Bounds the size of the response. Clients send 100 files.
     private static let maxFiles = 1_000
     private static let pieceBytes = 256 << 10
+    /// Memory is reserved in steps that hold a batch of small files.
+    private static let stepBytes = 6 << 20
+    /// Enough for a batch and the largest file.
+    private static let maxSteps = 4
 
     private let request: DAVRequest
+    private let memory: RequestMemory
 
     /// Returns whether the client is a desktop client of version 3.10 or later. In earlier
     /// versions, one empty file made the whole batch fail.
@@ -38,7 +43,9 @@ struct BulkUpload {
         guard let type = request.head.headers.first("content-type"),
             let parts = MultipartDecoder(.related, contentType: type)
         else { throw DAVProblem(.unsupportedMediaType, "The body must be multipart/related") }
-        try await Self(request: request).serve(parts)
+        let memory = RequestMemory(request.drives.objects, on: request.exchange.loop)
+        defer { memory.release() }
+        try await Self(request: request, memory: memory).serve(parts)
     }
 
     private struct File: Sendable {
@@ -53,7 +60,7 @@ struct BulkUpload {
 
     private func serve(_ parts: MultipartDecoder) async throws {
         var parts = parts
-        let body = ExchangeBody(self.request.exchange)
+        var bufferedBytes = 0
         var members: [JSONValue.Member] = []
         var batch: [File] = []
         // Once a lookup has timed out, the remaining files fail without waiting.
@@ -70,10 +77,11 @@ struct BulkUpload {
             }
             switch event {
             case .needsMore:
-                let bytes = try await body.next(upTo: Self.pieceBytes)
-                guard !bytes.isEmpty else {
-                    throw DAVProblem.malformed("The request body is truncated")
-                }
+                guard
+                    let bytes = try await self.read(
+                        after: bufferedBytes, hasResults: !members.isEmpty)
+                else { return await self.finish(members, batch) }
+                bufferedBytes += bytes.count
                 parts.take(bytes)
             case .part(let part):
                 guard let path = part.headers["x-file-path"] else {
@@ -97,14 +105,31 @@ struct BulkUpload {
                 if batch.count == CatalogLimits.filesPerCommand || batchBytes >= Self.maxBatchBytes
                 {
                     members += await self.store(batch)
-                    batch = []
+                    (batch, bufferedBytes) = ([], 0)
                 }
-            case .ended:
-                members += await self.store(batch)
-                return await OCSOperations.respond(self.request.exchange, .object(members))
+            case .ended: return await self.finish(members, batch)
             case .field, .fileBegan, .fileBytes, .fileEnded: break
             }
         }
+    }
+
+    /// Reads more of the body. Returns `nil` if there is no memory for it, but files may have been
+    /// stored, which a 429 would deny. The client sends those without a result again.
+    private func read(after bufferedBytes: Int, hasResults: Bool) async throws -> [UInt8]? {
+        let bytes = try await ExchangeBody(self.request.exchange).next(upTo: Self.pieceBytes)
+        guard !bytes.isEmpty else { throw DAVProblem.malformed("The request body is truncated") }
+        let needed = (min(bufferedBytes / Self.stepBytes, Self.maxSteps - 1) + 1) * Self.stepBytes
+        let length = Int(clamping: self.request.head.contentLength ?? .max)
+        do { try await self.memory.hold(bodyBytes: min(needed, length)) } catch {
+            guard hasResults else { throw error }
+            return nil
+        }
+        return bytes
+    }
+
+    private func finish(_ members: [JSONValue.Member], _ batch: [File]) async {
+        let last = await self.store(batch)
+        await OCSOperations.respond(self.request.exchange, .object(members + last))
     }
 
     private func file(_ part: MultipartDecoder.Part, at path: String, after previous: File?)
@@ -136,14 +161,17 @@ struct BulkUpload {
         }
         content.details.modifiedNanoseconds = try FileMethods.modified(
             part.headers["x-file-mtime"])
+        let (md5, sha1) = try await self.request.drives.environment.process(part.bytes) {
+            (MD5.hash($0), SHA1.hash($0))
+        }
         if let sum = part.headers["x-file-md5"], !sum.isEmpty {
             let digits = sum.split(separator: ":").last.map(String.init) ?? ""
             guard let digest = Hex.decode(digits), digest.count == 16 else {
                 throw DAVProblem.malformed("X-File-MD5 is not a valid MD5 digest")
             }
-            guard digest == MD5.hash(part.bytes) else { throw AccessError.bodyMismatch(.md5) }
+            guard digest == md5 else { throw AccessError.bodyMismatch(.md5) }
         }
-        content.checksums = [ObjectChecksum(algorithm: .sha1, value: SHA1.hash(part.bytes))]
+        content.checksums = [ObjectChecksum(algorithm: .sha1, value: sha1)]
         return File(path: path, place: place, drive: drive, existing: existing, content: content)
     }
 

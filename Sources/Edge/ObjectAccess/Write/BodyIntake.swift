@@ -9,7 +9,7 @@ import Telemetry
 /// An upload starts with little memory and gets more as its bytes arrive, so a thousand slow
 /// clients need little. It waits for memory only between chunks. If it can't grow in the middle of
 /// a chunk, it ends the chunk early, sends it and releases its memory. While other uploads are
-/// waiting, a chunk that is slow to fill also ends early.
+/// waiting or using the reserve, a chunk that is slow to fill also ends early.
 struct BodyIntake {
     private let writer: BodyWriter
     private let declared: DeclaredBody
@@ -62,7 +62,7 @@ struct BodyIntake {
             let ticket = await self.writer.budget.take(first, on: self.loop, by: deadline)
         else {
             self.writer.counters.uploadsRefusedForMemory.add()
-            throw AccessError.overloaded
+            throw OverloadError(.uploadMemory)
         }
         draft.grow(by: first)
         do {
@@ -114,7 +114,7 @@ struct BodyIntake {
                 throw AccessError.bodyTooLarge(limitBytes: self.writer.settings.maxBodyBytes)
             }
             if self.receivedBytes > self.quotaBytes { throw AccessError.quotaExceeded }
-            if self.writer.budget.hasWaiters, draft.plainBytes >= Self.firstBytes,
+            if self.writer.budget.isContended, draft.plainBytes >= Self.firstBytes,
                 self.loop.now - begun >= Self.quickFill, self.bytesLeft(in: draft) > 0
             {
                 self.writer.counters.chunksEndedEarly.add()

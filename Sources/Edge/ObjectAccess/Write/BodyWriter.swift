@@ -19,6 +19,7 @@ package struct BodyWriter: Sendable {
     /// The memory budget for bodies in flight.
     let budget: FairBudget
     let discarded = DiscardedUploads()
+    let requestBudgets: RequestMemory.Budgets
     var buckets: Buckets
     private let chunkWriter: ChunkWriter
     private let chunkReader: ChunkReader
@@ -31,7 +32,10 @@ package struct BodyWriter: Sendable {
         self.cluster = buckets.metadata.cluster
         self.settings = settings
         self.counters = counters.writes
-        self.budget = FairBudget(capacity: settings.intakeBudgetBytes)
+        self.budget = FairBudget(
+            .uploadMemory, capacity: settings.intakeBudgetBytes,
+            reserve: settings.intakeBudgetBytes / 3)
+        self.requestBudgets = RequestMemory.Budgets(eachBytes: settings.requestBudgetBytes)
         self.buckets = buckets
         self.chunkWriter = ChunkWriter(
             environment: environment, cluster: buckets.metadata.cluster, counters: counters.stores)
@@ -159,7 +163,7 @@ package struct BodyWriter: Sendable {
             let request = FrameRequest(0..<layout.frameCount, of: chunk.reference, key: oldKey)
         else { throw AccessError.broken("chunk \(chunk.reference.name) is empty") }
         guard let ticket = await self.budget.take(size, on: loop, by: deadline) else {
-            throw AccessError.overloaded
+            throw OverloadError(.uploadMemory)
         }
         defer { self.budget.release(ticket) }
         let slot = bucket.bucket.name.slot

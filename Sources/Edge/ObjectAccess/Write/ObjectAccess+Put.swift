@@ -31,7 +31,7 @@ extension ObjectAccess {
     ///
     /// - Parameter loop: The caller's event loop.
     /// - Throws: `.bodyMismatch`, `.bodyIncomplete` or `.bodyTooLarge` for a bad body;
-    ///   `.overloaded`, `.diskFull` or `.quotaExceeded` for lack of resources;
+    ///   `OverloadError`, `.diskFull` or `.quotaExceeded` for lack of resources;
     ///   `.preconditionFailed` or `.noSuchKey` if the precondition fails; `.noSuchBucket`.
     package func put(
         _ key: ObjectKey, in bucket: BucketName, _ source: any BodySource,

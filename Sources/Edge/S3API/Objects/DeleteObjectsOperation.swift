@@ -10,8 +10,9 @@ enum DeleteObjectsOperation {
     private static let deletesInFlight = 16
 
     static func delete(_ bucket: BucketName, _ request: S3Request) async throws {
-        let body = try await request.collectBody(limitBytes: DeleteDocument.limitBytes)
-        let document = try DeleteDocument(body)
+        let document = try await request.document(limitBytes: DeleteDocument.limitBytes) {
+            try DeleteDocument($0)
+        }
         let outcomes = await self.delete(document.items, in: bucket, request)
         var xml = XMLWriter()
         xml.element("DeleteResult", namespace: XMLWriter.s3Namespace) { xml in

@@ -83,9 +83,9 @@ enum MultipartOperations {
         let precondition = try ObjectPrecondition(request.headers)
         let declared = try DeclaredCompletion(request.headers)
         // The checksum headers describe the object, not this request's body.
-        let body = try await request.collectBody(
-            limitBytes: CompleteDocument.limitBytes, statesChecksum: false)
-        let document = try CompleteDocument(body)
+        let document = try await request.document(
+            limitBytes: CompleteDocument.limitBytes, statesChecksum: false
+        ) { try CompleteDocument($0) }
         let completed = try await request.access.completeUpload(
             upload, of: object.key, in: object.bucket, through: request.store(of: object.bucket),
             on: request.exchange.loop, deadline: request.deadline

@@ -47,6 +47,14 @@ package final class FairBudget: Sendable {
     /// Whether any claim is waiting. Holders should then release what they don't need.
     package var hasWaiters: Bool { self.state.withLock { !$0.waiting.isEmpty } }
 
+    /// Like `hasWaiters`, but also while the reserve is in use.
+    package var isContended: Bool { self.state.withLock { $0.queue.isContended } }
+
+    /// Returns whether other tenants are waiting because this one holds too much.
+    package func isOverShare(_ tenant: Tenant) -> Bool {
+        self.state.withLock { $0.queue.isOverShare(tenant) }
+    }
+
     package func newTicket() -> Ticket {
         self.lastTicket.wrappingAdd(1, ordering: .relaxed).newValue
     }

@@ -116,6 +116,16 @@ package struct FairQueue: Sendable {
     package var held: Int { self.root.held }
     package var waitingCount: Int { self.root.waitingCount }
 
+    /// Whether claims are waiting or have had to use the reserve.
+    var isContended: Bool { self.waitingCount > 0 || self.held > self.capacity }
+
+    /// Returns whether a tenant holds a lot, and more than twice as much as another that waits.
+    func isOverShare(_ tenant: Tenant) -> Bool {
+        let held = { (name: String) in self.root.divisions[name]?.held ?? 0 }
+        return held(tenant.name) > self.reserve / 2
+            && self.root.backlog.contains { 2 * held($0.name) < held(tenant.name) }
+    }
+
     /// Queues a claim.
     ///
     /// - Returns: If the queue was full, the claim that it dropped: the newest one of the tenant
