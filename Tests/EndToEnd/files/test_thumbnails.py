@@ -1,13 +1,18 @@
 """Thumbnails from the real sandboxed process."""
 
+import concurrent.futures
+import contextlib
+import os
 import pathlib
+import random
 import re
+import signal
 import struct
 import subprocess
 
 import pytest
 
-from support.cluster import PIXEL, PROGRAM
+from support.cluster import PIXEL, PROGRAM, wait_for
 from support.webdav import png
 
 PDF = (b"%PDF-1.4\n1 0 obj<</Type/Catalog/Pages 2 0 R>>endobj\n2 0 obj<</Type/Pages/Kids[3 0 R]/Count 1>>endobj\n"
@@ -129,3 +134,46 @@ def test_a_long_video_is_decoded_from_its_two_ends(user, video):
 def test_a_damaged_image_has_no_thumbnail(user, content):
     file = user.send("PUT", f"content/{user.name}/damaged.png", content, status=201)
     user.send("GET", f"files/{file['id']}/thumbnail", status=404)
+
+
+def slow_pdf():
+    """A PDF whose nested forms draw a billion squares. Its random length identifies its decoders."""
+    def form(number, content):
+        return (b"%d 0 obj<</Subtype/Form/BBox[0 0 99 99]/Resources<</XObject<</X %d 0 R>>>>/Length %d>>"
+                b"stream\n%s\nendstream endobj\n" % (number, number + 1, len(content), content))
+
+    return (PDF[:PDF.index(b"/Resources")] + b"/Resources<</XObject<</X 5 0 R>>>>>>endobj\n"
+            + b"".join(form(number, b"/X Do " * 10) for number in range(4, 13)) + form(13, b"0 0 99 99 re f")
+            + b"\n" * random.randrange(100_000) + b"trailer<</Root 1 0 R>>")
+
+
+def decoders(pdf):
+    """The IDs of the processes that are decoding a PDF."""
+    found = []
+    for path in pathlib.Path("/proc").glob("[0-9]*"):
+        with contextlib.suppress(OSError):
+            if (path / "cmdline").read_bytes().endswith(b"\0thumbnail\0pdf\0%d\0" % len(pdf)):
+                found.append(int(path.name))
+    return found
+
+
+def test_a_thumbnail_does_not_wait_for_the_slow_files_of_another_user(cluster, user):
+    def upload(owner, name, content):
+        return f"files/{owner.send('PUT', f'content/{owner.name}/{name}', content, status=201)['id']}/thumbnail"
+
+    def kill_decoders():
+        for process in decoders(pdf):
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(process, signal.SIGKILL)
+        return all(request.done() for request in requests)
+
+    greedy, pdf = cluster.add_user(), slow_pdf()
+    slow, image = [upload(greedy, name, pdf) for name in "abc"], upload(user, "image", png(60, 40))
+    with concurrent.futures.ThreadPoolExecutor(3) as pool:
+        requests = [pool.submit(greedy.send, "GET", url, status=None) for url in slow]
+        try:
+            wait_for("both decoders are taken", lambda: len(decoders(pdf)) == 2)
+            assert dimensions(user.send("GET", image)) == (60, 40)
+            assert len(decoders(pdf)) == 2 and not any(request.done() for request in requests)
+        finally:
+            wait_for("the slow requests have ended", kill_decoders)

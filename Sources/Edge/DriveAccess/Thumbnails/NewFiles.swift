@@ -5,17 +5,35 @@ import Synchronization
 
 /// The files that were uploaded through this edge, and await their thumbnails. It is only a hint: a
 /// file that is dropped gets its thumbnails when they are first requested.
-final class NewFiles: Sendable {
-    private static let maxFiles = 10_000
+///
+/// Uploaders take turns, and each may fill only half of the space that the others have left.
+package final class NewFiles: Sendable {
+    private static let maxFiles = 20_000
     private static let maxWait: Duration = .seconds(3_600)
 
-    private struct State {
+    private struct Uploader {
+        let context: TenantContext
         var files: [DriveItem] = []
         var takesNewest = false
+    }
+
+    private struct State {
+        /// The tenants that have files, by name. Each has one claim in `turns`.
+        var uploaders: [String: Uploader] = [:]
+        var turns = FairQueue(capacity: 1, maxWaiting: .max)
+        var lastTicket: UInt64 = 0
+        var fileCount = 0
         var waiter: OneShot<Void>?
+
+        mutating func enqueue(_ tenant: Tenant) {
+            self.lastTicket += 1
+            _ = self.turns.append(.init(ticket: self.lastTicket, tenant: tenant, size: 0, cost: 1))
+        }
     }
 
     private let state = Mutex(State())
+
+    package init() {}
 
     /// Adds a stored file, unless it can't have thumbnails or the queue is full.
     func add(_ item: Item, in drive: BucketName) {
@@ -30,33 +48,55 @@ final class NewFiles: Sendable {
         self.add(DriveItem(stored.number, in: drive))
     }
 
-    private func add(_ file: DriveItem) {
-        let waiter = self.state.withLock { state in
-            if state.files.count < Self.maxFiles { state.files.append(file) }
+    /// Adds a file for the current tenant, unless it has its share of the queue.
+    package func add(_ file: DriveItem) {
+        let (context, name) = (TenantContext.current, TenantContext.current.tenant.name)
+        let waiter = self.state.withLock { state -> OneShot<Void>? in
+            let count = state.uploaders[name]?.files.count ?? 0
+            guard count < Self.maxFiles - state.fileCount else { return nil }
+            if count == 0 { state.enqueue(context.tenant) }
+            state.uploaders[name, default: Uploader(context: context.detached)].files.append(file)
+            state.fileCount += 1
             return state.waiter.take()
         }
         waiter?.send(())
     }
 
-    /// Waits for a file, and returns `nil` if the task is cancelled. Only one task may call it.
+    /// Calls `work` for each file on behalf of its uploader, who is charged the time that it takes,
+    /// until the task is cancelled. Only one task may call it.
     ///
     /// It alternates between the oldest and the newest file, since the first screen of a folder
     /// shows one end of an upload, and that of a timeline the other.
-    func next(on loop: any EventLoop) async -> DriveItem? {
+    package func forEach(on loop: any EventLoop, _ work: (DriveItem) async -> Void) async {
         while !Task.isCancelled {
             let waiter = OneShot<Void>()
-            let file = self.state.withLock { state -> DriveItem? in
-                guard !state.files.isEmpty else {
+            let next = self.state.withLock { state -> (DriveItem, TenantContext)? in
+                guard let tenant = state.turns.popFirst()?.tenant,
+                    var uploader = state.uploaders.removeValue(forKey: tenant.name)
+                else {
                     state.waiter = waiter
                     return nil
                 }
-                defer { state.takesNewest.toggle() }
-                return state.takesNewest ? state.files.removeLast() : state.files.removeFirst()
+                let file =
+                    uploader.takesNewest
+                    ? uploader.files.removeLast() : uploader.files.removeFirst()
+                uploader.takesNewest.toggle()
+                state.fileCount -= 1
+                if !uploader.files.isEmpty {
+                    state.uploaders[tenant.name] = uploader
+                    state.enqueue(tenant)
+                }
+                return (file, uploader.context)
             }
-            if let file { return file }
-            _ = await waiter.receive(on: loop, by: loop.now + Self.maxWait)
+            guard let (file, context) = next else {
+                _ = await waiter.receive(on: loop, by: loop.now + Self.maxWait)
+                continue
+            }
+            let began = loop.now
+            await context.run { await work(file) }
+            let cost = Int((loop.now - began) / .milliseconds(1))
+            self.state.withLock { $0.turns.charge(cost, to: context.tenant) }
         }
-        return nil
     }
 }
 

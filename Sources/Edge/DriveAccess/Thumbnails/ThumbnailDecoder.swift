@@ -17,6 +17,8 @@ final class ThumbnailDecoder: Sendable {
         case decoded([[UInt8]], taken: Timestamp?)
         /// The file is too large, of another format, or needs a tool that this edge lacks.
         case skipped
+        /// The process worked for long, and then timed out or was killed.
+        case failed
     }
 
     /// Larger images and PDFs have no thumbnails.
@@ -25,6 +27,9 @@ final class ThumbnailDecoder: Sendable {
     private static let videoEndBytes: UInt64 = 12 << 20
     private static let outputBytes = 4 << 20
     private static let timeout: Duration = .seconds(90)
+    /// A process that fails sooner than this is cheap to try again.
+    private static let quickFailure: Duration = .seconds(2)
+    static let failure = AccessError.unavailable("can't generate a thumbnail right now")
     /// How long a format is skipped once its tool was found missing.
     private static let missingToolLifetime: Duration = .seconds(300)
     /// Dates outside 1900 to 2100 come from broken clocks.
@@ -41,8 +46,10 @@ final class ThumbnailDecoder: Sendable {
         (offset, text.unicodeScalars.map { UInt8($0.value) }, format)
     }
 
-    /// The processes that may run at a time. A caller of `decode` holds one.
-    let slots = FairBudget(capacity: 2)
+    /// The processes that may run at a time. A caller of `decode` holds one. The reserve leaves one
+    /// even beside a user and the visitors of that user's links.
+    let slots = FairBudget(.thumbnails, capacity: 2, reserve: 3, maxWaiting: 1_000)
+    let attempts = ThumbnailAttempts()
     private let environment: any Environment
     private let logger: Logger
     private let skippedUntil = Mutex<[Format: Instant]>([:])
@@ -54,7 +61,7 @@ final class ThumbnailDecoder: Sendable {
 
     /// Reads a file and decodes it.
     ///
-    /// - Throws: The reader's errors, or `.unavailable` if the process fails or times out.
+    /// - Throws: The reader's errors, or `failure` if the process fails quickly.
     func decode(_ reader: ObjectReader) async throws -> Result {
         reader.mayStore = false
         let (size, end) = (reader.head.size, Self.videoEndBytes)
@@ -70,10 +77,13 @@ final class ThumbnailDecoder: Sendable {
         let work = IsolatedWork(
             ["thumbnail", format.rawValue, "\(size)"], on: bytes, outputLimitBytes: Self.outputBytes
         )
-        switch await self.environment.isolate(work, by: self.environment.now + Self.timeout) {
+        let began = self.environment.now
+        switch await self.environment.isolate(work, by: began + Self.timeout) {
         case .done(let records): return Self.parse(records)
         case .invalidInput: return .decoded([], taken: nil)
-        case .unavailable: throw AccessError.unavailable("can't generate a thumbnail right now")
+        case .unavailable:
+            guard self.environment.now - began >= Self.quickFailure else { throw Self.failure }
+            return .failed
         case .unsupported:
             self.logger.info(
                 "no thumbnails for this format; libvips42, ffmpeg or Landlock is missing",

@@ -7,43 +7,80 @@ import Primitives
 extension DriveAccess {
     /// How often the background work checks whether requests still need the processes.
     private static let idlePollInterval: Duration = .milliseconds(250)
+    /// How often a request checks whether another has generated its thumbnails.
+    private static let attemptPollInterval: Duration = .milliseconds(20)
 
     /// Generates the thumbnails of uploaded files until the task is cancelled: one file at a time,
     /// and only while no request is generating any. A failure is left to the file's first view.
     package func generateThumbnailsAhead(on loop: any EventLoop) async {
-        while let file = await self.newFiles.next(on: loop) {
+        await self.newFiles.forEach(on: loop) { file in
             while self.thumbnails.slots.held > 0 {
                 do { try await loop.sleep(for: Self.idlePollInterval) } catch { return }
             }
             do {
                 let deadline = self.objects.callDeadline
                 let drive = try await self.open(file.drive, deadline: deadline)
-                guard let owner = UserName(drive.bucket.owner.text) else { continue }
+                guard let owner = UserName(drive.bucket.owner.text) else { return }
                 let query = ThumbnailQuery(
                     of: ItemPath(from: file.number), in: file.drive, for: owner)
-                try await self.generateThumbnails(query, on: loop, startingBy: deadline)
-            } catch { continue }
+                guard case .missing(let found) = try await self.query(query, deadline: deadline)
+                else { return }
+                try await self.generateThumbnails(
+                    of: found, in: file.drive, on: loop, startingBy: deadline)
+            } catch { return }
         }
     }
 
-    /// Waits for a process, and generates the thumbnails if they are still missing then.
+    /// Waits for a process, and generates the thumbnails unless another request has done so.
+    ///
+    /// A request joins only an attempt that is running, never one that waits in another's queue.
     fileprivate func generateThumbnails(
-        _ query: ThumbnailQuery, on loop: any EventLoop, startingBy deadline: Instant
+        of file: FoundObject, in drive: BucketName, on loop: any EventLoop,
+        startingBy deadline: Instant
     ) async throws {
-        guard let slot = await self.thumbnails.slots.take(1, on: loop, by: deadline) else {
-            throw AccessError.overloaded
+        let (slots, attempts) = (self.thumbnails.slots, self.thumbnails.attempts)
+        let content = ThumbnailAttempts.Content(drive: drive, manifest: file.head.manifest)
+        while true {
+            switch attempts.stage(of: content, at: loop.now) {
+            case .finished: return
+            case .failed: throw ThumbnailDecoder.failure
+            case .running:
+                guard loop.now < deadline, !Task.isCancelled, !TenantContext.current.isAbandoned()
+                else { throw OverloadError(.thumbnails) }
+                do { try await loop.sleep(for: Self.attemptPollInterval) } catch {}
+            case nil:
+                guard let slot = await slots.take(1, on: loop, by: deadline) else {
+                    throw OverloadError(.thumbnails)
+                }
+                defer { slots.release(slot) }
+                guard attempts.begin(content, at: loop.now) else { continue }
+                var stage: ThumbnailAttempts.Stage?
+                defer { attempts.end(content, as: stage, at: loop.now) }
+                // The result is kept even if the client stops waiting for it.
+                stage = try await TenantContext.current.detached.run {
+                    try await self.attempt(file, in: drive, releasing: slot, on: loop)
+                }
+            }
         }
-        defer { self.thumbnails.slots.release(slot) }
-        let found = try await self.query(query, deadline: self.objects.callDeadline)
-        guard case .missing(let file) = found else { return }
+    }
+
+    /// Decodes a file, releases the process, and stores the result.
+    private func attempt(
+        _ file: FoundObject, in drive: BucketName, releasing slot: FairBudget.Ticket,
+        on loop: any EventLoop
+    ) async throws -> ThumbnailAttempts.Stage {
+        let began = loop.now
         let reader = try await self.objects.read(
-            file, in: query.drive, on: loop, deadline: self.objects.callDeadline)
-        guard case .decoded(let images, let taken) = try await self.thumbnails.decode(reader)
-        else { return }
-        let thumbnails = try await self.write(images, in: query.drive, on: loop)
+            file, in: drive, on: loop, deadline: self.objects.callDeadline)
+        let result = try await self.thumbnails.decode(reader)
+        self.thumbnails.slots.release(slot, charging: Int((loop.now - began) / .milliseconds(1)))
+        if case .failed = result { return .failed }
+        guard case .decoded(let images, let taken) = result else { return .finished }
+        let thumbnails = try await self.write(images, in: drive, on: loop)
         _ = try await self.objects.metadata.submit(
-            StoreThumbnail(thumbnails, taken: taken, of: file.head.manifest, in: query.drive),
+            StoreThumbnail(thumbnails, taken: taken, of: file.head.manifest, in: drive),
             deadline: self.objects.callDeadline)
+        return .finished
     }
 
     private func write(
@@ -75,10 +112,9 @@ extension DriveHandle {
         let query = ThumbnailQuery(
             of: path, size: size, version: version, in: self.name, for: self.subject)
         var found = try await self.query(query)
-        if case .missing = found {
-            // The result is kept even if the client has stopped waiting for it.
+        if case .missing(let file) = found {
             try await self.access.withoutRequest.generateThumbnails(
-                query, on: loop, startingBy: self.deadline())
+                of: file, in: self.name, on: loop, startingBy: self.deadline())
             found = try await self.query(query)
         }
         if case .stored(let thumbnail) = found { return thumbnail }
