@@ -28,6 +28,8 @@ package final class DriveAccess: Sendable {
     package let watchers: DriveWatchers
     let thumbnails: ThumbnailDecoder
     let newFiles: NewFiles
+    /// The hashes of uploads whose completion had to read them, in case it is repeated.
+    let uploadHashes: TTLCache<[UInt8], UploadParts.Hashes>
     /// The process-wide instance, if this one belongs to a request.
     private let shared: DriveAccess?
     package var environment: any Environment { self.objects.environment }
@@ -44,6 +46,8 @@ package final class DriveAccess: Sendable {
         self.reads = ReadAudit(objects, registry: registry)
         self.thumbnails = ThumbnailDecoder(objects.environment, logger: logger)
         self.newFiles = NewFiles()
+        self.uploadHashes = TTLCache(
+            lifetime: .seconds(3_600), maxEntries: 64, maxNegativeEntries: 0)
         self.watchers = DriveWatchers(objects)
         self.shared = nil
     }
@@ -57,6 +61,7 @@ package final class DriveAccess: Sendable {
         self.reads = drives.reads
         self.thumbnails = drives.thumbnails
         self.newFiles = drives.newFiles
+        self.uploadHashes = drives.uploadHashes
         self.watchers = drives.watchers
         self.shared = drives.withoutRequest
     }

@@ -283,9 +283,9 @@ package struct FileUploads: Sendable {
         var unsized = target
         unsized.declared.sizeBytes = nil
         try await self.drives.preflight(for: unsized, deadline: self.drives.objects.callDeadline)
-        let blocks = FileBlocks(try await parts.read(from: self.drives.objects, on: loop))
+        let hashes = try await parts.hashes(from: self.drives, on: loop)
         var details = target.details
-        details.contentHash = try await blocks.contentHash(maxReads: SpanningBlocks.maxCount)
+        details.contentHash = hashes.content
         let hasCRC = checksums.contains { $0.algorithm == .crc32 }
         let file = NewFile(
             size: table.sizeBytes, etag: .combining(parts.kept),
@@ -296,7 +296,7 @@ package struct FileUploads: Sendable {
             file, .upload(parts.name.id, revision: parts.revision, table, leftOut: parts.leftOut),
             to: target.path, in: drive, by: subject, missingFolders: target.missingFolders,
             precondition: target.precondition)
-        put.blocks = blocks.spanning
+        put.blocks = hashes.spanning
         return try await self.drives.commit(
             put, in: drive, deadline: self.drives.objects.callDeadline)
     }
@@ -344,14 +344,14 @@ package struct FileUploads: Sendable {
     ) async throws -> CompleteFileUpload {
         // If another edge has already completed the upload, the group returns the file anyway.
         let parts = try await self.parts(of: name, deadline: deadline) ?? UploadParts(name: name)
-        let blocks = FileBlocks(try await parts.read(from: self.drives.objects, on: loop))
-        let contentHash = try await blocks.contentHash(maxReads: SpanningBlocks.maxCount)
+        let hashes = try await parts.hashes(from: self.drives, on: loop)
         var complete = CompleteFileUpload(
             name.id, try parts.table(), revision: parts.revision, etag: .combining(parts.kept),
-            contentHash: contentHash, checksums: parts.checksums, to: path, in: name.bucket,
+            contentHash: hashes.content, checksums: parts.checksums, to: path, in: name.bucket,
             by: subject)
-        complete.blocks = blocks.spanning
+        complete.blocks = hashes.spanning
         if !parts.kept.isEmpty, upload.base?.item == upload.item {
+            let blocks = FileBlocks(try await parts.read(from: self.drives.objects, on: loop))
             complete.shared = try await UploadBase(
                 of: upload, name, for: subject, self.drives, on: loop
             )?.bytesShared(with: blocks)

@@ -1,7 +1,9 @@
 import Catalog
+import Cryptography
 import IORuntime
 import ObjectAccess
 import Primitives
+import Wire
 
 /// The parts of a `FileUpload` that are to become its file.
 package struct UploadParts {
@@ -28,6 +30,26 @@ package struct UploadParts {
                 throw AccessError.bodyTooLarge(limitBytes: CatalogLimits.objectBytes)
             }
         }
+    }
+
+    typealias Hashes = (content: [UInt8]?, spanning: SpanningBlocks)
+
+    /// Returns the file's hashes. That can take reading 4 GiB, so concurrent and repeated
+    /// completions share the work, also if the first client has timed out.
+    func hashes(from drives: DriveAccess, on loop: any EventLoop) async throws -> Hashes {
+        let version = "\(self.revision) \(ObjectETag.combining(self.kept))"
+        let key = SHA256.hash(try self.name.encoded + self.table().encoded + Array(version.utf8))
+        let hashes = try await drives.uploadHashes.value(
+            key, in: drives.environment, deadline: drives.stepDeadline
+        ) {
+            try await TenantContext.current.detached.run { () -> Hashes in
+                let blocks = FileBlocks(try await self.read(from: drives.objects, on: loop))
+                let content = try await blocks.contentHash(maxReads: SpanningBlocks.maxCount)
+                return (content, blocks.spanning)
+            }
+        }
+        drives.uploadHashes.forget(key) { $0.spanning.all.isEmpty }
+        return hashes ?? (nil, SpanningBlocks())
     }
 
     /// Opens the concatenated parts.
