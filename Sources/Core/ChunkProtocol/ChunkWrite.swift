@@ -90,6 +90,15 @@ package struct ChunkWrite: Sendable {
         return self.takeSpares(1)
     }
 
+    /// The number of copies that aren't durable yet.
+    var missingCount: Int { self.copies - self.holders.count }
+
+    /// Returns whether `failed` or `markLate` would send another copy in place of this node's.
+    func canReplace(_ node: NodeID) -> Bool {
+        self.outcome == .undecided && self.waiting.contains(node) && !self.late.contains(node)
+            && !self.untried.isEmpty
+    }
+
     private mutating func takeSpares(_ count: Int) -> Sends {
         guard self.outcome == .undecided else { return [] }
         var sends: [NodeID] = []

@@ -1,10 +1,10 @@
-/// A token bucket that limits hedged reads to 5% of all reads.
+/// A token bucket that limits hedged requests to 5% of all requests.
 ///
 /// If every store is slow at once, the cause is load, and duplicate requests would make it worse
 /// (Dean and Barroso, "The Tail at Scale", 2013). Retries of failed or overdue requests don't use
 /// this budget.
 package struct HedgeBudget: Equatable, Sendable {
-    /// The number of hedges earned per hundred reads.
+    /// The number of hedges earned per hundred requests.
     package static let percent = 5
     /// The maximum burst, so that an idle period can't fund a storm of hedges.
     package static let maxSaved = 10
@@ -14,7 +14,7 @@ package struct HedgeBudget: Equatable, Sendable {
 
     package init() {}
 
-    package mutating func readBegan() {
+    package mutating func requestBegan() {
         self.credit = min(self.credit + Self.percent, Self.maxSaved * 100)
     }
 

@@ -200,7 +200,7 @@ import Testing
         var budget = HedgeBudget()
         var hedges = 0
         for _ in 0...1000 {
-            budget.readBegan()
+            budget.requestBegan()
             if budget.takeHedge() { hedges += 1 }
         }
         #expect(hedges == 50 + HedgeBudget.maxSaved)
@@ -208,7 +208,7 @@ import Testing
 
     @Test func `an idle period saves at most the maximum burst`() {
         var budget = HedgeBudget()
-        for _ in 0..<10_000 { budget.readBegan() }
+        for _ in 0..<10_000 { budget.requestBegan() }
         var hedges = 0
         while budget.takeHedge() { hedges += 1 }
         #expect(hedges == HedgeBudget.maxSaved)

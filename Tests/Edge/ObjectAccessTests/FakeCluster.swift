@@ -16,6 +16,7 @@ import Wire
 enum StoreBehavior: Sendable, Equatable {
     case healthy
     case full
+    case overloaded
     case unreachable
     case slow(Duration)
     /// Accepts bodies at this rate.
@@ -132,6 +133,9 @@ extension FakeCluster {
         do throws(FormatError) {
             if request.kind == StoreCallKind.putChunk {
                 let put = try PutChunkRequest(decoding: request.head)
+                if behavior == .overloaded {
+                    return PeerResponse(head: PutChunkResponse.overloaded.encoded)
+                }
                 if behavior == .full { return PeerResponse(head: PutChunkResponse.full.encoded) }
                 self.copies[node, default: [:]][put.name] = Copy(
                     request: put, sealed: request.body.reduce(into: []) { $0 += $1 })

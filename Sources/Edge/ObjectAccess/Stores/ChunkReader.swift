@@ -77,7 +77,7 @@ final class ChunkReader: Sendable {
         var assembly = FrameAssembly(wanted)
         /// Each request to a store, with the time it was sent.
         var asked: [(ask: ChunkRead.Request, at: Instant)] = []
-        self.hedges.withLock { $0.readBegan() }
+        self.hedges.withLock { $0.requestBegan() }
         await withTaskGroup(of: Event.self) { group in
             func ask(_ next: ChunkRead.Request?) {
                 guard let next else { return }

@@ -5,6 +5,7 @@ import IORuntime
 import PeerTransport
 import Placement
 import Primitives
+import Synchronization
 import Telemetry
 import Wire
 
@@ -17,6 +18,10 @@ package final class ChunkWriter: Sendable {
     /// hide a store that is slow with small ones, and small chunks would make every large one seem
     /// late.
     private let scores = SizeClass.allCases.map { _ in StoreScores() }
+    private let extraCopies = Mutex(ExtraCopies())
+
+    /// How often a write asks again for an extra copy that it was denied.
+    private static let retryInterval: Duration = .milliseconds(50)
 
     private enum SizeClass: Int, CaseIterable {
         case small
@@ -49,7 +54,21 @@ package final class ChunkWriter: Sendable {
         case stored(NodeID)
         case failed(NodeID, String)
         case full(NodeID)
+        case overloaded(NodeID)
         case late(NodeID)
+        case retry
+    }
+
+    /// A write, and what its stores have answered.
+    private struct RunningWrite {
+        var write: ChunkWrite
+        var attempt: ExtraCopies.Attempt
+        var holders: [NodeID] = []
+        var reasons: [String] = []
+        /// The stores that are late or overloaded, and not replaced yet. `write` waits for them.
+        var lagging: [NodeID] = []
+        var overloaded: [NodeID] = []
+        var isRetryScheduled = false
     }
 
     /// Writes a chunk to as many stores as the layout requires, and returns once it is durable on
@@ -73,8 +92,9 @@ package final class ChunkWriter: Sendable {
         let (layout, partition, set) = try self.place(chunk)
         let homes = layout.homes(of: partition)
         let scores = self.scores(of: chunk)
-        var write = ChunkWrite(set, homes: homes)
-        var (holders, reasons) = ([NodeID](), [String]())
+        var state = RunningWrite(
+            write: ChunkWrite(set, homes: homes), attempt: .init(at: self.environment.now))
+        self.extraCopies.withLock { $0.writeBegan() }
         await withTaskGroup(of: SendOutcome.self) { group in
             func send(to nodes: [NodeID]) {
                 for node in nodes {
@@ -89,31 +109,24 @@ package final class ChunkWriter: Sendable {
                     }
                 }
             }
-            send(to: write.start())
-            while Self.isOpen(write, holderCount: holders.count, in: layout),
-                let outcome = await group.next()
-            {
-                switch outcome {
-                case .stored(let node):
-                    holders.append(node)
-                    send(to: write.stored(by: node))
-                case .failed(let node, let reason):
-                    reasons.append("node \(node): \(reason)")
-                    send(to: write.failed(node))
-                case .full(let node):
-                    reasons.append("node \(node): disk full")
-                    send(to: write.refusedFull(node))
-                case .late(let node):
-                    guard write.waiting.contains(node) else { continue }
-                    scores.markSuspect(by: node, at: self.environment.now)
-                    send(to: write.markLate(node))
+            send(to: state.write.start())
+            while Self.isOpen(state, in: layout), let outcome = await group.next() {
+                send(to: self.apply(outcome, to: &state, scores))
+                send(to: self.replaceLagging(in: &state))
+                guard !state.lagging.isEmpty, !state.isRetryScheduled, !Task.isCancelled else {
+                    continue
+                }
+                state.isRetryScheduled = true
+                group.addTask {
+                    do { try await loop.sleep(for: Self.retryInterval) } catch {}
+                    return .retry
                 }
             }
             // Stores that haven't responded may end up with a surplus copy, which is harmless.
             group.cancelAll()
         }
-        let reason = reasons.joined(separator: "; ")
-        switch write.outcome {
+        let reason = state.reasons.joined(separator: "; ")
+        switch state.write.outcome {
         case .durable(let holders, let exceptions):
             let isAtHome = exceptions.isEmpty && holders.count == layout.replicaCount
             return (holders, isAtHome ? layout.version : .none)
@@ -121,21 +134,76 @@ package final class ChunkWriter: Sendable {
             self.counters.refusedFull.add()
             throw AccessError.diskFull("too few stores have free space for a chunk: \(reason)")
         case .unavailable, .undecided:
-            if holders.count >= layout.minCopies { return (holders.sorted(), .none) }
+            if state.holders.count >= layout.minCopies { return (state.holders.sorted(), .none) }
+            let reachable = Set(state.holders + state.overloaded + state.write.waiting)
+            if !state.overloaded.isEmpty, reachable.count >= layout.minCopies {
+                let context = TenantContext.current
+                context.meter?.record(.refused, of: .stores, by: context.tenant)
+                throw OverloadError(.stores)
+            }
             throw AccessError.unavailable("too few stores accepted a chunk: \(reason)")
         }
+    }
+
+    private func apply(
+        _ outcome: SendOutcome, to state: inout RunningWrite, _ scores: StoreScores
+    ) -> ChunkWrite.Sends {
+        switch outcome {
+        case .stored(let node):
+            state.holders.append(node)
+            state.attempt.stored(at: self.environment.now)
+            return state.write.stored(by: node)
+        case .failed(let node, let reason):
+            state.reasons.append("node \(node): \(reason)")
+            return state.write.failed(node)
+        case .full(let node):
+            state.reasons.append("node \(node): disk full")
+            return state.write.refusedFull(node)
+        case .overloaded(let node):
+            state.reasons.append("node \(node): overloaded")
+            state.overloaded.append(node)
+            state.lagging.append(node)
+        case .late(let node):
+            guard state.write.waiting.contains(node), !state.lagging.contains(node) else { break }
+            scores.markSuspect(by: node, at: self.environment.now)
+            // A node that answers no calls at all isn't just busy.
+            if self.cluster.isSuspect(node) { return state.write.markLate(node) }
+            state.lagging.append(node)
+        case .retry: state.isRetryScheduled = false
+        }
+        return []
+    }
+
+    /// Returns stand-ins for the lagging stores, as far as `ExtraCopies` allows.
+    private func replaceLagging(in state: inout RunningWrite) -> ChunkWrite.Sends {
+        var sends: ChunkWrite.Sends = []
+        for node in exchange(&state.lagging, with: []) {
+            let hasRefused = state.overloaded.contains(node)
+            let isAllowed = self.extraCopies.withLock {
+                $0.allowsReplacing(
+                    node, hasRefused: hasRefused, in: state.write, state.attempt,
+                    at: self.environment.now)
+            }
+            guard isAllowed else {
+                state.lagging.append(node)
+                continue
+            }
+            sends += hasRefused ? state.write.failed(node) : state.write.markLate(node)
+        }
+        return sends
     }
 
     /// Returns whether more responses can change a write's result.
     ///
     /// A store that lost power or is cut off counts as live, so a cluster of three finds out only
     /// during the write that it must settle for `Layout.minCopies`.
-    private static func isOpen(_ write: ChunkWrite, holderCount: Int, in layout: Layout) -> Bool {
-        switch write.outcome {
-        case .undecided: true
+    private static func isOpen(_ state: RunningWrite, in layout: Layout) -> Bool {
+        let waiting = state.write.waiting
+        return switch state.write.outcome {
+        case .undecided: !state.holders.isEmpty || !waiting.allSatisfy(state.overloaded.contains)
         case .durable, .diskFull: false
         case .unavailable:
-            !write.waiting.isEmpty && holderCount + write.waiting.count >= layout.minCopies
+            !waiting.isEmpty && state.holders.count + waiting.count >= layout.minCopies
         }
     }
 
@@ -162,19 +230,20 @@ package final class ChunkWriter: Sendable {
         let request = PeerRequest(
             kind: StoreCallKind.putChunk, head: chunk.encoded, body: sealed, isSealed: true)
         let begun = self.environment.now
+        self.extraCopies.withLock { $0.sent(to: node, at: begun) }
         let response: PeerResponse
         do throws(CallError) {
             response = try await self.cluster.peers.call(
                 node, request, lane: .bulk, deadline: deadline)
         } catch {
-            return .failed(node, "\(error)")
+            return error == .overloaded ? .overloaded(node) : .failed(node, "\(error)")
         }
         do throws(FormatError) {
             let answer = try PutChunkResponse(decoding: response.head)
             switch answer {
             case .stored: break
             case .full: return .full(node)
-            case .overloaded: return .failed(node, "overloaded")
+            case .overloaded: return .overloaded(node)
             case .checksumMismatch: return .failed(node, "checksum mismatch in transit")
             case .device(let reason): return .failed(node, "device error: \(reason)")
             }
@@ -183,6 +252,7 @@ package final class ChunkWriter: Sendable {
         }
         let now = self.environment.now
         self.scores(of: chunk).observe(node, now - begun, at: now)
+        self.extraCopies.withLock { $0.stored(by: node) }
         return .stored(node)
     }
 }

@@ -4,7 +4,8 @@ import Primitives
 /// to choose timeouts.
 ///
 /// A store that fails or is overdue becomes suspect for a while. Writes then go to a stand-in in
-/// parallel, and reads try other stores first. A timely response clears the suspicion early.
+/// parallel if `ExtraCopies` allows it, and reads try other stores first. A timely response clears
+/// the suspicion early.
 package struct StoreLatency: Sendable {
     /// The timeout for a store without observations.
     package static let initialTimeout = Duration.seconds(1)

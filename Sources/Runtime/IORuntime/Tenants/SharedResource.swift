@@ -12,6 +12,8 @@ package enum SharedResource: String, CaseIterable, Sendable {
     case requestMemory = "request_memory"
     case readMemory = "read_memory"
     case discardedUploads = "discarded_uploads"
+    /// The write queues of the stores.
+    case stores
 }
 
 /// A tenant has waited for its share of a resource in vain. The work was not done.

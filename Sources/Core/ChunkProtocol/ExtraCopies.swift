@@ -1,0 +1,58 @@
+import Primitives
+
+/// Decides whether a write may send another copy in place of one that is late or was refused for
+/// overload.
+///
+/// If all stores are slow, more copies make them slower, so these have a budget. A store that is
+/// stuck, or far behind the others, is replaced regardless.
+package struct ExtraCopies: Sendable {
+    /// The progress of one write.
+    package struct Attempt: Sendable {
+        let began: Instant
+        /// How long the latest durable copy took, or `nil` if there is none.
+        var latency: Duration?
+
+        package init(at now: Instant) { self.began = now }
+
+        package mutating func stored(at now: Instant) { self.latency = now - self.began }
+    }
+
+    /// A store that has stored nothing for this long is stuck, whatever the others do.
+    private static let maxSilence: Duration = .seconds(3)
+    /// The same, if another store has been quick.
+    private static let minSilence: Duration = .seconds(1)
+    /// How long a write waits at least for its last copy, or after a refusal.
+    private static let minDelay: Duration = .milliseconds(250)
+    /// How many times slower than another a store must be to count as behind.
+    private static let slowdown = 4
+
+    private var budget = HedgeBudget()
+    /// When each store was first sent a chunk since it last stored one.
+    private var silentSince: [NodeID: Instant] = [:]
+
+    package init() {}
+
+    package mutating func writeBegan() { self.budget.requestBegan() }
+
+    package mutating func sent(to node: NodeID, at now: Instant) {
+        if self.silentSince[node] == nil { self.silentSince[node] = now }
+    }
+
+    package mutating func stored(by node: NodeID) { self.silentSince[node] = nil }
+
+    /// Returns whether a node's copy may be sent elsewhere now, and spends the budget if necessary.
+    package mutating func allowsReplacing(
+        _ node: NodeID, hasRefused: Bool, in write: ChunkWrite, _ attempt: Attempt, at now: Instant
+    ) -> Bool {
+        guard write.canReplace(node) else { return true }
+        let silence = now - (self.silentSince[node] ?? now)
+        // Stores that refuse everything aren't stuck, unless another one accepts.
+        if silence >= Self.maxSilence, !hasRefused { return true }
+        guard let latency = attempt.latency else { return self.budget.takeHedge() }
+        let (waited, far) = (max(silence, now - attempt.began), latency * Self.slowdown)
+        // A refused copy wasn't written, so its replacement is no surplus.
+        if hasRefused, waited >= Self.minDelay { return true }
+        if write.missingCount == 1, waited >= max(Self.minDelay, far) { return true }
+        return silence >= max(Self.minSilence, far) || self.budget.takeHedge()
+    }
+}
