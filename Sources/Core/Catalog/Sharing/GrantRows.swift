@@ -41,7 +41,11 @@ extension DriveTree {
         by user: UserName
     ) throws(StoreError) {
         let key = Tables.grants[self.name, item.number, recipient]
-        let before = try self.entry.view.get(key)?.role ?? .viewer
+        let old = try self.entry.view.get(key)
+        let before = old?.role ?? .viewer
+        if (old == nil) != (grant == nil) {
+            try self.entry.quotas.addUsage(0, items: old == nil ? 1 : -1, to: self.name)
+        }
         try self.entry.set(key, to: grant)
         if before != .viewer, before != grant?.role, grant?.role ?? .viewer < .editor {
             let basis = ClaimBasis(principal: recipient, grantedOn: item.number)
