@@ -19,8 +19,10 @@ package final class ServerCertificate: ChannelSecurity {
     }
 
     private let current: Mutex<Current>
+    private let queue: HandshakeQueue?
 
-    package init(_ pair: CertifiedKey) throws(CertificateError) {
+    package init(_ pair: CertifiedKey, queue: HandshakeQueue? = nil) throws(CertificateError) {
+        self.queue = queue
         self.current = Mutex(try Current(pair))
     }
 
@@ -43,7 +45,7 @@ package final class ServerCertificate: ChannelSecurity {
     package func secure(
         _ stream: any ByteStream, as role: ChannelRole, deadline: Instant
     ) async throws(StreamError) -> any SecureChannel {
-        let security = self.current.withLock { $0.security }
+        let security = self.current.withLock { $0.security }.queued(in: self.queue)
         return try await security.secure(stream, as: role, deadline: deadline)
     }
 }

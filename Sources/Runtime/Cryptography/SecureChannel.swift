@@ -78,3 +78,17 @@ package protocol ChannelSecurity: Sendable {
         _ stream: any ByteStream, as role: ChannelRole, deadline: Instant
     ) async throws(StreamError) -> any SecureChannel
 }
+
+extension ChannelSecurity {
+    /// Performs a server's handshake as `secure` does, and charges it to the client's network.
+    package func accept(
+        _ stream: any ByteStream, meter: (any UsageMeter)? = nil, by deadline: Instant
+    ) async throws(StreamError) -> any SecureChannel {
+        let context = TenantContext(.unauthenticated(from: stream.remoteAddress.host), meter: meter)
+        return try await context.run { () async -> Result<any SecureChannel, StreamError> in
+            do throws(StreamError) {
+                return .success(try await self.secure(stream, as: .server, deadline: deadline))
+            } catch { return .failure(error) }
+        }.get()
+    }
+}

@@ -45,15 +45,19 @@ final class TLSChannel: SecureChannel, SealedRecordTransport, @unchecked Sendabl
 
     // MARK: Handshake
 
-    func handshake(by deadline: Instant) async throws(StreamError) {
+    func handshake(in queue: HandshakeQueue? = nil, by deadline: Instant) async throws(StreamError)
+    {
+        var isFirst = true
         while true {
-            switch self.connection.handshake() {
+            defer { isFirst = false }
+            switch try await self.advance(in: queue, isFirst: isFirst, by: deadline) {
             case .bytes:
                 try await self.sendAll(by: deadline)
                 return
             case .needsInput:
                 try await self.sendAll(by: deadline)
                 if let error = self.connection.inputError { throw error }
+                self.connection.releaseIdleBuffers()
                 try await self.stream.readable(by: deadline)
             case .ended:
                 throw .endedEarly
@@ -65,6 +69,22 @@ final class TLSChannel: SecureChannel, SealedRecordTransport, @unchecked Sendabl
                 }
                 throw failure
             }
+        }
+    }
+
+    private func advance(
+        in queue: HandshakeQueue?, isFirst: Bool, by deadline: Instant
+    ) async throws(StreamError) -> TLSConnection.Outcome {
+        guard let queue, TenantContext.current.tenant != .system else {
+            return self.connection.handshake()
+        }
+        while self.connection.isServer || !isFirst, !self.connection.prefetch() {
+            if let error = self.connection.inputError { throw error }
+            try await self.stream.readable(by: deadline)
+        }
+        // With its last message, a client may send a request and close its side.
+        return try await queue.advance(self.connection, on: self.loop, by: deadline) {
+            isFirst && self.hasPeerClosed
         }
     }
 

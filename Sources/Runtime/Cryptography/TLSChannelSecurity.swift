@@ -24,6 +24,7 @@ package struct TLSChannelSecurity: ChannelSecurity {
     /// The server context, or `nil` if there is no server certificate.
     private let server: TLSContext?
     private let client: TLSContext
+    private var queue: HandshakeQueue?
 
     /// Returns the mutual TLS configuration for connections between nodes.
     ///
@@ -93,12 +94,19 @@ package struct TLSChannelSecurity: ChannelSecurity {
         self.client = client
     }
 
+    /// Returns a copy that performs handshakes in `queue`, except for `Tenant.system`.
+    package func queued(in queue: HandshakeQueue?) -> Self {
+        var copy = self
+        copy.queue = queue
+        return copy
+    }
+
     package func secure(
         _ stream: any ByteStream, as role: ChannelRole, deadline: Instant
     ) async throws(StreamError) -> any SecureChannel {
         do throws(StreamError) {
             let channel = try self.channel(over: stream, as: role)
-            try await channel.handshake(by: deadline)
+            try await channel.handshake(in: self.queue, by: deadline)
             return channel
         } catch {
             stream.close()
@@ -177,6 +185,10 @@ final class TLSContext: @unchecked Sendable {
     let pointer: OpaquePointer
     let isServer: Bool
 
+    /// The handshake messages, including later key updates, after which a client's input ends.
+    private static let maxMessages = 32
+    private static let maxChainBytes = 16 << 10
+
     init(
         _ side: Side, identity: CertifiedKey?, trust: TLSChannelSecurity.Trust?,
         allowsTLS12: Bool = false
@@ -198,6 +210,7 @@ final class TLSContext: @unchecked Sendable {
         guard !allowsTLS12 || holdfast_ssl_ctx_allow_tls12(pointer) == 1 else {
             throw .lastError(from: "SSL_CTX_set_cipher_list")
         }
+        if self.isServer { try self.limitWork() }
         holdfast_ssl_ctx_set_modes(pointer)
         holdfast_ssl_ctx_read_ahead(pointer)
         holdfast_ssl_ctx_without_session_cache(pointer)
@@ -217,6 +230,24 @@ final class TLSContext: @unchecked Sendable {
     }
 
     deinit { SSL_CTX_free(self.pointer) }
+
+    /// Bounds the computation that one client can cause.
+    private func limitWork() throws(CertificateError) {
+        SSL_CTX_ctrl(self.pointer, SSL_CTRL_SET_MAX_CERT_LIST, Self.maxChainBytes, nil)
+        SSL_CTX_set_msg_callback(self.pointer) { isSent, _, type, _, _, ssl, argument in
+            guard isSent == 0, type == SSL3_RT_HANDSHAKE else { return }
+            let count = Int(bitPattern: argument) + 1
+            SSL_ctrl(ssl, SSL_CTRL_SET_MSG_CALLBACK_ARG, 0, .init(bitPattern: count))
+            guard count > TLSContext.maxMessages else { return }
+            SSL_set_shutdown(ssl, SSL_get_shutdown(ssl) | SSL_RECEIVED_SHUTDOWN)
+        }
+        // No finite-field groups (CVE-2002-20001). The post-quantum one needs OpenSSL 3.5.
+        let hybrid = OpenSSL_version_num() >= 0x3050_0000 ? "?X25519MLKEM768:" : ""
+        var groups = Array((hybrid + "X25519:P-256:P-384:P-521").utf8CString)
+        guard SSL_CTX_ctrl(self.pointer, SSL_CTRL_SET_GROUPS_LIST, 0, &groups) == 1 else {
+            throw .lastError(from: "SSL_CTX_set1_groups_list")
+        }
+    }
 
     /// Returns the number of session tickets to issue per handshake (RFC 8446 §4.6.1).
     ///

@@ -5,7 +5,7 @@ internal import Primitives
 
 /// The OpenSSL state of one connection. It reads ciphertext from the stream on demand, writes
 /// ciphertext to a buffer, and never waits. `@unchecked Sendable`: one channel owns it, on the
-/// stream's loop.
+/// stream's loop, and waits while another thread runs a step of the handshake.
 ///
 /// The thread's error queue is cleared before each call and read right after it, so that errors
 /// don't leak between connections.
@@ -39,6 +39,9 @@ final class TLSConnection: @unchecked Sendable {
     private(set) var inputError: StreamError?
     /// The state of sealed records, or `nil` for HTTPS, which has none.
     private var sealed: SealedTraffic?
+    /// Ciphertext that was read for a step on another thread, which must not touch the stream.
+    private var prefetched: ArraySlice<UInt8> = []
+    private var mayRead = true
 
     /// Creates a connection. `carriesSealed` enables sealed records between the TLS records.
     init(
@@ -97,12 +100,15 @@ final class TLSConnection: @unchecked Sendable {
         }
     }
 
+    var isServer: Bool { self.context.isServer }
     var usesHTTP2: Bool { holdfast_ssl_uses_http2(self.ssl) == 1 }
 
     // MARK: Plaintext
 
     /// Advances the handshake. Returns `.bytes` when it is complete.
-    func handshake() -> Outcome {
+    func handshake(mayRead: Bool = true) -> Outcome {
+        self.mayRead = mayRead
+        defer { self.mayRead = true }
         self.allocateOutput()
         OpenSSLErrors.clear()
         let result = SSL_do_handshake(self.ssl)
@@ -166,6 +172,15 @@ final class TLSConnection: @unchecked Sendable {
 
     // MARK: Ciphertext
 
+    /// Reads input for `handshake(mayRead: false)`, and returns whether there is any.
+    func prefetch() -> Bool {
+        withUnsafeTemporaryAllocation(byteCount: Self.minRecordBytes, alignment: 1) {
+            let count = self.takeArrived(into: $0)
+            self.prefetched = ArraySlice($0[..<count])
+            return count > 0
+        }
+    }
+
     /// Reads ciphertext for OpenSSL. Returns 0 if none is available or the input has ended.
     private func pull(into destination: UnsafeMutableRawBufferPointer) -> Int {
         guard let isSealedNext = self.sealed?.isNext else {
@@ -179,7 +194,13 @@ final class TLSConnection: @unchecked Sendable {
     /// Reads raw bytes from the stream. Returns 0 if none are available or the input has ended.
     private func takeArrived(into destination: UnsafeMutableRawBufferPointer) -> Int {
         if let count = self.sealed?.takeHeld(into: destination), count > 0 { return count }
-        guard self.inputError == nil else { return 0 }
+        if !self.prefetched.isEmpty {
+            let count = min(destination.count, self.prefetched.count)
+            destination.copyBytes(from: self.prefetched.prefix(count))
+            self.prefetched = count < self.prefetched.count ? self.prefetched.dropFirst(count) : []
+            return count
+        }
+        guard self.mayRead, self.inputError == nil else { return 0 }
         do throws(StreamError) {
             guard let count = try self.stream.readNow(into: destination) else { return 0 }
             // An end of stream without close_notify may be a truncation attack.

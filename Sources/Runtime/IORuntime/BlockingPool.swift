@@ -127,6 +127,7 @@ extension BlockingLane {
         case .lookup: "lookup"
         case .scan: "scan"
         case .search: "search"
+        case .handshake: "handshake"
         case .log: "log"
         case .compute: "compute"
         }
@@ -140,6 +141,7 @@ extension BlockingLane {
         case .search: 1
         case .log: Self.logThreads
         case .compute: Self.computeThreads + Self.reserveComputeThreads
+        case .handshake: Self.computeThreads
         }
     }
 }

@@ -75,7 +75,7 @@ package typealias FatalExit = @Sendable (_ status: Int32, _ reason: String) asyn
 
 /// The queues for blocking work. A lane has several threads, so a caller that needs ordering must
 /// wait for each job before submitting the next.
-package enum BlockingLane: Sendable, CaseIterable {
+package enum BlockingLane: Int, Sendable, CaseIterable {
     /// I/O on files and chunks.
     case disk
     /// I/O on the disk cache, whose device may hang without harm to anything else.
@@ -88,6 +88,8 @@ package enum BlockingLane: Sendable, CaseIterable {
     case scan
     /// Searches, which must not delay listings.
     case search
+    /// The key exchanges and signatures of TLS, which anybody can ask for.
+    case handshake
     /// Synced writes of the Raft log, which must never queue behind other work.
     case log
     /// CPU-heavy work, such as hashing and encrypting large bodies. Tenants take turns.

@@ -11,14 +11,7 @@ package final class RealEnvironment: Environment {
     private static let logLineBytes = 4096
 
     private let epollLoops: [EpollLoop]
-    private let disk: BlockingPool
-    private let cache: BlockingPool
-    private let metadata: BlockingPool
-    private let lookup: BlockingPool
-    private let scan: BlockingPool
-    private let search: BlockingPool
-    private let raftLog: BlockingPool
-    private let compute: BlockingPool
+    private let pools: [BlockingPool]
     private let computeThreads = FairBudget(
         capacity: BlockingLane.computeThreads, reserve: BlockingLane.reserveComputeThreads)
     private let listeners = ListenerRegistry()
@@ -32,25 +25,16 @@ package final class RealEnvironment: Environment {
         // Writing to a closed connection should fail the call, not kill the process.
         _ = holdfast_ignore_signal(SIGPIPE)
         self.epollLoops = (0..<loopCount).map { EpollLoop(name: "loop-\($0)") }
-        self.disk = BlockingPool(lane: .disk)
-        self.cache = BlockingPool(lane: .cache)
-        self.metadata = BlockingPool(lane: .metadata)
-        self.lookup = BlockingPool(lane: .lookup)
-        self.scan = BlockingPool(lane: .scan)
-        self.search = BlockingPool(lane: .search)
-        self.raftLog = BlockingPool(lane: .log)
-        self.compute = BlockingPool(lane: .compute)
+        self.pools = BlockingLane.allCases.map { lane in
+            let count = max(lane.threadCount, lane == .handshake ? loopCount : 0)
+            return BlockingPool(name: lane.name, threadCount: count)
+        }
     }
 
     /// Closes all sockets and stops all threads. Tasks never resume, so use this only in tests.
     package func stop() {
         for loop in self.epollLoops { loop.stop() }
-        for pool in [
-            self.disk, self.cache, self.metadata, self.lookup, self.scan, self.search, self.raftLog,
-            self.compute,
-        ] {
-            pool.stop()
-        }
+        for pool in self.pools { pool.stop() }
     }
 
     package var now: Instant { Instant(nanoseconds: holdfast_monotonic_time()) }
@@ -87,16 +71,9 @@ package final class RealEnvironment: Environment {
     package func blocking<Value: Sendable>(
         _ lane: BlockingLane, _ work: @escaping @Sendable () -> Value
     ) async -> Value {
-        switch lane {
-        case .disk: await self.disk.run(work)
-        case .cache: await self.cache.run(work)
-        case .metadata: await self.metadata.run(work)
-        case .lookup: await self.lookup.run(work)
-        case .scan: await self.scan.run(work)
-        case .search: await self.search.run(work)
-        case .log: await self.raftLog.run(work)
-        case .compute: await self.compute.run(work, within: self.computeThreads)
-        }
+        let pool = self.pools[lane.rawValue]
+        if lane == .compute { return await pool.run(work, within: self.computeThreads) }
+        return await pool.run(work)
     }
 }
 
@@ -170,11 +147,5 @@ extension RealEnvironment {
         let environment = RealEnvironment(loopCount: loopCount)
         environment.epollLoops[0].spawn { _exit(await main(environment)) }
         while true { pause() }
-    }
-}
-
-extension BlockingPool {
-    fileprivate convenience init(lane: BlockingLane) {
-        self.init(name: lane.name, threadCount: lane.threadCount)
     }
 }

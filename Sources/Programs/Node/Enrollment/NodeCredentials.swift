@@ -20,6 +20,8 @@ final class NodeCredentials: ChannelSecurity {
     private let root: CertificateChain
     private let configuration: NodeConfiguration
     private let environment: any Environment
+    /// The peer port's own, so that clients can't keep nodes from connecting.
+    private let queue: HandshakeQueue
     private let makeSecurity:
         @Sendable (CertifiedKey) throws(CertificateError) -> TLSChannelSecurity
     private let current: Mutex<Current>
@@ -35,7 +37,8 @@ final class NodeCredentials: ChannelSecurity {
                 identity: pair, authority: root, cluster: cluster,
                 now: { environment.wallClock }, isRevoked: { known.refuses($0) })
         }
-        self.server = try ServerCertificate(identity.server)
+        self.server = try ServerCertificate(identity.server, queue: HandshakeQueue(environment))
+        self.queue = HandshakeQueue(environment)
         self.rootPEM = root
         self.root = try CertificateChain(pem: root)
         self.configuration = identity.configuration
@@ -71,7 +74,7 @@ final class NodeCredentials: ChannelSecurity {
     func secure(
         _ stream: any ByteStream, as role: ChannelRole, deadline: Instant
     ) async throws(StreamError) -> any SecureChannel {
-        try await self.security.secure(stream, as: role, deadline: deadline)
+        try await self.security.queued(in: self.queue).secure(stream, as: role, deadline: deadline)
     }
 
     // MARK: Replacement

@@ -171,7 +171,7 @@ extension SimulatedDisk {
         switch lane {
         case .disk, .cache, .metadata, .lookup, .scan, .search, .log:
             return delay * self.conditions.slowdown
-        case .compute: return delay
+        case .compute, .handshake: return delay
         }
     }
 
