@@ -56,8 +56,6 @@ package final class OriginClient: Sendable {
     private static let pollPeriod: Duration = .milliseconds(20)
     /// The connections per loop that stay open while there are no requests.
     private static let warmConnections = 4
-    /// The limit per loop. Each forwarded long poll occupies a connection.
-    private static let maxConnections = 4_096
     private static let maxAssignmentBytes = 1 << 20
 
     let node: NodeID
@@ -68,13 +66,15 @@ package final class OriginClient: Sendable {
     private let failovers: Counter
     private let state = Mutex(State())
 
-    /// - Parameter security: Authenticates connections with the node's peer certificate.
+    /// - Parameters:
+    ///   - security: Authenticates connections with the node's peer certificate.
+    ///   - maxConnections: The limit per loop. Each forwarded long poll occupies a connection.
     package init(
-        node: NodeID, delegate: Delegate, security: any ChannelSecurity,
+        node: NodeID, delegate: Delegate, security: any ChannelSecurity, maxConnections: Int,
         environment: any Environment, registry: MetricsRegistry, logger: Logger
     ) {
         var settings = HTTPClientSettings()
-        settings.connectionsPerEndpoint = Self.maxConnections
+        settings.connectionsPerEndpoint = maxConnections
         settings.connectTimeout = Self.checkTimeout
         self.node = node
         self.loop = environment.loops[0]

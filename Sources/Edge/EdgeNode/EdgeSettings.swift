@@ -26,12 +26,12 @@ package struct EdgeSettings: Sendable {
 }
 
 extension EdgeSettings {
-    /// The limits on the connections of cache nodes. Each of them speaks for many clients, and may
-    /// use half of the connections, but is never a trusted proxy.
+    /// The limits on the connections of cache nodes. Each of them speaks for many clients, but is
+    /// never a trusted proxy.
     var httpForCacheNodes: HTTPServerSettings {
         var settings = self.http
         settings.trustedProxies = TrustedProxies()
-        settings.maxConnectionsPerClient = settings.connectionLimit / 2
+        settings.maxConnectionsPerClient = 0
         return settings
     }
 }

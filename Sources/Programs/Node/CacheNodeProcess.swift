@@ -76,6 +76,7 @@ package final class CacheNodeProcess: Sendable {
             edgesChanged: { book.update(by: $0) })
         return OriginClient(
             node: configuration.node, delegate: delegate, security: startup.security.peers,
+            maxConnections: startup.options.maxOriginConnections,
             environment: startup.environment, registry: startup.registry, logger: logger)
     }
 

@@ -2,9 +2,11 @@ import Backup
 import Catalog
 import ChunkProtocol
 import EdgeNode
+import HTTPTransport
 import MetaNode
 import ObjectAccess
 import PeerTransport
+import Primitives
 import Settings
 import StoreNode
 import Telemetry
@@ -74,6 +76,55 @@ package struct NodeOptions: Sendable {
         self.access.intakeBudgetBytes = transfers
         self.peers.requestBudgetBytes = transfers
         self.peers.responseBudgetBytes = transfers
+    }
+
+    // MARK: File descriptors
+
+    /// The 128 table files that RocksDB keeps open, and its logs and compactions.
+    private static let descriptorsPerDatabase = 160
+    /// For 64 segments, the disk cache, snapshots, child processes, evicted connections, and the
+    /// links to 64 peers.
+    private static let baseDescriptors = 640
+    /// What a cache node needs per loop for its own requests, and again for idle connections.
+    private static let spareOriginConnections = 64
+    private static let minConnections = 128
+
+    /// The connections per loop from a cache node to its edge. They suffice for all clients of both
+    /// listeners, so that none waits behind another's long polls.
+    var maxOriginConnections: Int {
+        2 * self.edge.http.connectionLimit + Self.spareOriginConnections
+    }
+
+    /// Lowers the limits on connections until they leave the node the descriptors that it needs.
+    ///
+    /// - Returns: A warning, if few connections remain.
+    /// - Throws: `NodeError` if `limit` is too low to run safely.
+    package mutating func divideDescriptors(
+        _ limit: Int, for configuration: NodeConfiguration, loopCount: Int
+    ) throws(NodeError) -> String? {
+        // Besides the groups: the chunk index, the Raft log, and an incoming snapshot.
+        let databases = configuration.roles.contains(.meta) ? configuration.groups.count + 3 : 1
+        let originLoops = configuration.roles.contains(.cache) ? loopCount : 0
+        let own =
+            Self.baseDescriptors + databases * Self.descriptorsPerDatabase
+            + 2 * originLoops * Self.spareOriginConnections
+        // HTTP, HTTPS, and the connections between cache nodes and edges.
+        let shares = 2 + max(1, 2 * originLoops)
+        let needed = own + (shares + 2) * Self.minConnections
+        let advice = "raise it with `ulimit -n`, or LimitNOFILE in a systemd unit"
+        guard limit >= needed else {
+            throw .stopped(
+                "the limit on open files is \(limit), but must be at least \(needed); \(advice)")
+        }
+        // A quarter of the surplus stays free for groups and nodes that are added later.
+        let free = limit - own - (limit - needed) / 4
+        // The admin port has the same limit as the peer port.
+        let others = min(self.peers.maxUnauthenticated, free / (shares + 2))
+        let clients = min(self.edge.http.connectionLimit, (free - 2 * others) / shares)
+        let isLow = others < self.peers.maxUnauthenticated
+        (self.peers.maxUnauthenticated, self.edge.http.connectionLimit) = (others, clients)
+        guard isLow else { return nil }
+        return "the limit on open files allows only \(clients) connections per port; \(advice)"
     }
 
     // MARK: Reading

@@ -216,7 +216,9 @@ struct NodeStartup: Sendable {
         let responder = AdminAPI(
             source: source, purge: purge, host: self.configuration.admin.host,
             names: EdgeHosts(domains: []) { names.contains($0) }, logger: self.logger)
-        let admin = HTTPServer(self.environment, responder: responder)
+        var settings = HTTPServerSettings()
+        settings.connectionLimit = self.options.peers.maxUnauthenticated
+        let admin = HTTPServer(self.environment, settings: settings, responder: responder)
         do throws(StreamError) { _ = try await admin.start(on: self.configuration.admin) } catch {
             throw .cannotListen(option: "--admin-listen", error)
         }

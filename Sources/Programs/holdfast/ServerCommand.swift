@@ -74,7 +74,6 @@ struct ServerCommand {
     /// Returns after the node has shut down.
     func run(in environment: RealEnvironment) async throws {
         ProgramEnvironment.keepNewFilesPrivate()
-        ResourceLimits.raiseDescriptorLimit()
         let signals: SignalStream
         do throws(StreamError) {
             signals = try await environment.catchSignals([.terminate, .interrupt])
@@ -118,14 +117,22 @@ struct ServerCommand {
         {
             throw .identity(path: self.options.identityDirectory, reason: "\(error)")
         }
+        var options = self.options
+        if let limit = ResourceLimits.raiseDescriptorLimit(),
+            let warning = try options.divideDescriptors(
+                Int(clamping: limit), for: identity.configuration,
+                loopCount: environment.loops.count)
+        {
+            ErrorLine.note(warning)
+        }
         let stores = RocksStoreFactory(cacheBytes: self.options.databaseCacheBytes)
         if identity.configuration.roles.contains(.cache) {
             let process = try await CacheNodeProcess(
-                identity, self.options, security: security, in: environment, stores: stores)
+                identity, options, security: security, in: environment, stores: stores)
             return { await process.stop(by: $0) }
         }
         let node = try await Node.start(
-            identity, self.options, security: security, in: environment, stores: stores)
+            identity, options, security: security, in: environment, stores: stores)
         return { await node.stop(by: $0) }
     }
 

@@ -73,6 +73,14 @@ package final class HTTPExchange {
         { [connection] in connection.stream.hasPeerClosed }
     }
 
+    /// Counts the connection for a tenant instead of its network. It can be called from any thread.
+    package var attributeConnection: @Sendable (Tenant) -> Void {
+        { [connection, table = self.server.table] tenant in
+            if let parent = connection.parent { table.attribute(parent, to: tenant) }
+            table.attribute(connection.entry, to: tenant)
+        }
+    }
+
     // MARK: The request's body
 
     /// Reads up to `limit` bytes of the body. The result is empty at its end. The first read sends

@@ -129,6 +129,7 @@ actor LoopServer {
         while true {
             do throws(StreamError) {
                 self.admit(try await listener.accept())
+                await self.server.table.waitForEvictions(on: self.loop)
             } catch .closed {
                 return
             } catch {
@@ -161,11 +162,11 @@ actor LoopServer {
     private func multiplex(
         _ channel: any ByteStream, _ state: ConnectionState, _ number: UInt64
     ) -> HTTP2Connection {
-        let connection = HTTP2Connection(channel, settings: self.settings, server: self.server) {
+        let connection = HTTP2Connection(
+            channel, state.entry, settings: self.settings, server: self.server
+        ) {
             await self.connection($0, $1, http2: $0).serveStream()
         }
-        // A drain must send GOAWAY instead of just closing it.
-        state.isIdle.store(false, ordering: .relaxed)
         self.multiplexed[number] = connection
         return connection
     }
@@ -184,7 +185,7 @@ actor LoopServer {
                 }
             }
             guard let security = self.security else { return stream }
-            return try await security.secure(stream, as: .server, deadline: deadline)
+            return try await security.accept(stream, meter: self.settings.meter, by: deadline)
         } catch {
             stream.close()
             return nil
@@ -253,7 +254,7 @@ actor LoopServer {
         case .holding:
             held.rest { self.loop.spawn { await self.answer(held, channel, state) } }
         case .idle:
-            state.isIdle.store(true, ordering: .relaxed)
+            state.entry.isIdle.store(true, ordering: .relaxed)
             if self.server.isDraining.load(ordering: .relaxed) { channel.close() }
             held.answered()
         case .closed:
@@ -309,20 +310,21 @@ actor LoopServer {
 
     func beginDrain(by deadline: Instant) {
         self.closeListener()
-        self.closeConnections { $0.isIdle.load(ordering: .relaxed) }
+        self.closeConnections(onlyIdle: true)
         for number in self.multiplexed.keys.sorted() { self.multiplexed[number]?.goAway() }
         guard !self.connections.isEmpty else { return }
         self.loop.spawn {
             do { try await self.loop.sleep(for: deadline - self.loop.now) } catch { return }
-            await self.closeConnections { _ in true }
+            await self.closeConnections(onlyIdle: false)
         }
     }
 
-    private func closeConnections(where matches: (ConnectionState) -> Bool) {
-        for number in self.connections.keys.sorted() {
-            if let state = self.connections[number], matches(state) {
-                state.stream.close()
-            }
+    private func closeConnections(onlyIdle: Bool) {
+        for (number, state) in self.connections.sorted(by: { $0.key < $1.key }) {
+            // An HTTP/2 connection gets GOAWAY instead.
+            let isIdle =
+                state.entry.isIdle.load(ordering: .relaxed) && self.multiplexed[number] == nil
+            if isIdle || !onlyIdle { state.stream.close() }
         }
     }
 

@@ -1,7 +1,8 @@
 import HTTPSyntax
+import IORuntime
 
 /// The limits and timeouts of an `HTTPServer`.
-package struct HTTPServerSettings: Equatable, Sendable {
+package struct HTTPServerSettings: Sendable {
     package var limits = HeadLimits()
 
     /// The time allowed for a request head, from its first byte or from the start of a new
@@ -20,7 +21,7 @@ package struct HTTPServerSettings: Equatable, Sendable {
     /// downloads and videos.
     package var maxPause: Duration = .seconds(3_600)
 
-    /// The maximum connections over all loops. Further ones get a 503 and are closed.
+    /// The maximum connections over all loops. `ConnectionTable` says who gives way.
     package var connectionLimit = 10_000
     /// The maximum connections from one `ClientNetwork`, or 0 for no limit. Loopback addresses are
     /// exempt. A trusted proxy's connection counts for the client that it last served.
@@ -29,6 +30,10 @@ package struct HTTPServerSettings: Equatable, Sendable {
     /// for the two limits above, because it can hold as much memory as one.
     package var maxStreams = 128
     package var trustedProxies = TrustedProxies()
+    /// The total by which HTTP/2 receive windows may grow. Tenants with few get half as much more.
+    package var windowBudgetBytes = 64 << 20
+    /// Records handshakes, and the connections that are refused or evicted.
+    package var meter: (any UsageMeter)?
 
     /// How much of an unread request body is discarded to keep the connection alive.
     package var discardLimitBytes = 262_144

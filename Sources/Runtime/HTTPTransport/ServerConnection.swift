@@ -5,18 +5,19 @@ import Synchronization
 
 /// The state of a connection that the server reads from outside the connection's task.
 final class ConnectionState: Sendable {
-    let stream: any ByteStream
-    /// Whether the connection is waiting for the first byte of a request.
-    let isIdle = Atomic<Bool>(true)
-    /// The client against whose limit the connection counts, or `nil` if it is exempt.
-    let client = Mutex<ClientNetwork?>(nil)
+    let entry: ConnectionTable.Entry
+    /// The connection of an HTTP/2 stream, unless a proxy shares it among clients.
+    let parent: ConnectionTable.Entry?
     /// The node at the other end of an adopted connection.
     let peer: HTTPPeer?
 
-    init(_ stream: any ByteStream, peer: HTTPPeer? = nil) {
-        self.stream = stream
+    init(_ stream: any ByteStream, peer: HTTPPeer? = nil, parent: ConnectionTable.Entry? = nil) {
+        self.entry = ConnectionTable.Entry(stream)
+        self.parent = parent
         self.peer = peer
     }
+
+    var stream: any ByteStream { self.entry.stream }
 }
 
 /// The state shared by all connections of a server.
@@ -24,62 +25,49 @@ final class ServerState: Sendable {
     let connections = Atomic<Int>(0)
     let allowsKeepAlive = Atomic<Bool>(true)
     let isDraining = Atomic<Bool>(false)
-    private let connectionLimit: Int
-    private let maxConnectionsPerClient: Int
-    private let trustedProxies: TrustedProxies
-    private let connectionsByClient = Mutex<[ClientNetwork: Int]>([:])
+    let table: ConnectionTable
+    /// The growth of HTTP/2 receive windows, which clients can fill.
+    let windows: FairBudget
+    private let settings: HTTPServerSettings
     private let isLowOnMemory: @Sendable () -> Bool
 
     init(_ settings: HTTPServerSettings, isLowOnMemory: @escaping @Sendable () -> Bool) {
-        self.connectionLimit = settings.connectionLimit
-        self.maxConnectionsPerClient = settings.maxConnectionsPerClient
-        self.trustedProxies = settings.trustedProxies
+        self.table = ConnectionTable(
+            limit: settings.connectionLimit, clientLimit: settings.maxConnectionsPerClient,
+            meter: settings.meter)
+        self.windows = FairBudget(
+            capacity: settings.windowBudgetBytes, reserve: settings.windowBudgetBytes / 2)
+        self.settings = settings
         self.isLowOnMemory = isLowOnMemory
     }
 
     /// Counts a connection until `closed` is called, and returns whether it is within the limits.
     func opened(_ connection: ConnectionState) -> Bool {
-        self.connections.add(1, ordering: .relaxed).newValue <= self.connectionLimit
+        // The responders of evicted connections may run on for a while.
+        self.connections.add(1, ordering: .relaxed).newValue <= 2 * self.settings.connectionLimit
             && self.assign(connection, to: connection.stream.remoteAddress.host)
     }
 
     func closed(_ connection: ConnectionState) {
         self.connections.subtract(1, ordering: .relaxed)
-        self.release(connection)
+        self.table.remove(connection.entry)
     }
 
-    /// Counts a connection for this client instead of its previous one. Returns false, and counts
-    /// it for nobody, if the client is at its limit.
+    /// Counts a connection for this client instead of its previous one, unless it is refused.
     func assign(_ connection: ConnectionState, to address: String) -> Bool {
-        guard self.maxConnectionsPerClient > 0 else { return true }
-        self.release(connection)
-        if SocketAddress(host: address, port: 0).isLoopback { return true }
-        if self.trustedProxies.contains(address) { return true }
-        let client = ClientNetwork(address)
-        connection.client.withLock { $0 = client }
-        if self.add(1, to: client) <= self.maxConnectionsPerClient { return true }
-        self.release(connection)
-        return false
-    }
-
-    private func release(_ connection: ConnectionState) {
-        if let client = connection.client.withLock({ $0.take() }) { _ = self.add(-1, to: client) }
-    }
-
-    /// Returns the client's new number of connections.
-    private func add(_ change: Int, to client: ClientNetwork) -> Int {
-        self.connectionsByClient.withLock { counts in
-            let count = counts[client, default: 0] + change
-            counts[client] = count > 0 ? count : nil
-            return count
-        }
+        let isExempt =
+            self.settings.maxConnectionsPerClient == 0
+            || SocketAddress(host: address, port: 0).isLoopback
+            || self.settings.trustedProxies.contains(address)
+        let tenant =
+            connection.parent.flatMap(self.table.tenant)
+            ?? .unauthenticated(from: address, cacheNode: connection.peer?.node.description)
+        return self.table.admit(
+            connection.entry, for: tenant, client: isExempt ? nil : ClientNetwork(address))
     }
 
     /// Whether the server can afford clients that stop reading for a while.
-    var allowsPause: Bool {
-        self.connections.load(ordering: .relaxed) < self.connectionLimit / 2
-            && !self.isLowOnMemory()
-    }
+    var allowsPause: Bool { !self.isLowOnMemory() }
 }
 
 /// Serves a connection in one task until it closes, goes idle or holds a request. An HTTP/2 stream
@@ -196,7 +184,7 @@ final class ServerConnection {
         while true {
             switch parser.parse(self.messages.received.bytes) {
             case .head(let head, let consumed):
-                self.state.isIdle.store(false, ordering: .relaxed)
+                self.state.entry.isIdle.store(false, ordering: .relaxed)
                 self.messages.received.consume(consumed)
                 guard await self.exchange(head) else { return }
                 if self.messages.messageServed() { try await self.messages.yield() }
@@ -220,7 +208,7 @@ final class ServerConnection {
         if isBetweenRequests {
             if self.server.isDraining.load(ordering: .relaxed) { return false }
             self.messages.rest()
-            self.state.isIdle.store(true, ordering: .relaxed)
+            self.state.entry.isIdle.store(true, ordering: .relaxed)
             let now = self.messages.loop.now
             guard deadline == .distantFuture, self.settings.idleTimeout > Self.idleGracePeriod
             else {
@@ -235,7 +223,7 @@ final class ServerConnection {
                 return false
             }
         }
-        self.state.isIdle.store(false, ordering: .relaxed)
+        self.state.entry.isIdle.store(false, ordering: .relaxed)
         if deadline == .distantFuture {
             deadline = self.messages.loop.now + self.settings.headTimeout
         }

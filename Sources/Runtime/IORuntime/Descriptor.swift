@@ -42,8 +42,8 @@ final class Descriptor: TimerTarget, @unchecked Sendable {
     private var token: UInt64 = 0
     private var reading = Side(isReady: false)
     private var writing: Side
-    /// Whether the peer has shut down or the descriptor has failed. No further event will arrive,
-    /// so a short read must not clear readiness.
+    /// Whether the peer has shut down, or the descriptor has failed or is closed. No further event
+    /// will arrive, so a short read must not clear readiness.
     var hasEnded: Bool { self.ended.load(ordering: .relaxed) }
     private let ended = Atomic(false)
     /// The error that broke the stream. It is saved because the kernel reports it only once.
@@ -74,6 +74,7 @@ final class Descriptor: TimerTarget, @unchecked Sendable {
         self.loop.disarm(self)
         Glibc.close(self.number)
         self.number = Self.closedNumber
+        self.ended.store(true, ordering: .relaxed)
         self.reading.takeWaiter()?.resume(returning: .closed)
         self.writing.takeWaiter()?.resume(returning: .closed)
     }

@@ -33,6 +33,7 @@ package final class PeerConnections: Peers {
         var listeners: [any Listener] = []
         var isDraining = false
         var isClosed = false
+        var rejections: (second: UInt64, count: Int) = (0, 0)
 
         /// Chooses the address for the next dial. A running peer knows its address better than a
         /// record does, which can't be changed without a quorum.
@@ -62,7 +63,11 @@ package final class PeerConnections: Peers {
     private let events: @Sendable (PeerEvent) -> Void
     private let requestBudget: FairBudget
     private let responseBudget: FairBudget
+    private let unauthenticated: ConnectionTable
     private let state = Mutex(State())
+
+    /// Anybody can provoke a rejection, and must not be able to fill the log.
+    private static let maxRejectionsLoggedPerSecond = 20
 
     /// Creates the transport. Call `listen` to serve peers, and `setAddresses` to call them.
     ///
@@ -88,6 +93,7 @@ package final class PeerConnections: Peers {
         self.responder = responder
         self.local = LocalLane(context: self.context, responder: responder)
         self.events = events
+        self.unauthenticated = ConnectionTable(limit: limits.maxUnauthenticated)
         self.requestBudget = FairBudget(capacity: limits.requestBudgetBytes)
         self.responseBudget = FairBudget(capacity: limits.responseBudgetBytes)
     }
@@ -247,23 +253,33 @@ package final class PeerConnections: Peers {
                 do { try await self.context.loop.sleep(for: .milliseconds(10)) } catch { return }
                 continue
             }
-            self.context.loop.spawn { await self.serve(stream) }
+            let entry = ConnectionTable.Entry(stream)
+            let tenant = Tenant.unauthenticated(from: stream.remoteAddress.host)
+            if self.unauthenticated.admit(entry, for: tenant) {
+                self.context.loop.spawn { await self.serve(entry, of: tenant) }
+            } else {
+                stream.close()
+            }
+            await self.unauthenticated.waitForEvictions(on: self.context.loop)
         }
     }
 
-    private func serve(_ stream: any ByteStream) async {
-        let from = stream.remoteAddress
+    private func serve(_ entry: ConnectionTable.Entry, of tenant: Tenant) async {
+        defer { self.unauthenticated.remove(entry) }
+        let from = entry.stream.remoteAddress
         var decoder = FrameDecoder()
         do throws(PeerLinkError) {
             let deadline = self.context.loop.now + self.context.limits.handshakeTimeout
             let channel: any SecureChannel
             do throws(StreamError) {
-                channel = try await self.context.security.secure(
-                    stream, as: .server, deadline: deadline)
+                channel = try await self.context.security.accept(entry.stream, by: deadline)
             } catch { throw .stream(error) }
             if let applicant = channel.applicant {
-                return await self.responder.enroll(applicant, over: channel)
+                return await TenantContext(tenant).run {
+                    await self.responder.enroll(applicant, over: channel)
+                }
             }
+            self.unauthenticated.remove(entry)
             if case .node(let node, _, let roles) = channel.peer, roles.contains(.cache) {
                 return await self.responder.adopt(channel, of: node)
             }
@@ -290,8 +306,18 @@ package final class PeerConnections: Peers {
         } catch {
             if case .wrongPeer = error { self.context.metrics.refusedIdentities.add() }
             if case .revoked = error { self.context.metrics.refusedCertificates.add() }
+            guard self.countRejection() <= Self.maxRejectionsLoggedPerSecond else { return }
             self.context.log.warning(
                 "peer connection rejected", ["address": from, "error": "\(error)"])
+        }
+    }
+
+    /// Returns the number of rejections in this second.
+    private func countRejection() -> Int {
+        let second = self.context.loop.now.nanoseconds / 1_000_000_000
+        return self.state.withLock {
+            $0.rejections = (second, $0.rejections.second == second ? $0.rejections.count + 1 : 1)
+            return $0.rejections.count
         }
     }
 

@@ -30,6 +30,8 @@ package struct PeerLimits: Sendable {
     /// The memory for response bodies that a node has granted credit for.
     package var responseBudgetBytes = 64 << 20
 
+    /// The maximum incoming connections that have yet to prove a node's identity.
+    package var maxUnauthenticated = 1_000
     /// The timeout for connecting, including the TLS handshake and the hello.
     package var handshakeTimeout: Duration = .seconds(3)
     /// A ping is sent after this long without a write.

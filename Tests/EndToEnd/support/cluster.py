@@ -61,13 +61,14 @@ def free_base_port():
 class Cluster:
     """Starts the nodes on entry, and kills them on exit. Nodes are numbered from 1.
 
-    The cluster is created first unless the directory already has one.
+    The cluster is created first unless the directory already has one. Nodes run through the command `prefix`.
     """
 
-    def __init__(self, directory, nodes=5, node_options=()):
+    def __init__(self, directory, nodes=5, node_options=(), prefix=()):
         self.directory = pathlib.Path(directory)
         self.nodes = range(1, nodes + 1)
         self.node_options = node_options
+        self.prefix = prefix
         self.processes = {}
 
     def __enter__(self):
@@ -120,7 +121,7 @@ class Cluster:
             options = (home / "options").read_text().split() if (home / "options").exists() else []
             with open(home / "log", "ab") as log:
                 self.processes[node] = subprocess.Popen(
-                    [PROGRAM, "server", "--identity", home / "identity", "--data", home / "data",
+                    [*self.prefix, PROGRAM, "server", "--identity", home / "identity", "--data", home / "data",
                      *options, *self.node_options], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         for node in nodes if wait else ():
             wait_for(f"node {node} is ready", lambda: self.is_ready(node), seconds=60)

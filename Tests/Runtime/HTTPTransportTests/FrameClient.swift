@@ -193,11 +193,12 @@ private struct PriorKnowledge: ChannelSecurity {
 /// Runs `script` as an HTTP/2 client of a server that answers with `responder`.
 func serveHTTP2(
     _ responder: any HTTPResponder = echo, settings: HTTPServerSettings = HTTPServerSettings(),
-    capacity: Int = 1 << 20, isLowOnMemory: Bool = false,
+    capacity: Int = 1 << 20, isLowOnMemory: Bool = false, from host: String = "memory",
     _ script: @escaping @Sendable (FrameClient, HTTPServer) async throws -> Void
 ) throws {
     let environment = MemoryEnvironment()
     environment.capacity = capacity
+    environment.clientHost = host
     try environment.memoryLoop.run {
         let server = HTTPServer(
             environment, settings: settings, security: PriorKnowledge(), responder: responder,

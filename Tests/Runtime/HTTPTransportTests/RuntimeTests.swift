@@ -88,19 +88,22 @@ private final class Keeper: HTTPResponder {
 
     /// Runs a server on real sockets and sends it requests from another loop.
     private func converseOverSockets(
-        server security: (any ChannelSecurity)?, client clientSecurity: (any ChannelSecurity)?,
+        server security: TLSChannelSecurity?, client clientSecurity: TLSChannelSecurity?,
         secureHost: String?
     ) async throws -> [String] {
         let environment = RealEnvironment(loopCount: 2)
         defer { environment.stop() }
+        let queue = HandshakeQueue(environment)
         let server = HTTPServer(
-            environment, settings: Self.serverSettings, security: security, responder: Keeper())
+            environment, settings: Self.serverSettings, security: security?.queued(in: queue),
+            responder: Keeper())
         let address = try await server.start(on: SocketAddress(host: "127.0.0.1", port: 0))
         let loop = environment.loops[1]
         let notes = Mutex<[String]>([])
-        let work = loop.spawn {
+        let work = loop.spawn(for: TenantContext(.user("anna"))) {
             let client = HTTPClient(
-                environment, loop: loop, security: clientSecurity, settings: Self.clientSettings)
+                environment, loop: loop, security: clientSecurity?.queued(in: queue),
+                settings: Self.clientSettings)
             let endpoint = HTTPEndpoint(address, secureHost: secureHost)
             do {
                 let result = try await converse(client, endpoint, now: loop.now)

@@ -27,6 +27,7 @@ final class HTTP2Connection: @unchecked Sendable {
     /// How much the streams' receive windows may still grow, in total.
     var spareWindowBytes = 16 << 20
 
+    private let entry: ConnectionTable.Entry
     private let settings: HTTPServerSettings
     private let respond: @Sendable (HTTP2Stream, ConnectionState) async -> Void
     private let output: MessageStream
@@ -45,10 +46,12 @@ final class HTTP2Connection: @unchecked Sendable {
 
     /// Creates a connection that calls `respond` for each request, in a new task.
     init(
-        _ channel: any ByteStream, settings: HTTPServerSettings, server: ServerState,
+        _ channel: any ByteStream, _ entry: ConnectionTable.Entry, settings: HTTPServerSettings,
+        server: ServerState,
         respond: @escaping @Sendable (HTTP2Stream, ConnectionState) async -> Void
     ) {
         self.channel = channel
+        self.entry = entry
         self.settings = settings
         self.server = server
         self.respond = respond
@@ -133,18 +136,22 @@ final class HTTP2Connection: @unchecked Sendable {
             return self.session.reset(id, .refusedStream)
         }
         let stream = HTTP2Stream(id, self.request.head(hasBody: hasBody), on: self)
-        let state = ConnectionState(stream)
+        let isShared = self.settings.trustedProxies.contains(stream.remoteAddress.host)
+        let state = ConnectionState(stream, parent: isShared ? nil : self.entry)
+        state.entry.isIdle.store(false, ordering: .relaxed)
         guard self.server.opened(state) else {
             self.server.closed(state)
             return self.session.reset(id, .refusedStream)
         }
         self.streams[id] = stream
+        self.entry.isIdle.store(false, ordering: .relaxed)
         self.session.shareBandwidth(with: id)
         self.loop.spawn {
             if !stream.hasPeerClosed { await self.respond(stream, state) }
             stream.close()
             self.server.closed(state)
             self.streams[id] = nil
+            self.entry.isIdle.store(self.streams.isEmpty, ordering: .relaxed)
             self.idleDeadline = self.loop.now + self.settings.idleTimeout
             if self.streams.isEmpty { self.waitingForRequests.take()?.resume() }
         }

@@ -22,6 +22,7 @@ final class HTTP2Stream: ByteStream, @unchecked Sendable {
     private let connection: HTTP2Connection
     private var unread = BodyBuffer()
     private var windowBytes = HTTP2Stream.initialWindowBytes
+    private var windowTickets: [FairBudget.Ticket] = []
     /// The bytes that are missing from a response of declared length.
     private var missingBytes: UInt64?
     /// The error that all further calls throw.
@@ -69,9 +70,10 @@ final class HTTP2Stream: ByteStream, @unchecked Sendable {
     /// Widens the receive window as far as the connection can afford, and returns whether it could.
     private func growWindow() -> Bool {
         let growth = min(Self.maxWindowBytes - self.windowBytes, self.connection.spareWindowBytes)
-        guard growth > 0, !self.isResponseComplete, self.connection.server.allowsPause else {
-            return false
-        }
+        guard growth > 0, !self.isResponseComplete, self.connection.server.allowsPause,
+            let ticket = self.connection.server.windows.takeNow(growth)
+        else { return false }
+        self.windowTickets.append(ticket)
         self.connection.spareWindowBytes -= growth
         self.windowBytes += growth
         self.connection.session.setWindow(of: self.id, to: self.windowBytes)
@@ -147,6 +149,7 @@ final class HTTP2Stream: ByteStream, @unchecked Sendable {
             self.connection.session.reset(self.id, self.isResponseSent ? .noError : .internalError)
             self.connection.startWriting()
         }
+        if !self.isResponseSent { self.isReset.store(true, ordering: .relaxed) }
         self.fail(.closed)
     }
 
@@ -156,6 +159,9 @@ final class HTTP2Stream: ByteStream, @unchecked Sendable {
         self.unsent = BodyBuffer()
         self.connection.spareWindowBytes += self.windowBytes - Self.initialWindowBytes
         self.windowBytes = Self.initialWindowBytes
+        while let ticket = self.windowTickets.popLast() {
+            self.connection.server.windows.release(ticket)
+        }
         self.timer.take()?.task.cancel()
         self.wake()
     }

@@ -217,7 +217,7 @@ package struct FairQueue: Sendable {
         return 0
     }
 
-    private static func path(of tenant: Tenant) -> ArraySlice<String> {
+    static func path(of tenant: Tenant) -> ArraySlice<String> {
         PlantedBug.ignoreTenants.isPlanted ? [] : tenant.path[...]
     }
 }

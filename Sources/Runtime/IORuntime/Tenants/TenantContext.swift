@@ -14,13 +14,16 @@ package final class TenantContext: Sendable {
     /// Returns whether nobody waits for the work any more.
     package let isAbandoned: @Sendable () -> Bool
     private let identity: Mutex<Tenant>
+    private let onIdentify: (@Sendable (Tenant) -> Void)?
 
     package init(
         _ tenant: Tenant, meter: (any UsageMeter)? = nil,
-        isAbandoned: @escaping @Sendable () -> Bool = { false }
+        isAbandoned: @escaping @Sendable () -> Bool = { false },
+        onIdentify: (@Sendable (Tenant) -> Void)? = nil
     ) {
         self.identity = Mutex(tenant)
         self.meter = meter
+        self.onIdentify = onIdentify
         self.isAbandoned = isAbandoned
     }
 
@@ -32,6 +35,7 @@ package final class TenantContext: Sendable {
     /// Charges further work to the tenant that authentication has found. `system` never changes.
     package func identify(as tenant: Tenant) {
         if self !== Self.system { self.identity.withLock { $0 = tenant } }
+        self.onIdentify?(tenant)
     }
 
     /// Runs `work` with this context as the current one.

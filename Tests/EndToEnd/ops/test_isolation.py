@@ -1,0 +1,108 @@
+"""One network floods a node with connections or TLS handshakes, and another is still served."""
+
+import concurrent.futures
+import contextlib
+import os
+import resource
+import select
+import socket
+import ssl
+import subprocess
+import time
+
+import pytest
+
+from support.cluster import PROGRAM, Cluster, wait_for
+
+MAX_FILES = 4_096
+GREEDY, VICTIM = "127.0.0.2", "127.0.0.3"
+TLS = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+TLS.check_hostname, TLS.verify_mode = False, ssl.CERT_NONE
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory):
+    hard = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
+    with Cluster(tmp_path_factory.mktemp("cluster"), nodes=1, prefix=["prlimit", f"--nofile={MAX_FILES}"]) as cluster:
+        yield cluster
+
+
+@pytest.fixture
+def connect(node):
+    """Opens connections, which are closed after the test."""
+    before = descriptors(node)
+    addresses = {name: node.setting(1, name).split(":") for name in ("edge", "https", "admin", "peer")}
+    with contextlib.ExitStack() as streams:
+        yield lambda listener, source: streams.enter_context(socket.create_connection(addresses[listener], 5, (source, 0)))
+    wait_for("descriptors are closed", lambda: descriptors(node) <= before + 8)
+
+
+def descriptors(node):
+    return len(os.listdir(f"/proc/{node.processes[1].pid}/fd"))
+
+
+def expect_service(stream):
+    with stream:
+        stream.sendall(b"GET /readyz HTTP/1.1\r\nHost: localhost\r\n\r\n")
+        assert stream.recv(4096).startswith(b"HTTP/1.1 200 ")
+
+
+def client_hello():
+    """A first message that asks for an expensive key exchange."""
+    context, output = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), ssl.MemoryBIO()
+    context.set_ecdh_curve("secp384r1")
+    with contextlib.suppress(ssl.SSLWantReadError):
+        context.wrap_bio(ssl.MemoryBIO(), output, server_hostname="localhost").do_handshake()
+    return output.read()
+
+
+@pytest.mark.parametrize("listener", ["https", "peer"])
+def test_a_flood_of_handshakes_delays_no_other_network(connect, listener):
+    hello, answers = client_hello(), select.poll()
+    flood = [connect(listener, GREEDY) for _ in range(200)]
+    victim, established = connect(listener, VICTIM), connect("edge", VICTIM)
+    for stream in flood:
+        answers.register(stream, select.POLLIN)
+        stream.sendall(hello)
+    waiting = len(flood) - len(answers.poll(0))
+    victim.sendall(hello)
+    assert victim.recv(1) == b"\x16"
+    expect_service(established)
+    # Counting the handshakes that were overtaken doesn't depend on the machine's speed.
+    assert len(flood) - len(answers.poll(0)) >= waiting // 2 - 16
+
+
+def test_a_burst_of_handshakes_from_one_address_is_served(connect):
+    streams = [connect("https", GREEDY) for _ in range(100)]
+    with concurrent.futures.ThreadPoolExecutor(len(streams)) as pool:
+        list(pool.map(lambda stream: expect_service(TLS.wrap_socket(stream)), streams))
+
+
+def test_a_client_cannot_choose_unbounded_work(node):
+    command = ["openssl", "s_client", "-tls1_3", "-connect", node.setting(1, "https")]
+    result = subprocess.run([*command, "-groups", "ffdhe8192:P-256"], input=b"", capture_output=True)
+    assert b"Temp Key: ECDH" in result.stdout
+    with subprocess.Popen(command, bufsize=0, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL) as client:
+        with pytest.raises(BrokenPipeError):
+            for _ in range(500):
+                client.stdin.write(b"k\n")  # Updates the key.
+                time.sleep(0.01)
+
+
+def test_connections_leave_descriptors_for_disks_and_other_clients(node, connect):
+    for listener in ("edge", "https", "admin", "peer"):
+        for _ in range(MAX_FILES // 4):
+            connect(listener, GREEDY)
+    expect_service(connect("edge", VICTIM))
+    expect_service(connect("admin", VICTIM))
+    expect_service(TLS.wrap_socket(connect("https", VICTIM)))
+    assert descriptors(node) < MAX_FILES // 2
+    node.add_user()
+
+
+def test_a_node_says_that_it_has_too_few_descriptors(node, tmp_path):
+    assert "the limit on open files allows only" in (node.directory / "node-1/log").read_text()
+    result = subprocess.run(["prlimit", "--nofile=256", PROGRAM, "server", "--data", tmp_path / "data"],
+                            capture_output=True, text=True, timeout=20)
+    assert result.returncode == 1 and "the limit on open files is 256, but must be at least" in result.stderr

@@ -1,0 +1,84 @@
+import HTTPSyntax
+import HTTPTransport
+import IORuntime
+import MemoryIO
+import Primitives
+import Signing
+import Testing
+
+@Suite struct ConnectionSharingTests {
+    /// How the greedy party and the victim reach the server.
+    enum Crowd: CaseIterable {
+        case oneAddress, oneSite, behindProxy, oneUser, sharedAddress
+
+        /// Returns the address and a header of a greedy connection, or of the victim's for 0.
+        func origin(_ number: Int) -> (host: String, header: String) {
+            let party = min(number, 1)
+            return switch self {
+            case .oneAddress: ("1.1.1.\(party)", "A: b")
+            case .oneSite: ("2001:db8:\(party):\(number)::1", "A: b")
+            case .behindProxy: ("10.0.0.1", "X-Forwarded-For: 1.1.1.\(party)")
+            case .oneUser: ("1.1.1.\(number)", "User: u\(party)")
+            case .sharedAddress: ("1.1.1.1", "User: u\(party)")
+            }
+        }
+    }
+
+    private static let responder = Responding { request, exchange in
+        let context = TenantContext(.user("nobody"), onIdentify: exchange.attributeConnection)
+        if let user = request.head.headers.text("user") { context.identify(as: .user(user)) }
+        await context.run { await echo.respond(to: request, exchange) }
+    }
+
+    @Test(arguments: Crowd.allCases)
+    func `the party with the most connections gives way, idle ones first`(crowd: Crowd) throws {
+        var settings = HTTPServerSettings()
+        settings.trustedProxies.networks = [try #require(IPNetwork("10.0.0.1"))]
+        settings.connectionLimit = crowd == .sharedAddress ? 100 : 6
+        settings.maxConnectionsPerClient = 6
+        try serve(Self.responder, settings: settings) { first, environment, server in
+            first.stream.close()
+            /// Starts an upload that lacks one byte.
+            func connect(_ number: Int) async throws -> ScriptedClient {
+                let (host, header) = crowd.origin(number)
+                environment.clientHost = host
+                let client = ScriptedClient(
+                    stream: try environment.connectNow(to: .init(host: "memory", port: 1001)))
+                try await client.send(
+                    "PUT /echo HTTP/1.1\r\nHost: a\r\n\(header)\r\nContent-Length: 1\r\n\r\n")
+                try await environment.memoryLoop.sleep(for: .milliseconds(1))
+                return client
+            }
+            func finish(_ client: ScriptedClient) async throws {
+                try await client.send("!")
+                #expect(try await client.read(until: "!").hasPrefix("HTTP/1.1 200 "))
+            }
+            var victims = [try await connect(0)]
+            let idle = try await connect(1)
+            try await finish(idle)
+            for number in 2...5 { _ = try await connect(number) }
+            victims.append(try await connect(0))
+            #expect(try await idle.readToEnd(within: .seconds(1)) == "")
+            for number in 6...20 { _ = try? await connect(number) }
+            #expect(server.connectionCount == 6)
+            for victim in victims { try await finish(victim) }
+        }
+    }
+
+    @Test func `a user's streams give way, and leave others a receive window`() throws {
+        var settings = HTTPServerSettings()
+        settings.connectionLimit = 5
+        settings.windowBudgetBytes = 8 << 20
+        settings.trustedProxies.networks = [try #require(IPNetwork("10.0.0.1"))]
+        try serveHTTP2(Self.responder, settings: settings, from: "10.0.0.1") { client, _ in
+            func upload(_ id: Int, by user: String) -> Frame {
+                .request(id, "/echo", method: "PUT", Frame.literal("user", user))
+            }
+            try await client.send([1, 3, 5, 7].map { upload($0, by: "greedy") })
+            #expect(await client.events() == [])
+            try await client.send([upload(9, by: "victim")])
+            #expect(await client.events() == ["7 reset 2"])
+            #expect(client.windows.keys.filter { $0 > 0 }.sorted() == [1, 3, 9])
+        }
+    }
+}
