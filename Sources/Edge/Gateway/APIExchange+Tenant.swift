@@ -10,8 +10,9 @@ extension APIExchange {
     /// Serves the request in a context of its own, which is unauthenticated at first.
     package func serve(meter: any UsageMeter, _ work: () async -> Void) async {
         let context = TenantContext(
-            .unauthenticated(from: self.clientAddress, cacheNode: self.cacheNodeName), meter: meter
-        ) { [authorization] in authorization.isAbandoned }
+            .unauthenticated(from: self.clientAddress, cacheNode: self.cacheNodeName), meter: meter,
+            isAbandoned: { [authorization] in authorization.isAbandoned },
+            onIdentify: self.exchange.attributeConnection)
         await context.run(work)
         if !self.isHeld { meter.record(requests: 1, bytes: 0, by: context.tenant) }
     }

@@ -67,7 +67,7 @@ package final class APIExchange {
     private static let confirmationTimeout: Duration = .seconds(5)
     private static let reads: [Method] = [.get, .head, Method("PROPFIND")]
 
-    private let exchange: HTTPExchange
+    let exchange: HTTPExchange
     /// The headers added to every response.
     private(set) var commonHeaders: HeaderBlock
     /// What a content lease would need, or `nil` where there is no `LeaseTable`.

@@ -39,7 +39,7 @@ package final class CacheNodeProcess: Sendable {
         let blocks = BlockReader(
             access, environment: environment, registry: registry, logger: logger)
         let node = CacheNode(
-            options.edge, environment: environment, origin: origin,
+            startup.options.edge, environment: environment, origin: origin,
             blocks: blocks, diskDirectory: access.diskCache.directory, https: security.https,
             registry: registry, meter: startup.meter, logger: logger)
         await startup.maintainCertificates(cluster: nil, meta: nil)

@@ -82,8 +82,8 @@ package struct NodeOptions: Sendable {
 
     /// The 128 table files that RocksDB keeps open, and its logs and compactions.
     private static let descriptorsPerDatabase = 160
-    /// For 64 segments, the disk cache, snapshots, child processes, evicted connections, and the
-    /// links to 64 peers.
+    /// The reserve for 64 segments, the disk cache, snapshots, child processes, evicted
+    /// connections, and the links to 64 peers.
     private static let baseDescriptors = 640
     /// What a cache node needs per loop for its own requests, and again for idle connections.
     private static let spareOriginConnections = 64

@@ -32,12 +32,14 @@ struct NodeStartup: Sendable {
     ) {
         let configuration = identity.configuration
         self.identity = identity
-        self.options = options
         self.security = security
         self.environment = environment
         self.loop = environment.loops[0]
         self.stores = stores
         self.meter = TenantMeter(self.registry) { environment.now }
+        var metered = options
+        metered.edge.http.meter = self.meter
+        self.options = metered
         self.logger = Logger(
             component: "node", minimum: options.logLevel, clock: { environment.wallClock },
             sink: { environment.log($0) }

@@ -24,7 +24,9 @@ TLS.check_hostname, TLS.verify_mode = False, ssl.CERT_NONE
 def node(tmp_path_factory):
     hard = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
-    with Cluster(tmp_path_factory.mktemp("cluster"), nodes=1, prefix=["prlimit", f"--nofile={MAX_FILES}"]) as cluster:
+    # The system's configuration may already exclude expensive key exchanges.
+    prefix = ["env", "OPENSSL_CONF=/dev/null", "prlimit", f"--nofile={MAX_FILES}"]
+    with Cluster(tmp_path_factory.mktemp("cluster"), nodes=1, prefix=prefix) as cluster:
         yield cluster
 
 
