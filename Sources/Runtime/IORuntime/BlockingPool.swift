@@ -133,7 +133,7 @@ extension BlockingLane {
         }
     }
 
-    var threadCount: Int {
+    package var threadCount: Int {
         switch self {
         case .disk, .cache: Self.diskThreads
         case .metadata, .lookup: Self.metadataThreads

@@ -17,6 +17,8 @@ package final class SimulatedEnvironment: Environment, @unchecked Sendable {
     private var random: SeededGenerator
     /// Work deferred while the machine is paused, in order.
     private var held: [() -> Void] = []
+    /// When each thread finishes its last job, in ascending order; see `WorkDurations`.
+    private var busyUntil: [BlockingLane: [Instant]] = [:]
 
     init(_ simulator: Simulator, _ node: SimulatedNode, loopCount: Int, _ random: SeededGenerator) {
         self.simulator = simulator
@@ -46,12 +48,22 @@ package final class SimulatedEnvironment: Environment, @unchecked Sendable {
         _ lane: BlockingLane, _ work: @escaping @Sendable () -> Value
     ) async -> Value {
         self.simulator.confine()
-        let wait = self.node.disk.queueingDelay(lane)
+        let wait = self.node.disk.queueingDelay(lane) + self.occupyThread(of: lane)
         return await withUnsafeContinuation { continuation in
             self.simulator.schedule(after: wait, for: self) {
                 self.whenRunning { self.perform(work, continuation) }
             }
         }
+    }
+
+    /// Gives a job the thread that is free first, and returns the time until the job ends.
+    private func occupyThread(of lane: BlockingLane) -> Duration {
+        guard let duration = self.node.durations.lanes[lane] else { return .zero }
+        let now = self.simulator.now
+        let threads = self.busyUntil[lane] ?? Array(repeating: now, count: lane.threadCount)
+        let end = max(threads[0], now) + duration
+        self.busyUntil[lane] = threads.dropFirst() + [end]
+        return end - now
     }
 
     /// Runs blocking work, and delivers its result after the latency of its disk operations. If the
@@ -80,6 +92,10 @@ package final class SimulatedEnvironment: Environment, @unchecked Sendable {
         let isKilled = self.randomBytes(1)[0] < 16
         // An empty record, and ever longer ends of the input.
         let records = [0, 100, 1_000, 10_000].map { Array(work.input.suffix($0)) }
+        if let duration = self.node.durations.isolated {
+            do { try await self.loops[0].sleep(for: duration) } catch { return .unavailable }
+            return .done(records: records)
+        }
         return await self.blocking(.compute) { isKilled ? .unavailable : .done(records: records) }
     }
 

@@ -16,6 +16,7 @@ package final class SimulatedNode: @unchecked Sendable {
     package let name: String
     package let host: String
     package let disk: SimulatedDisk
+    package var durations = WorkDurations()
 
     /// Whether the machine has power, which it lacks between `powerCut` and `restart`.
     package private(set) var hasPower = true
