@@ -13,6 +13,7 @@ enum HoldfastChaos {
         usage: holdfast-chaos kill-nodes [--minutes M] [--seed S] [--dir DIR]
                holdfast-chaos failover [--kills N] [--pauses N] [--dir DIR]
                holdfast-chaos partitions [--faults NAME,…] [--seconds N] [--seed S] [--dir DIR]
+               holdfast-chaos noisy-neighbor [--dir DIR]
                holdfast-chaos SCENARIO [--seed S] [--dir DIR]
                holdfast-chaos list
                holdfast-chaos check FILE
@@ -40,6 +41,9 @@ enum HoldfastChaos {
           --seconds N   the duration of each fault, 8 to 60 (default 12)
           --seed S      determines requests and faults, but not timing (default: random)
 
+        noisy-neighbor lets one user after another take all they can of a shared resource, and
+        reports the latency and failures of another user. It needs the program vips.
+
         list shows all scenarios, and whether each needs root. The other ones inject faults of
         power, disks and clocks under the load of kill-nodes. Without root, one that needs it is
         reported as skipped, and exits with 0.
@@ -64,6 +68,7 @@ enum HoldfastChaos {
         case killNodes(minutes: Int, seed: UInt64?)
         case failover(Failover.Plan)
         case partitions([Partitions.Fault], seconds: Int, seed: UInt64?)
+        case noisyNeighbor
         case machine(MachineScenario, seed: UInt64?)
     }
 
@@ -74,6 +79,7 @@ enum HoldfastChaos {
             ("kill-nodes", false, ["minutes", "seed"], "one or two nodes are killed"),
             ("failover", false, ["kills", "pauses"], "leaders are killed and paused"),
             ("partitions", false, ["faults", "seconds", "seed"], "links are cut and delayed"),
+            ("noisy-neighbor", false, [], "one user overloads the cluster"),
         ] + MachineScenario.all.map { ($0.name, $0.needsRoot, ["seed"], $0.summary) }
 
     static func main() {
@@ -117,6 +123,7 @@ enum HoldfastChaos {
         if let scenario = MachineScenario.all.first(where: { $0.name == name }) {
             return .machine(scenario, seed: try Self.seed(options))
         }
+        if name == "noisy-neighbor" { return .noisyNeighbor }
         if name == "failover" {
             return .failover(
                 Failover.Plan(
@@ -214,6 +221,7 @@ enum HoldfastChaos {
                 let run = MachineRun(on: cluster, seed: announced(seed), report: log)
                 let report = try await run.run(machine)
                 (lines, passed) = (report.lines, report.passed)
+            case .noisyNeighbor: return try await NoisyNeighbor(on: cluster, report: log).run()
             case .failover(let plan):
                 let report = try await Failover(plan, on: cluster, report: log).run()
                 (lines, passed) = (report.lines, report.passed)

@@ -1,3 +1,4 @@
+import APITesting
 import ChaosKit
 import FileClient
 import IORuntime

@@ -1,3 +1,5 @@
+import APITesting
+
 /// The requests that a `ChaosWorkload` sends.
 struct WorkloadPlan: Sendable {
     enum Step {

@@ -16,6 +16,11 @@ package enum BucketNames {
         return names
     }
 
+    /// Returns names whose slots are in one group of a new cluster.
+    package static func inOneGroup(_ count: Int, _ prefix: String) -> [String] {
+        Self.first(count, prefix, in: 0..<Slot.count / 256)
+    }
+
     /// Returns one name from each of `count` equal slot ranges, so that every group gets some.
     package static func spread(_ count: Int, _ prefix: String) -> [String] {
         (0..<count).flatMap { range in
