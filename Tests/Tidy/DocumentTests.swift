@@ -11,6 +11,25 @@ struct DocumentTests {
         #expect(try Checkout.text("README.md").count(where: \.isNewline) <= 150)
     }
 
+    @Test func `every shared resource names tests that exist`() throws {
+        let suites = try SourceTree.search(#"struct \w+Tests\b"#, in: ["Tests"], named: "*.swift")
+        let files = try FileManager.default.subpathsOfDirectory(atPath: "\(Checkout.root)/Tests")
+        let rows = try SourceTree.search(#"^\| [^*]"#, in: ["Sources/Design/tenants.md"])
+        #expect(rows.count > 30)
+        for row in rows.dropFirst() {
+            let cell = row.text.split(separator: "|").last ?? ""
+            let names = cell.matches(of: try Regex("`(.+?)`")).compactMap { $0[1].substring }
+            #expect(!names.isEmpty, "\(row)")
+            for name in names {
+                let suite = "struct \(name.prefix { $0 != "." })"
+                let exists =
+                    suites.contains { $0.text.contains(suite) }
+                    || files.contains { $0.hasSuffix("/\(name)") }
+                #expect(exists, "\(name)")
+            }
+        }
+    }
+
     @Test func `every relative link leads to a file`() throws {
         let link = try Regex(#"\]\(([^)#:]+)(#[^)]*)?\)"#)
         let lines = try SourceTree.search(#"\]\("#, in: Self.paths, named: "*.md")

@@ -8,7 +8,9 @@ struct BugHunt {
 
     /// - Parameter name: A bug's name, or "all".
     init(_ name: String, _ workers: WorkerProcesses) throws(UsageError) {
-        self.bugs = name == "all" ? PlantedBug.allCases : [try PlantedBug(name: name)]
+        let named = name == "all" ? PlantedBug.allCases : [try PlantedBug(name: name)]
+        self.bugs = named.filter { $0.hunt.maxSeeds > 0 }
+        if self.bugs.isEmpty { throw UsageError(reason: "only a test catches '\(name)'") }
         self.workers = workers
     }
 
@@ -66,8 +68,10 @@ extension PlantedBug {
         case .commitWithoutQuorum, .applyRetryTwice: (["--workload", "objects"], 100)
         case .deleteReferencedChunk: (["--workload", "objects", "--nodes", "1"], 100)
         case .loseRowsInSlotMove: (["--workload", "objects", "--nodes", "1"], 300)
-        case .acknowledgeOneCopy, .waitForSilentLeader, .ignoreTenants:
+        case .acknowledgeOneCopy, .waitForSilentLeader:
             (["--workload", "objects", "--nodes", "5"], 300)
+        // No workload is greedy. `TenantIsolationTests` plants this bug for each queue.
+        case .ignoreTenants: ([], 0)
         }
     }
 }
