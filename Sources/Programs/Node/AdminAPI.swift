@@ -59,9 +59,13 @@ struct AdminAPI: HTTPResponder {
             case "/log-level":
                 try await Self.send(exchange, "text/plain", self.logger.level.name + "\n")
             case "/status":
-                try await Self.send(exchange, json: self.source.report())
+                var report = await self.source.report()
+                if !self.isLocal(request) { report.tenants = [] }
+                try await Self.send(exchange, json: report)
             case "/status/cluster":
-                try await Self.send(exchange, json: self.source.clusterStatus())
+                var status = await self.source.clusterStatus()
+                if !self.isLocal(request) { status.tenants = [] }
+                try await Self.send(exchange, json: status)
             default:
                 try await exchange.respond(OutgoingResponse(.notFound))
             }
@@ -70,8 +74,8 @@ struct AdminAPI: HTTPResponder {
         }
     }
 
-    /// The port has no authentication, so only programs on this machine may change anything. A web
-    /// page can't, because browsers send its `Origin` with a PUT or DELETE.
+    /// The port has no authentication, so only programs on this machine may change anything or see
+    /// users' names. A web page can't, because browsers send its `Origin` with a PUT or DELETE.
     private func isLocal(_ request: HTTPRequest) -> Bool {
         let client = SocketAddress(host: request.clientAddress, port: 0)
         return (client.isLoopback || client.host == self.host)

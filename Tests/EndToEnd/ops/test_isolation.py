@@ -9,6 +9,7 @@ import socket
 import ssl
 import subprocess
 import time
+import urllib.request
 
 import pytest
 
@@ -101,6 +102,18 @@ def test_connections_leave_descriptors_for_disks_and_other_clients(node, connect
     expect_service(TLS.wrap_socket(connect("https", VICTIM)))
     assert descriptors(node) < MAX_FILES // 2
     node.add_user()
+
+
+def test_the_admin_port_names_users_only_to_local_programs(node):
+    user = node.add_user()
+    for path in ("/status", "/status/cluster"):
+        def names_user(**headers):
+            request = urllib.request.Request(f"http://{node.setting(1, 'admin')}{path}", headers=headers)
+            with urllib.request.urlopen(request, timeout=10) as response:
+                return user.name in response.read().decode()
+
+        wait_for("the user is listed", names_user)
+        assert not names_user(Origin="https://example.com")
 
 
 def test_a_node_says_that_it_has_too_few_descriptors(node, tmp_path):
