@@ -13,6 +13,8 @@ extension APIExchange {
             .unauthenticated(from: self.clientAddress, cacheNode: self.cacheNodeName), meter: meter,
             isAbandoned: { [authorization] in authorization.isAbandoned },
             onIdentify: self.exchange.attributeConnection)
+        // A cache node's connection served another client before.
+        if self.cacheNode != nil { self.exchange.attributeConnection(context.tenant) }
         await context.run(work)
         if !self.isHeld { meter.record(requests: 1, bytes: 0, by: context.tenant) }
     }

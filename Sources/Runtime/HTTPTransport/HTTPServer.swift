@@ -167,6 +167,7 @@ actor LoopServer {
         ) {
             await self.connection($0, $1, http2: $0).serveStream()
         }
+        state.entry.isMultiplexed.store(true, ordering: .relaxed)
         self.multiplexed[number] = connection
         return connection
     }

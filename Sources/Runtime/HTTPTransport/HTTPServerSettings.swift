@@ -29,6 +29,8 @@ package struct HTTPServerSettings: Sendable {
     /// The maximum concurrent requests of an HTTP/2 connection. Each also counts as a connection
     /// for the two limits above, because it can hold as much memory as one.
     package var maxStreams = 128
+    /// The maximum connections for which there are file descriptors. Streams need none.
+    package var socketLimit = Int.max
     package var trustedProxies = TrustedProxies()
     /// The total by which HTTP/2 receive windows may grow. Tenants with few get half as much more.
     package var windowBudgetBytes = 64 << 20

@@ -12,7 +12,7 @@ final class ConnectionState: Sendable {
     let peer: HTTPPeer?
 
     init(_ stream: any ByteStream, peer: HTTPPeer? = nil, parent: ConnectionTable.Entry? = nil) {
-        self.entry = ConnectionTable.Entry(stream)
+        self.entry = ConnectionTable.Entry(stream, hasSocket: !(stream is HTTP2Stream))
         self.parent = parent
         self.peer = peer
     }
@@ -33,8 +33,8 @@ final class ServerState: Sendable {
 
     init(_ settings: HTTPServerSettings, isLowOnMemory: @escaping @Sendable () -> Bool) {
         self.table = ConnectionTable(
-            limit: settings.connectionLimit, clientLimit: settings.maxConnectionsPerClient,
-            meter: settings.meter)
+            limit: settings.connectionLimit, socketLimit: settings.socketLimit,
+            clientLimit: settings.maxConnectionsPerClient, meter: settings.meter)
         self.windows = FairBudget(
             capacity: settings.windowBudgetBytes, reserve: settings.windowBudgetBytes / 2)
         self.settings = settings

@@ -65,6 +65,15 @@ import Testing
         }
     }
 
+    @Test func `streams need no descriptors`() throws {
+        var settings = HTTPServerSettings()
+        settings.socketLimit = 1
+        try serveHTTP2(Self.responder, settings: settings, from: "1.1.1.1") { client, _ in
+            try await client.send([1, 3, 5].map { Frame.request($0, "/echo", method: "PUT") })
+            #expect(await client.events() == [])
+        }
+    }
+
     @Test func `a user's streams give way, and leave others a receive window`() throws {
         var settings = HTTPServerSettings()
         settings.connectionLimit = 5

@@ -11,10 +11,21 @@ package final class ConnectionTable: Sendable {
         package let stream: any ByteStream
         /// Whether the connection is waiting for the first byte of a request.
         package let isIdle = Atomic(true)
+        /// Whether it carries HTTP/2 streams, which end with it.
+        package let isMultiplexed = Atomic(false)
+        fileprivate let hasSocket: Bool
         /// Whom it counts for, or `nil` if it isn't in the table.
         fileprivate var owner: (tenant: Tenant, client: ClientNetwork?)?
+        /// Orders the entries by when they got their owners.
+        fileprivate var number: UInt64 = 0
+        fileprivate var path: ArraySlice<String> {
+            FairQueue.path(of: self.owner?.tenant ?? .system)
+        }
 
-        package init(_ stream: any ByteStream) { self.stream = stream }
+        package init(_ stream: any ByteStream, hasSocket: Bool = true) {
+            self.stream = stream
+            self.hasSocket = hasSocket
+        }
     }
 
     /// A tenant, one of its divisions, or at the root all tenants.
@@ -52,42 +63,81 @@ package final class ConnectionTable: Sendable {
                 return self.divisions[name]?.excess(after: newcomer)
             }
             if self.entries.last === newcomer { return newcomer }
-            return self.entries.first { $0.isIdle.load(ordering: .relaxed) } ?? self.entries.last
+            return self.entries.first { $0.isIdle.load(ordering: .relaxed) }
+                ?? self.entries.last { !$0.isMultiplexed.load(ordering: .relaxed) }
+                ?? self.entries.last
+        }
+    }
+
+    /// The entries under one limit.
+    private struct Pool {
+        let limit: Int
+        var entries: [UInt64: Entry] = [:]
+        /// Kept only from reaching the limit until half of it is free, since it slows requests.
+        var ranking: Party?
+
+        mutating func add(_ change: Int, of entry: Entry) {
+            self.entries[entry.number] = change > 0 ? entry : nil
+            if self.entries.count < self.limit / 2 { self.ranking = nil }
+            self.ranking?.add(change, of: entry, along: entry.path)
+            guard self.entries.count > self.limit, self.ranking == nil else { return }
+            self.ranking = self.entries.sorted { $0.key < $1.key }.reduce(into: Party()) {
+                $0.add(1, of: $1.value, along: $1.value.path)
+            }
+        }
+
+        func excess(after newcomer: Entry) -> Entry? {
+            self.entries.count > self.limit ? self.ranking?.excess(after: newcomer) : nil
         }
     }
 
     private struct State {
-        var all = Party()
-        var clients: [ClientNetwork: Party] = [:]
+        var all: Pool
+        var sockets: Pool
+        let clientLimit: Int
+        var clients: [ClientNetwork: Pool] = [:]
+        var lastNumber: UInt64 = 0
 
         mutating func move(_ entry: Entry, to owner: (Tenant, ClientNetwork?)?) {
             self.add(-1, of: entry)
+            self.lastNumber += 1
+            entry.number = self.lastNumber
             entry.owner = owner
             self.add(1, of: entry)
         }
 
+        func excess(after entry: Entry) -> Entry? {
+            let ofClient = entry.owner?.client.flatMap { self.clients[$0]?.excess(after: entry) }
+            return ofClient ?? self.sockets.excess(after: entry) ?? self.all.excess(after: entry)
+        }
+
         private mutating func add(_ change: Int, of entry: Entry) {
-            guard let (tenant, client) = entry.owner else { return }
-            let path = FairQueue.path(of: tenant)
-            self.all.add(change, of: entry, along: path)
-            guard let client else { return }
-            self.clients[client, default: Party()].add(change, of: entry, along: path)
-            if self.clients[client]?.count == 0 { self.clients[client] = nil }
+            guard let owner = entry.owner else { return }
+            self.all.add(change, of: entry)
+            if entry.hasSocket { self.sockets.add(change, of: entry) }
+            guard let client = owner.client else { return }
+            var pool = self.clients.removeValue(forKey: client) ?? Pool(limit: self.clientLimit)
+            pool.add(change, of: entry)
+            if !pool.entries.isEmpty { self.clients[client] = pool }
         }
     }
 
     /// How many evicted connections may still have their descriptors.
-    private static let maxClosing = 32
+    private static let maxClosing = 16
 
-    private let limit: Int
-    private let clientLimit: Int
     private let meter: (any UsageMeter)?
-    private let state = Mutex(State())
+    private let state: Mutex<State>
     private let closingCount = Atomic(0)
 
-    package init(limit: Int, clientLimit: Int = .max, meter: (any UsageMeter)? = nil) {
-        self.limit = limit
-        self.clientLimit = clientLimit
+    /// - Parameter socketLimit: A limit on the entries that need a file descriptor.
+    package init(
+        limit: Int, socketLimit: Int = .max, clientLimit: Int = .max,
+        meter: (any UsageMeter)? = nil
+    ) {
+        self.state = Mutex(
+            State(
+                all: Pool(limit: limit), sockets: Pool(limit: socketLimit), clientLimit: clientLimit
+            ))
         self.meter = meter
     }
 
@@ -96,26 +146,24 @@ package final class ConnectionTable: Sendable {
     /// - Parameter client: The network against whose limit it counts, if any.
     /// - Returns: `false` if it is refused. If it was in the table, it stays there for no client.
     package func admit(_ entry: Entry, for tenant: Tenant, client: ClientNetwork? = nil) -> Bool {
-        let loss = self.state.withLock { state -> (Entry, Tenant)? in
+        let losses = self.state.withLock { state in
             let isNew = entry.owner == nil
             state.move(entry, to: (tenant, client))
-            var loser: Entry?
-            if let client, state.clients[client]?.count ?? 0 > self.clientLimit {
-                loser = state.clients[client]?.excess(after: entry)
-            } else if state.all.count > self.limit {
-                loser = state.all.excess(after: entry)
+            var losses: [(entry: Entry, tenant: Tenant)] = []
+            while losses.last?.entry !== entry, let loser = state.excess(after: entry) {
+                losses.append((loser, loser.owner?.tenant ?? tenant))
+                state.move(loser, to: loser === entry && !isNew ? (tenant, nil) : nil)
             }
-            guard let loser, let owner = loser.owner else { return nil }
-            state.move(loser, to: loser === entry && !isNew ? (tenant, nil) : nil)
-            return (loser, owner.tenant)
+            return losses
         }
-        guard let (loser, owner) = loss else { return true }
-        self.meter?.record(.refused, of: .connections, by: owner)
-        guard loser !== entry else { return false }
-        self.closingCount.add(1, ordering: .relaxed)
-        loser.stream.loop.spawn {
-            loser.stream.close()
-            self.closingCount.subtract(1, ordering: .relaxed)
+        for (loser, owner) in losses {
+            self.meter?.record(.refused, of: .connections, by: owner)
+            guard loser !== entry else { return false }
+            self.closingCount.add(1, ordering: .relaxed)
+            loser.stream.loop.spawn {
+                loser.stream.close()
+                self.closingCount.subtract(1, ordering: .relaxed)
+            }
         }
         return true
     }

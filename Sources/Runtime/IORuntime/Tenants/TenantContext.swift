@@ -34,8 +34,9 @@ package final class TenantContext: Sendable {
 
     /// Charges further work to the tenant that authentication has found. `system` never changes.
     package func identify(as tenant: Tenant) {
-        if self !== Self.system { self.identity.withLock { $0 = tenant } }
-        self.onIdentify?(tenant)
+        guard self !== Self.system else { return }
+        let previous = self.identity.withLock { exchange(&$0, with: tenant) }
+        if previous != tenant { self.onIdentify?(tenant) }
     }
 
     /// Runs `work` with this context as the current one.
