@@ -80,14 +80,18 @@ package struct NodeOptions: Sendable {
 
     // MARK: File descriptors
 
-    /// The 128 table files that RocksDB keeps open, and its logs and compactions.
-    private static let descriptorsPerDatabase = 160
-    /// The reserve for 64 segments, the disk cache, snapshots, child processes, evicted
-    /// connections, and the links to 64 peers.
-    private static let baseDescriptors = 640
+    /// The files that each database may keep open.
+    package private(set) var filesPerDatabase = 128
+
+    private static let minDescriptors = 1_024
+    /// RocksDB allows no fewer.
+    private static let minFilesPerDatabase = 20
+    /// The largest reserve for 64 segments, the disk cache, snapshots, child processes, evicted
+    /// connections, and peers.
+    private static let maxBaseDescriptors = 640
     /// What a cache node needs per loop for its own requests, and again for idle connections.
     private static let spareOriginConnections = 64
-    private static let minConnections = 128
+    private static let minConnections = 32
 
     /// The connections per loop from a cache node to its edge. They suffice for all clients of both
     /// listeners, so that none waits behind another's long polls.
@@ -95,35 +99,41 @@ package struct NodeOptions: Sendable {
         2 * self.edge.http.connectionLimit + Self.spareOriginConnections
     }
 
-    /// Lowers the limits on connections until they leave the node the descriptors that it needs.
+    /// Lowers the limits on open files and connections until they fit the descriptors.
     ///
     /// - Returns: A warning, if few connections remain.
     /// - Throws: `NodeError` if `limit` is too low to run safely.
     package mutating func divideDescriptors(
         _ limit: Int, for configuration: NodeConfiguration, loopCount: Int
     ) throws(NodeError) -> String? {
+        let advice = "raise it with `ulimit -n`, or LimitNOFILE in a systemd unit"
+        guard limit >= Self.minDescriptors else {
+            throw .stopped(
+                "the limit on open files is \(limit), but must be at least "
+                    + "\(Self.minDescriptors); \(advice)")
+        }
         // Besides the groups: the chunk index, the Raft log, and an incoming snapshot.
         let databases = configuration.roles.contains(.meta) ? configuration.groups.count + 3 : 1
+        self.filesPerDatabase = max(
+            min(limit / 4 / databases, self.filesPerDatabase), Self.minFilesPerDatabase)
         let originLoops = configuration.roles.contains(.cache) ? loopCount : 0
-        let own =
-            Self.baseDescriptors + databases * Self.descriptorsPerDatabase
-            + 2 * originLoops * Self.spareOriginConnections
+        // Compactions and cursors open further files.
+        var free = limit - databases * self.filesPerDatabase * 5 / 4
+        free -= min(limit / 4, Self.maxBaseDescriptors)
+        free -= 2 * originLoops * Self.spareOriginConnections
+        // For groups and nodes that are added later.
+        free -= free / 8
+        // The admin port has the same limit as the peer port.
+        let others = max(min(self.peers.maxUnauthenticated, free / 8), Self.minConnections)
         // HTTP, HTTPS, and the connections between cache nodes and edges.
         let shares = 2 + max(1, 2 * originLoops)
-        let needed = own + (shares + 2) * Self.minConnections
-        let advice = "raise it with `ulimit -n`, or LimitNOFILE in a systemd unit"
-        guard limit >= needed else {
-            throw .stopped(
-                "the limit on open files is \(limit), but must be at least \(needed); \(advice)")
+        let clients = max((free - 2 * others) / shares, Self.minConnections)
+        (self.peers.maxUnauthenticated, self.edge.http.socketLimit) = (others, clients)
+        // At a cache node, even a stream may need a connection to the edge.
+        if originLoops > 0 {
+            self.edge.http.connectionLimit = min(self.edge.http.connectionLimit, clients)
         }
-        // A quarter of the surplus stays free for groups and nodes that are added later.
-        let free = limit - own - (limit - needed) / 4
-        // The admin port has the same limit as the peer port.
-        let others = min(self.peers.maxUnauthenticated, free / (shares + 2))
-        let clients = min(self.edge.http.connectionLimit, (free - 2 * others) / shares)
-        let isLow = others < self.peers.maxUnauthenticated
-        (self.peers.maxUnauthenticated, self.edge.http.connectionLimit) = (others, clients)
-        guard isLow else { return nil }
+        guard clients < 1_000 else { return nil }
         return "the limit on open files allows only \(clients) connections per port; \(advice)"
     }
 

@@ -125,7 +125,8 @@ struct ServerCommand {
         {
             ErrorLine.note(warning)
         }
-        let stores = RocksStoreFactory(cacheBytes: self.options.databaseCacheBytes)
+        let stores = RocksStoreFactory(
+            cacheBytes: options.databaseCacheBytes, filesPerStore: options.filesPerDatabase)
         if identity.configuration.roles.contains(.cache) {
             let process = try await CacheNodeProcess(
                 identity, options, security: security, in: environment, stores: stores)

@@ -32,10 +32,15 @@ final class RocksDatabase: @unchecked Sendable {
     /// the directory. With `skipsDamage`, it opens despite corrupt log records and missing tables.
     init(
         _ directory: String, _ options: StoreOptions, cache: OpaquePointer,
-        isReadOnly: Bool = false, skipsDamage: Bool = false
+        openFiles: Int = RocksTuning.openFiles, isReadOnly: Bool = false, skipsDamage: Bool = false
     ) throws(StoreError) {
         let rocksOptions = try makeRocksOptions(options, sharing: cache)
         defer { rocksdb_options_destroy(rocksOptions) }
+        rocksdb_options_set_max_open_files(rocksOptions, Int32(openFiles))
+        // Each of the 64 default shards would round its share of the files up.
+        if openFiles < RocksTuning.openFiles {
+            rocksdb_options_set_table_cache_numshardbits(rocksOptions, 1)
+        }
         if skipsDamage {
             rocksdb_options_set_paranoid_checks(rocksOptions, 0)
             rocksdb_options_set_wal_recovery_mode(

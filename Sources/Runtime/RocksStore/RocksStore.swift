@@ -148,11 +148,13 @@ package final class RocksStore: OrderedStore {
 /// `@unchecked Sendable`: the cache pointer is immutable, and the cache is thread-safe.
 package final class RocksStoreFactory: StoreFactory, @unchecked Sendable {
     private let cache: OpaquePointer
+    private let filesPerStore: Int
 
     /// The initial size of the cache, which determines its number of shards.
     private static let initialCacheBytes = 8 << 20
 
-    package init(cacheBytes: Int = 16 << 20) {
+    package init(cacheBytes: Int = 16 << 20, filesPerStore: Int? = nil) {
+        self.filesPerStore = filesPerStore ?? RocksTuning.openFiles
         guard let cache = rocksdb_cache_create_lru(Self.initialCacheBytes) else {
             brokenInvariant("cannot allocate the block cache")
         }
@@ -176,7 +178,8 @@ package final class RocksStoreFactory: StoreFactory, @unchecked Sendable {
         guard free >= needed else {
             throw .full("opening \(directory) needs \(needed) free bytes, but there are \(free)")
         }
-        let database = try RocksDatabase(directory, options, cache: self.cache)
+        let database = try RocksDatabase(
+            directory, options, cache: self.cache, openFiles: self.filesPerStore)
         try syncParent(of: directory)
         return RocksStore(database)
     }

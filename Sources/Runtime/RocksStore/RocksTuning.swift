@@ -13,8 +13,6 @@ struct RocksTuning: Equatable {
     var bufferBlockBytes: Int
     /// The number of memtables per family, including those being flushed, at which writes stall.
     var familyBuffers: Int32
-    /// The maximum number of files kept open.
-    var openFiles: Int32
     /// The size of the write-ahead log that forces a flush, or 0 if there is no log.
     var logBytes: Int
     /// Whether files are preallocated. This makes synced batches about 10% faster (4,480 per second
@@ -31,14 +29,14 @@ struct RocksTuning: Equatable {
     /// write-ahead log is short, because the group states hold the same data.
     static let logged = RocksTuning(
         familyBufferBytes: 16 << 20, storeBufferBytes: 32 << 20, bufferBlockBytes: 256 << 10,
-        familyBuffers: 4, openFiles: 128, logBytes: 24 << 20,
+        familyBuffers: 4, logBytes: 24 << 20,
         isPreallocated: true, isCachingFlushed: false, openingBytes: 64 << 20)
 
     /// The tuning for a group's state, whose unflushed writes are replayed from the Raft log after
     /// a crash.
     static let unlogged = RocksTuning(
         familyBufferBytes: 8 << 20, storeBufferBytes: 16 << 20, bufferBlockBytes: 64 << 10,
-        familyBuffers: 4, openFiles: 128, logBytes: 0,
+        familyBuffers: 4, logBytes: 0,
         isPreallocated: false, isCachingFlushed: true, openingBytes: 4 << 20)
 
     /// `isCachingFlushed` as a RocksDB option string (rocksdb/table.h).
@@ -52,6 +50,8 @@ struct RocksTuning: Equatable {
 
     /// Ten bits per key filter out 99% of lookups for absent keys.
     static let bloomBitsPerKey = 10.0
+    /// The number of files that a store keeps open by default.
+    static let openFiles = 128
     static let blockBytes = 8 << 10
     static let infoLogBytes = 1 << 20
     /// The number of flush and compaction threads, shared by all stores.
@@ -109,7 +109,6 @@ private func setMemory(_ rocksOptions: OpaquePointer, _ tuning: RocksTuning) {
     rocksdb_options_set_db_write_buffer_size(rocksOptions, tuning.storeBufferBytes)
     rocksdb_options_set_arena_block_size(rocksOptions, tuning.bufferBlockBytes)
     rocksdb_options_set_max_write_buffer_number(rocksOptions, tuning.familyBuffers)
-    rocksdb_options_set_max_open_files(rocksOptions, tuning.openFiles)
     rocksdb_options_set_level_compaction_dynamic_level_bytes(rocksOptions, 1)
 }
 

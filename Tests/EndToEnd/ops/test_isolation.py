@@ -116,6 +116,11 @@ def test_the_admin_port_names_users_only_to_local_programs(node):
         assert not names_user(Origin="https://example.com")
 
 
+def test_a_node_works_with_1024_descriptors(tmp_path):
+    with Cluster(tmp_path / "run", nodes=1, prefix=["prlimit", "--nofile=1024"]) as small:
+        small.add_user()
+
+
 def test_a_node_says_that_it_has_too_few_descriptors(node, tmp_path):
     assert "the limit on open files allows only" in (node.directory / "node-1/log").read_text()
     result = subprocess.run(["prlimit", "--nofile=256", PROGRAM, "server", "--data", tmp_path / "data"],
