@@ -26,6 +26,13 @@ extension APIExchange {
                 of: owner, link: link, cacheNode: self.cacheNodeName, address: self.clientAddress))
     }
 
+    static func readFailure(_ error: HTTPExchangeError) -> any Error {
+        guard error == .stalled else { return BodyError(error) }
+        let context = TenantContext.current
+        context.meter?.record(.refused, of: .uploadMemory, by: context.tenant)
+        return OverloadError(.uploadMemory)
+    }
+
     func meter(bytes: UInt64) {
         let context = TenantContext.current
         if bytes > 0 { context.meter?.record(requests: 0, bytes: bytes, by: context.tenant) }

@@ -186,10 +186,9 @@ package final class APIExchange {
     func readBody(upTo limit: Int) async throws -> [UInt8] {
         let began = self.loop.now
         let bytes: [UInt8]
-        do throws(HTTPExchangeError) { bytes = try await self.exchange.readBody(upTo: limit) } catch
-        {
-            throw BodyError(error)
-        }
+        do throws(HTTPExchangeError) {
+            bytes = try await self.exchange.readBody(upTo: limit)
+        } catch { throw Self.readFailure(error) }
         try await self.received(bytes.count, since: began)
         return bytes
     }
@@ -199,7 +198,7 @@ package final class APIExchange {
         let count: Int
         do throws(HTTPExchangeError) {
             count = try await self.exchange.readBody(into: &bytes, at: part)
-        } catch { throw BodyError(error) }
+        } catch { throw Self.readFailure(error) }
         try await self.received(count, since: began)
         return count
     }

@@ -54,7 +54,7 @@ extension BodyError {
         switch error {
         case .bodyTruncated: self = .truncated
         case .bodyMalformed(let refusal): self = .malformed("\(refusal)")
-        case .tooSlow: self = .tooSlow
+        case .tooSlow, .stalled: self = .tooSlow
         case .connection(let error): self = .connection("\(error)")
         case .aborted(let reason): self = .connection(reason)
         case .bodyTooLarge, .outOfOrder, .lengthMismatch: self = .malformed("\(error)")

@@ -3,6 +3,7 @@ import Catalog
 import ChunkStore
 import ClusterClient
 import EdgeNode
+import HTTPTransport
 import IORuntime
 import MetaNode
 import ObjectAccess
@@ -124,8 +125,10 @@ extension NodeStartup {
     ) async throws(NodeError) -> EdgeNode? {
         guard self.configuration.roles.contains(.edge) else { return nil }
         let certificate = self.security.serverCertificate
+        var settings = self.options.edge
+        settings.http.isOverShare = { access.bodies.isOverShare(TenantContext.current.tenant) }
         let edge = EdgeNode(
-            self.options.edge, environment: self.environment, access: access, cluster: cluster,
+            settings, environment: self.environment, access: access, cluster: cluster,
             https: self.security.https, isOwnName: { certificate?.names($0) ?? false },
             registry: self.registry, meter: self.meter, logger: self.logger.component("edge"))
         do throws(StreamError) {

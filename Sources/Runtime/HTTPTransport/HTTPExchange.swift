@@ -158,7 +158,7 @@ package final class HTTPExchange {
         switch error {
         case .refused(let refusal): return .bodyMalformed(refusal)
         case .stream(.endedEarly): return .bodyTruncated
-        case .stream(.deadlineExceeded): return .tooSlow
+        case .stream(.deadlineExceeded): return self.messages.hasStalled ? .stalled : .tooSlow
         case .stream(let error): return .connection(error)
         }
     }

@@ -50,6 +50,8 @@ package enum HTTPExchangeError: Error, Equatable, Sendable {
     case bodyMalformed(HTTPRefusal)
     /// The client sent the body, or read the response, below the minimum rate.
     case tooSlow
+    /// The client paused its body while others waited for its memory.
+    case stalled
     /// The body exceeds the caller's limit. No more of it is read.
     case bodyTooLarge(limit: Int)
     /// The responder aborted the connection for this reason.
@@ -65,6 +67,7 @@ package enum HTTPExchangeError: Error, Equatable, Sendable {
         case .bodyTruncated: .badRequest
         case .bodyMalformed(let refusal): refusal.status
         case .tooSlow: .requestTimeout
+        case .stalled: .tooManyRequests
         case .bodyTooLarge: .contentTooLarge
         case .connection, .aborted, .outOfOrder, .lengthMismatch: nil
         }
@@ -77,7 +80,7 @@ extension HTTPExchangeError: CustomStringConvertible {
         case .connection(let error): "\(error)"
         case .bodyTruncated: "the request body was truncated"
         case .bodyMalformed(let refusal): "malformed request body: \(refusal)"
-        case .tooSlow: "the client is too slow"
+        case .tooSlow, .stalled: "the client is too slow"
         case .bodyTooLarge(let limit): "the request body is larger than \(limit) bytes"
         case .aborted(let reason): "response aborted: \(reason)"
         case .outOfOrder: "the response was written out of order"

@@ -17,6 +17,10 @@ package struct HTTPServerSettings: Sendable {
     package var minBytesPerSecond = 1024
     /// The window of waiting time over which the rate is measured.
     package var rateWindow: Duration = .seconds(30)
+    /// Returns whether others wait for memory that the current tenant holds. The rate of its bodies
+    /// is then measured over `stallWindow`.
+    package var isOverShare: (@Sendable () -> Bool)?
+    package var stallWindow: Duration = .seconds(2)
     /// How long a client may read below that rate while the server has spare capacity. Users pause
     /// downloads and videos.
     package var maxPause: Duration = .seconds(3_600)

@@ -17,6 +17,10 @@ final class MessageStream {
     private var outgoing: RateMonitor
     /// Whether the server can afford clients that stop reading for a while.
     private let allowsPause: () -> Bool
+    /// See `HTTPServerSettings.isOverShare`. The monitor has a short window.
+    var stalls: (monitor: RateMonitor, isOverShare: @Sendable () -> Bool)?
+    /// Whether a read has timed out early for that reason.
+    private(set) var hasStalled = false
     /// The bytes transferred since this task last yielded.
     private var unyieldedBytes = 0
 
@@ -68,7 +72,10 @@ final class MessageStream {
     }
 
     /// Counts received body bytes toward the minimum rate.
-    func bodyMoved(_ count: Int) { self.incoming.moved(count) }
+    func bodyMoved(_ count: Int) {
+        self.incoming.moved(count)
+        self.stalls?.monitor.moved(count)
+    }
 
     /// Flushes, then waits until the stream may be readable.
     func readable(by deadline: Instant) async throws(StreamError) {
@@ -83,12 +90,17 @@ final class MessageStream {
         self.unyieldedBytes = 0
         let start = self.loop.now
         guard start < deadline else { throw .deadlineExceeded }
+        let end = min(deadline, self.stalls?.monitor.deadline(now: start) ?? deadline)
         do throws(StreamError) {
-            try await self.stream.readable(by: min(deadline, self.incoming.deadline(now: start)))
+            try await self.stream.readable(by: min(end, self.incoming.deadline(now: start)))
         } catch .deadlineExceeded {
             // The rate check below decides whether this is a timeout.
         }
-        guard self.incoming.waited(from: start, to: self.loop.now) else {
+        let now = self.loop.now
+        if self.stalls?.monitor.waited(from: start, to: now) == false {
+            self.hasStalled = self.stalls?.isOverShare() == true
+        }
+        guard !self.hasStalled, self.incoming.waited(from: start, to: now) else {
             throw .deadlineExceeded
         }
     }

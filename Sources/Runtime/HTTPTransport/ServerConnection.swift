@@ -311,6 +311,9 @@ extension MessageStream {
             stream, receiveLimitBytes: settings.limits.headBytes + 1024,
             minBytesPerSecond: settings.minBytesPerSecond, rateWindow: settings.rateWindow,
             maxPause: settings.maxPause, allowsPause: { server.allowsPause })
+        let monitor = RateMonitor(
+            minBytesPerSecond: settings.minBytesPerSecond, window: settings.stallWindow)
+        self.stalls = settings.isOverShare.map { (monitor, $0) }
     }
 }
 

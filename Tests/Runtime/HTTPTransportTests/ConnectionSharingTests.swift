@@ -65,6 +65,18 @@ import Testing
         }
     }
 
+    @Test(arguments: [false, true])
+    func `a silent sender is refused early only if others wait`(isOverShare: Bool) throws {
+        var settings = HTTPServerSettings()
+        settings.isOverShare = { isOverShare }
+        try serve(echo, settings: settings) { client, environment, _ in
+            let began = environment.now
+            try await client.send("PUT /echo HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\n\r\n")
+            #expect(try await client.readToEnd().hasPrefix("HTTP/1.1 \(isOverShare ? 429 : 408) "))
+            #expect((environment.now - began < .seconds(5)) == isOverShare)
+        }
+    }
+
     @Test func `streams need no descriptors`() throws {
         var settings = HTTPServerSettings()
         settings.socketLimit = 1

@@ -53,6 +53,11 @@ package struct BodyWriter: Sendable {
     /// The memory currently held by all uploads.
     package var heldBytes: Int { self.budget.held }
 
+    /// Returns whether others wait for memory because of a tenant's bodies.
+    package func isOverShare(_ tenant: Tenant) -> Bool {
+        self.budget.isOverShare(tenant) || self.requestBudgets.bodies.isOverShare(tenant)
+    }
+
     // MARK: Bodies
 
     /// Throws `.bodyTooLarge` if the declared size exceeds the limit, so that the client is refused

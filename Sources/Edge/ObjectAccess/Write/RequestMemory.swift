@@ -12,7 +12,7 @@ package final class RequestMemory {
         /// Enough for the largest request.
         private static let reserveBytes = 48 << 20
 
-        fileprivate let bodies: FairBudget
+        let bodies: FairBudget
         fileprivate let work: FairBudget
 
         init(eachBytes: Int) {
