@@ -9,6 +9,8 @@ import Synchronization
 /// Uploaders take turns, and each may fill only half of the space that the others have left.
 package final class NewFiles: Sendable {
     private static let maxFiles = 20_000
+    /// How long the turn of a busy uploader lasts.
+    private static let busyPause: Duration = .milliseconds(250)
     private static let maxWait: Duration = .seconds(3_600)
 
     private struct Uploader {
@@ -67,8 +69,18 @@ package final class NewFiles: Sendable {
     ///
     /// It alternates between the oldest and the newest file, since the first screen of a folder
     /// shows one end of an upload, and that of a timeline the other.
-    package func forEach(on loop: any EventLoop, _ work: (DriveItem) async -> Void) async {
+    ///
+    /// - Parameter isBusy: Whether an uploader passes its turn.
+    package func forEach(
+        on loop: any EventLoop, unless isBusy: (Tenant) -> Bool, _ work: (DriveItem) async -> Void
+    ) async {
         while !Task.isCancelled {
+            if let tenant = self.state.withLock({ $0.turns.first?.tenant }), isBusy(tenant) {
+                let cost = Int(Self.busyPause / .milliseconds(1))
+                self.state.withLock { $0.turns.charge(cost, to: tenant) }
+                do { try await loop.sleep(for: Self.busyPause) } catch { return }
+                continue
+            }
             let waiter = OneShot<Void>()
             let next = self.state.withLock { state -> (DriveItem, TenantContext)? in
                 guard let tenant = state.turns.popFirst()?.tenant,

@@ -5,18 +5,14 @@ import ObjectAccess
 import Primitives
 
 extension DriveAccess {
-    /// How often the background work checks whether requests still need the processes.
-    private static let idlePollInterval: Duration = .milliseconds(250)
     /// How often a request checks whether another has generated its thumbnails.
     private static let attemptPollInterval: Duration = .milliseconds(20)
 
     /// Generates the thumbnails of uploaded files until the task is cancelled: one file at a time,
-    /// and only while no request is generating any. A failure is left to the file's first view.
+    /// and only while its uploader is requesting none. A failure is left to the file's first view.
     package func generateThumbnailsAhead(on loop: any EventLoop) async {
-        await self.newFiles.forEach(on: loop) { file in
-            while self.thumbnails.slots.held > 0 {
-                do { try await loop.sleep(for: Self.idlePollInterval) } catch { return }
-            }
+        let isBusy = { (uploader: Tenant) in self.thumbnails.slots.held(by: uploader) > 0 }
+        await self.newFiles.forEach(on: loop, unless: isBusy) { file in
             do {
                 let deadline = self.objects.callDeadline
                 let drive = try await self.open(file.drive, deadline: deadline)

@@ -44,6 +44,10 @@ package final class FairBudget: Sendable {
 
     package var held: Int { self.state.withLock { $0.queue.held } }
 
+    package func held(by tenant: Tenant) -> Int {
+        self.state.withLock { $0.queue.held(by: tenant) }
+    }
+
     /// Whether any claim is waiting. Holders should then release what they don't need.
     package var hasWaiters: Bool { self.state.withLock { !$0.waiting.isEmpty } }
 
