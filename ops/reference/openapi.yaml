@@ -2020,7 +2020,7 @@ paths:
                           description: >
                             What changed, as far as it applies: `user`, `role`, `previousRole`, `previousName`,
                             `previousFolder`, `folder`, `replaced`, `changed`, `label`, `expires`, `password`,
-                            `maxDownloads`, `twoFactor`, `quota`, `reason` and `sender`.
+                            `maxDownloads`, `twoFactor`, `quota`, `reason`, `sender` and `omitted`.
                             A setting that was removed is `none`.
                           additionalProperties: {type: string}
                         changes:

@@ -91,22 +91,48 @@ import Testing
             attributes: ObjectAttributes(contentType: String(repeating: "a", count: 7 << 10)))
         for _ in 0..<125 { try #require(try self.world.send(open) != .tooManyFiles) }
         #expect(try self.world.send(open) == .tooManyFiles)
+        try self.world.change(self.world.makeFolder(path("d")))
+        try self.world.change(
+            SetGrant(.viewer, to: user("bob"), on: path("d"), in: ada.drive, by: ada))
         #expect(try self.store("a") == nil)
     }
 
-    @Test func `failed sign-ins leave half of the audit log to other events`() throws {
-        func record(_ action: AuditAction, count: Int) throws {
-            let origin = RequestOrigin(address: "", label: "")
-            let entry = AuditEntry(
-                action, by: ada, from: origin, at: self.world.group.time, name: "")
-            try self.world.send(RecordAudit(Array(repeating: entry, count: count), in: ada.drive))
+    @Test func `a flood of the audit log is counted, and hides nothing else`() throws {
+        let (world, origin) = (self.world, RequestOrigin(address: "", label: ""))
+        func record(_ action: AuditAction, by name: UserName, count: Int) throws {
+            let entry = AuditEntry(action, by: name, from: origin, at: world.group.time, name: "")
+            try world.send(RecordAudit(Array(repeating: entry, count: count), in: ada.drive))
         }
-        for _ in 0..<10 { try record(.signInFailed, count: 1_000) }
-        let full = try self.row
-        try record(.signInFailed, count: 1)
-        #expect(try self.row == full)
-        try record(.linkCopied, count: 1)
-        #expect(try self.row != full)
+        for _ in 0..<11 { try record(.read, by: user("eve"), count: 1_000) }
+        try record(.read, by: ada, count: 3)
+        try record(.linkCopied, by: user("eve"), count: 300)
+        var log: [AuditEntry] = []
+        var next: KeySuffix?
+        repeat {
+            let query = AuditQuery(of: ada.drive, for: ada, after: next)
+            let page = unwrap(try world.query(query).found)
+            log += page.items
+            next = page.next
+        } while next != nil
+        #expect(log.count == 10_201 + 3 + 300)
+        #expect(log.compactMap { $0.details[.omitted] } == ["799"])
+    }
+
+    @Test func `an editor who uses up the changes stops nobody else, and only for a day`() throws {
+        let (world, bob, eve) = (self.world, user("bob"), user("eve"))
+        let folder = try world.change(world.makeFolder(path("d"))).item.number
+        func isRefused(_ name: UserName) throws -> Bool {
+            let change = SetProperties([1], of: ItemPath(from: folder), in: ada.drive, by: name)
+            return try world.send(change) == .driveRefused(.changeQuotaExceeded)
+        }
+        for name in [bob, eve] {
+            try world.change(SetGrant(.editor, to: name, on: path("d"), in: ada.drive, by: ada))
+        }
+        #expect(try (0..<6_100).contains { _ in try isRefused(eve) })
+        #expect(try !isRefused(bob) && !isRefused(ada))
+        world.group.pass(.seconds(86_400))
+        try world.group.open(client)
+        #expect(try (0..<100).allSatisfy { _ in try !isRefused(eve) })
     }
 
     @Test func `thumbnails are counted until their file is gone`() throws {

@@ -32,6 +32,8 @@ import Wire
         case quota = 14
         /// Why a sign-in failed.
         case reason = 15
+        /// The number of earlier events that the entry has replaced in a full log.
+        case omitted = 16
         /// See `FileDetails.sender`.
         case sender = 30
 

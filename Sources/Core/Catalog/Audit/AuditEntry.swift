@@ -15,7 +15,16 @@ import Wire
     /// The number of events that this entry aggregates. Reads are aggregated, and so are the files
     /// that one command stores in a folder; in that case `item` and `name` identify the folder.
     package private(set) var count: UInt32 = 1
-    package private(set) var details: AuditDetails = [:]
+    package fileprivate(set) var details: AuditDetails = [:]
+
+    /// Whether the entry belongs to a change that the `ItemQuota` has charged, or undoes one.
+    fileprivate var isPaidFor: Bool {
+        let actions: [AuditAction] = [
+            .created, .changed, .moved, .renamed, .restored, .deleted, .permanentlyDeleted,
+            .versionsDeleted, .unshared, .linkDeleted,
+        ]
+        return self.item != nil && actions.contains(self.action)
+    }
 }
 
 /// The kind of an audit event. Raw values are stored and never change. The files API exposes the
@@ -67,12 +76,34 @@ extension OpenEntry {
         _ action: AuditAction, by subject: Subject, item: ItemNumber? = nil, name: String,
         in drive: BucketName, count: UInt32 = 1, ordinal: UInt16 = 0, details: AuditDetails = [:]
     ) throws(StoreError) {
-        guard let origin = subject.origin,
-            try self.tree(of: drive)?.quota.admitsAudit(of: action) ?? true
-        else { return }
+        guard let origin = subject.origin else { return }
         let entry = AuditEntry(
             action, by: subject.user, from: origin, at: self.now, item: item, name: name,
             count: count, details: details)
-        try self.add(Tables.audit[drive, self.now, (self.version.position, ordinal)], entry)
+        try self.audit(entry, in: drive, ordinal: ordinal)
+    }
+
+    /// Writes an audit entry. Beyond the `ItemQuota`, it replaces this hour's last such entry of
+    /// the same user and action, and says how many it stands for.
+    ///
+    /// - Throws: `StoreError.aborted` instead, if the action can give somebody access to an item.
+    func audit(_ event: AuditEntry, in drive: BucketName, ordinal: UInt16) throws(StoreError) {
+        guard !event.isPaidFor, let tree = try self.tree(of: drive), !tree.quota.admits(event)
+        else {
+            let key = Tables.audit[drive, event.time, (self.version.position, ordinal)]
+            return try self.add(key, event)
+        }
+        if [.shared, .linkCreated, .linkChanged].contains(event.action) {
+            throw tree.abort(.changeQuotaExceeded)
+        }
+        let hour = Timestamp(milliseconds: event.time.milliseconds / 3_600_000 * 3_600_000)
+        let sender = ItemQuota.sender(event.user, kind: event.action.rawValue)
+        let key = Tables.audit[drive, hour, (sender, .max)]
+        var summary = event
+        if let last = try self.view.get(key) {
+            let omitted = last.details[.omitted].flatMap { UInt64($0) } ?? 0
+            summary.details[.omitted] = "\(omitted &+ UInt64(last.count))"
+        }
+        try self.set(key, to: summary)
     }
 }

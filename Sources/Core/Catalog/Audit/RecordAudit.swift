@@ -25,15 +25,12 @@ import Wire
 
     package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let bucket = try entry.anyBucket(self.drive) else { return .noSuchBucket }
-        let quota = try entry.tree(of: self.drive)?.quota
         for (ordinal, var event) in self.entries.enumerated() {
             // The date decides how long the entry is kept, so a wrong clock must not set it.
             if max(event.time - entry.now, entry.now - event.time) > .seconds(3_600) {
                 event.time = entry.now
             }
-            let key = Tables.audit[
-                self.drive, event.time, (entry.version.position, UInt16(clamping: ordinal))]
-            if quota?.admitsAudit(of: event.action) ?? true { try entry.set(key, to: event) }
+            try entry.audit(event, in: self.drive, ordinal: UInt16(clamping: ordinal))
             try entry.notifications.audited(event, in: bucket)
         }
         return .auditRecorded

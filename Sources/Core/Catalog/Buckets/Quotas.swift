@@ -32,7 +32,7 @@ struct Quotas {
     ///
     /// - Parameters:
     ///   - items: The weight to add to the bucket, or to the drive's auxiliary rows.
-    ///   - mayExceed: Whether a bucket takes the items even beyond its limit.
+    ///   - mayExceed: Whether to take the items even beyond the limit.
     /// - Throws: `StoreError.aborted`, which rolls the command back, if the items don't fit.
     func addUsage(
         _ bytes: Int64, items: Int64 = 0, to name: BucketName, mayExceed: Bool = false
@@ -48,7 +48,9 @@ struct Quotas {
         guard let tree = try self.entry.tree(of: name) else { return }
         tree.drive.reservedBytes = tree.drive.reservedBytes.adding(bytes)
         tree.drive.auxiliaryItems = tree.drive.auxiliaryItems.adding(items)
-        if items > 0, tree.drive.auxiliaryItems > tree.drive.maxItems ?? .max { throw self.abort() }
+        if items > 0, !mayExceed, tree.drive.auxiliaryItems > tree.quota.maxAuxiliaryItems {
+            throw self.abort()
+        }
     }
 
     private func abort() -> StoreError {

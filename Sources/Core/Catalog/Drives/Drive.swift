@@ -37,8 +37,8 @@ import Wire
     /// The weight of grants, links, unfinished uploads and small parts.
     package internal(set) var auxiliaryItems: UInt64 = 0
     package internal(set) var thumbnailBytes: UInt64 = 0
-    var changes = RowBudget()
-    var audited = RowBudget()
+    var changes = RationedBudget()
+    var audited = RationedBudget()
 
     /// Thumbnails may use as much space as the quota, and at least this.
     private static let minThumbnailBytes: UInt64 = 16 << 20

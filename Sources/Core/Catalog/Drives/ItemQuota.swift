@@ -13,6 +13,8 @@ struct ItemQuota {
     /// Tombstones and change records outlive their items, so changes have a `RowBudget`.
     private static let changesPerItem: UInt64 = 5
     private static let auditEntriesPerItem: UInt64 = 20
+    private static let minChangeRation: UInt64 = 2_000
+    private static let minAuditRation: UInt64 = 200
     /// One link may use this fraction of the items and changes.
     private static let linkDivisor: UInt64 = 10
 
@@ -27,10 +29,10 @@ struct ItemQuota {
             let root = try tree.view.item(.root)
         else { return nil }
         var growth = item.weight
-        if let before, before.isPresent,
-            try tree.view.folders(above: before)?.allSatisfy(\.isPresent) == true
-        {
-            growth -= min(growth, before.weight)
+        if let before, before.isPresent {
+            // An item that leaves a deleted folder counts again.
+            let above = before.folder == item.folder ? [] : try tree.view.folders(above: before)
+            if above?.allSatisfy(\.isPresent) == true { growth -= min(growth, before.weight) }
         }
         if growth > tree.drive.freeItems(beside: root) { return .tooManyFiles }
         // Otherwise creating and deleting would fill the trash without limit.
@@ -38,26 +40,41 @@ struct ItemQuota {
             return .trashFull
         }
         let (changes, reserve) = (limit * Self.changesPerItem, self.isByOwner ? 0 : limit)
-        guard tree.drive.changes.take(1, of: changes, leaving: reserve, at: tree.entry.now) else {
-            return .changeQuotaExceeded
-        }
+        let subject = tree.subject
+        let isAdmitted = tree.drive.changes.take(
+            of: changes, leaving: reserve, minRation: Self.minChangeRation, at: tree.entry.now,
+            for: Self.sender(subject?.user, kind: subject?.link == nil ? 0 : 1))
+        guard isAdmitted else { return .changeQuotaExceeded }
         return try self.chargeLink(growth, limit: limit / Self.linkDivisor)
     }
 
-    /// Charges an audit entry, or returns `false` if it must be dropped. Events that strangers can
-    /// cause leave half of the budget to the others.
-    func admitsAudit(of action: AuditAction) -> Bool {
+    /// Charges an audit entry, or returns `false` if there is no space for it. Events that
+    /// strangers can cause leave half of the budget to the others.
+    func admits(_ event: AuditEntry) -> Bool {
         guard let limit = self.tree.drive.maxItems else { return true }
-        let entries = limit * Self.auditEntriesPerItem
-        let reserve = action == .read || action == .signInFailed ? entries / 2 : 0
+        let (entries, now) = (limit * Self.auditEntriesPerItem, self.tree.entry.now)
+        let reserve = event.action == .read || event.action == .signInFailed ? entries / 2 : 0
         return self.tree.drive.audited.take(
-            1, of: entries, leaving: reserve, at: self.tree.entry.now)
+            of: entries, leaving: reserve, minRation: Self.minAuditRation, at: now,
+            for: Self.sender(event.user, kind: event.action.rawValue))
+    }
+
+    /// Identifies one kind of a user's activity.
+    static func sender(_ user: UserName?, kind: UInt8) -> UInt64 {
+        StableHash.of([kind] + Array((user?.text ?? "").utf8))
+    }
+
+    /// The limit on `Drive.auxiliaryItems`. Others can't keep the owner from sharing or uploading.
+    var maxAuxiliaryItems: UInt64 {
+        let factor: UInt64 = self.tree.subject != nil && self.isByOwner ? 2 : 1
+        return self.tree.drive.maxItems.map { factor * $0 } ?? .max
     }
 
     private var isByOwner: Bool {
         guard let subject = self.tree.subject else { return true }
-        let managed = subject.teams.filter { $0.role == .manager }.map(\.team.owner)
-        return subject.link == nil && (managed + [subject.user.owner]).contains(self.tree.owner)
+        guard subject.link == nil else { return false }
+        return subject.user.owner == self.tree.owner
+            || subject.teams.contains { $0.role == .manager && $0.team.owner == self.tree.owner }
     }
 
     private func chargeLink(_ growth: UInt64, limit: UInt64) throws(StoreError) -> DriveRefusal? {
@@ -72,28 +89,5 @@ struct ItemQuota {
         else { return .changeQuotaExceeded }
         entry.put(key, link)
         return nil
-    }
-}
-
-/// A leaky bucket for rows that expire. It drains within their lifetime, so that no more than twice
-/// its capacity ever exist, and none has to be evicted.
-@Wire package struct RowBudget: WireMessage, Equatable {
-    private var used: UInt64 = 0
-    private var drained = Timestamp(milliseconds: 0)
-
-    package init() {}
-
-    /// Uses up `count` rows, or returns `false` if fewer than `reserve` would be left.
-    mutating func take(
-        _ count: UInt64, of capacity: UInt64, leaving reserve: UInt64 = 0, at now: Timestamp
-    ) -> Bool {
-        let elapsed = (now - self.drained) / CatalogLimits.itemTombstoneLifetime
-        let regained = UInt64(Double(capacity) * min(max(elapsed, 0), 1))
-        if regained > 0 || elapsed < 0 { self.drained = now }
-        // The quota may have been lowered.
-        self.used = max(min(self.used, capacity), regained) - regained
-        guard count + reserve <= capacity - self.used else { return false }
-        self.used += count
-        return true
     }
 }

@@ -123,7 +123,14 @@ import Wire
         let part = ManifestPart(
             number: self.number, size: self.size, etag: self.etag, sha256: self.sha256,
             checksums: self.checksums, modified: entry.now, content: content, label: self.label)
-        try entry.quotas.addUsage(0, items: part.weight - (replaced?.weight ?? 0), to: bucket)
+        // A file's short last part is never refused.
+        var isTail = false
+        if part.weight > 0, replaced == nil {
+            let previous = Tables.parts[bucket, self.upload.id.manifest, self.number.rawValue - 1]
+            isTail = try entry.view.get(previous)?.size ?? 0 >= ItemQuota.bytesPerItem
+        }
+        try entry.quotas.addUsage(
+            0, items: part.weight - (replaced?.weight ?? 0), to: bucket, mayExceed: isTail)
         entry.put(key, part)
         if let replaced { try entry.manifests.release(replaced.content, in: bucket) }
     }

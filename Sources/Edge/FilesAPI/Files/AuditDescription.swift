@@ -22,7 +22,10 @@ struct AuditDescription {
     }
 
     /// A phrase such as `Shared “photos” with anna as editor`.
-    var text: String { self.action + (self.entry.count > 1 ? ", \(self.entry.count) times" : "") }
+    var text: String {
+        self.action + (self.entry.count > 1 ? ", \(self.entry.count) times" : "")
+            + self[.omitted, " (and ", " similar events that didn't fit into the log)"]
+    }
 
     private var action: String {
         let name = "“\(self.name)”"
