@@ -10,6 +10,8 @@ package struct RestorePlan: Sendable {
     /// The number of log indexes to skip, so that change numbers follow those that the old cluster
     /// issued after the backup.
     private let skippedIDs: UInt64
+    /// The number of each drive's grants whose recipients the backup lacks.
+    private var droppedGrants: [BucketName: Int64] = [:]
 
     /// A group has fewer log entries than this on average.
     private static let maxIDsPerMillisecond: UInt64 = 10
@@ -28,6 +30,10 @@ package struct RestorePlan: Sendable {
         self.skippedIDs = min(
             range.lowerBound + min(age, range.upperBound) * Self.maxIDsPerMillisecond,
             range.upperBound)
+        for (item, grants) in survey.grants {
+            let count = grants.keys.count { !survey.names.contains($0) }
+            self.droppedGrants[item.drive, default: 0] += Int64(count)
+        }
     }
 
     /// The `AdoptSlots.versionFloor` of all slots.
@@ -71,9 +77,11 @@ package struct RestorePlan: Sendable {
         switch name.section {
         case Tables.drives.section:
             var drive = try Drive(decoding: value)
-            let charged = self.survey.chargedBytes[try Tables.drives.fields(ofKey: name.key)] ?? 0
+            let bucket = try Tables.drives.fields(ofKey: name.key)
+            let charged = self.survey.chargedBytes[bucket] ?? 0
             drive.reservedBytes -= min(drive.reservedBytes, charged)
             drive.bucketItems = 0
+            drive.auxiliaryItems = drive.auxiliaryItems.adding(-(self.droppedGrants[bucket] ?? 0))
             return drive.encoded
         case Tables.manifests.section:
             return try ManifestRow(decoding: value).withoutHolders.encoded
