@@ -22,4 +22,15 @@ import Testing
         #expect(charges(afterHours: 12) == [200, 100, 0])
         #expect(charges(afterHours: 13) == [0, 0, 0])
     }
+
+    @Test func `replaced and aborted parts count once, against their sender`() throws {
+        let (ledger, owner) = (DiscardedUploads(), try #require(OwnerID("ada")))
+        let upload = UploadName(bucket: try #require(BucketName("ada")), id: UploadID(rawValue: 1))
+        let now = Instant(nanoseconds: 0)
+        ledger.notePart(.min, of: upload, bytes: 100, by: .user("eve"), to: owner, at: now)
+        ledger.notePart(.min, of: upload, bytes: 1, by: .user("bob"), to: owner, at: now)
+        for _ in 0..<2 { ledger.noteAbort(of: upload, at: now) }
+        let charges = ["eve", "bob", "ada"].map { ledger.bytes(by: .user($0), to: owner, at: now) }
+        #expect(charges == [100, 1, 0])
+    }
 }

@@ -12,10 +12,7 @@ package final class DiscardedUploads: Sendable {
         let owner: OwnerID
     }
 
-    private struct SentPart: Hashable {
-        let upload: UploadName
-        let number: UInt16
-    }
+    private typealias SentPart = (bytes: UInt64, tenant: Tenant, owner: OwnerID)
 
     /// A sender may discard twice the owner's quota, and at least this.
     static let minBytes: UInt64 = 256 << 20
@@ -25,7 +22,8 @@ package final class DiscardedUploads: Sendable {
     private static let maxParts = 16_384
 
     private let periods = Mutex<[(end: Instant, bytes: [Sender: UInt64])]>([])
-    private let parts = Mutex<Set<SentPart>>([])
+    /// The parts that this edge has stored recently.
+    private let parts = Mutex<(count: Int, sent: [UploadName: [UInt16: SentPart]])>((0, [:]))
 
     package init() {}
 
@@ -44,18 +42,31 @@ package final class DiscardedUploads: Sendable {
     /// Returns the bytes that count against a tenant's next upload to an owner.
     package func bytes(by tenant: Tenant, to owner: OwnerID, at now: Instant) -> UInt64 {
         let periods = self.periods.withLock { $0.filter { $0.end + Self.lifetime > now } }
+        guard !periods.isEmpty else { return 0 }
         let sums = Self.senders(tenant, owner).map { sender in
             periods.reduce(UInt64(0)) { $0 &+ $1.bytes[sender, default: 0] }
         }
         return sums.max() ?? 0
     }
 
-    /// Records a stored part, and returns whether it replaces a recent one.
-    func isResent(_ number: PartNumber, of upload: UploadName) -> Bool {
-        self.parts.withLock { parts in
-            if parts.count == Self.maxParts { parts = [] }
-            return !parts.insert(SentPart(upload: upload, number: number.rawValue)).inserted
+    /// Records a stored part, and charges the sender of the one that it replaces.
+    package func notePart(
+        _ number: PartNumber, of upload: UploadName, bytes: UInt64, by tenant: Tenant,
+        to owner: OwnerID, at now: Instant
+    ) {
+        let old = self.parts.withLock { parts in
+            if parts.count == Self.maxParts { parts = (0, [:]) }
+            parts.count += 1
+            return parts.sent[upload, default: [:]].updateValue(
+                (bytes, tenant, owner), forKey: number.rawValue)
         }
+        if let old { self.add(old.bytes, by: old.tenant, to: old.owner, at: now) }
+    }
+
+    /// Charges the senders of an upload's parts, whoever has aborted it.
+    package func noteAbort(of upload: UploadName, at now: Instant) {
+        let sent = self.parts.withLock { $0.sent.removeValue(forKey: upload) } ?? [:]
+        for part in sent.values { self.add(part.bytes, by: part.tenant, to: part.owner, at: now) }
     }
 
     private static func senders(_ tenant: Tenant, _ owner: OwnerID) -> [Sender] {
@@ -72,6 +83,7 @@ extension BodyWriter {
 
     /// Refuses a body if its sender has discarded too much, or it exceeds a bucket's whole quota.
     func admit(_ declared: DeclaredBody, to bucket: Bucket, deadline: Instant) async throws {
+        guard declared.sizeBytes ?? .max > self.inlineBytes else { return }
         let (context, size) = (TenantContext.current, declared.sizeBytes ?? 0)
         let bytes = self.discarded.bytes(
             by: context.tenant, to: bucket.owner, at: self.environment.now)

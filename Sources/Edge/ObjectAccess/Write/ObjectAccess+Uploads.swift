@@ -133,9 +133,9 @@ extension ObjectAccess {
                 part(source), referencing: upload, on: loop, deadline: body.commitDeadline
             ) { outcome in try time(of: outcome) }
         }
-        if self.bodies.discarded.isResent(number, of: UploadName(bucket: bucket, id: id)) {
-            self.bodies.discard(body.sizeBytes, sentTo: open.bucket.owner)
-        }
+        self.bodies.discarded.notePart(
+            number, of: UploadName(bucket: bucket, id: id), bytes: body.sizeBytes,
+            by: TenantContext.current.tenant, to: open.bucket.owner, at: self.environment.now)
         self.counters.writes.partsPut.add()
         self.counters.writes.bytesPut.add(body.sizeBytes)
         return StoredPart(
@@ -252,7 +252,7 @@ extension ObjectAccess {
         return (parts, revision, page.revision != revision)
     }
 
-    /// Charges the current tenant for the parts of an upload that it is about to abort.
+    /// Charges the current tenant for the parts of its own upload, before it aborts that.
     package func discardParts(of name: UploadName, deadline: Instant) async throws {
         do {
             let parts = try await self.allParts(of: name.id, in: name.bucket, deadline: deadline)
@@ -272,9 +272,10 @@ extension ObjectAccess {
             throw AccessError.noSuchUpload
         }
         let abort = AbortUpload(upload: UploadName(bucket: bucket, id: id))
-        try await self.discardParts(of: abort.upload, deadline: deadline)
         switch try await self.metadata.submit(abort, deadline: deadline) {
-        case .uploadAborted: self.counters.writes.uploadsAborted.add()
+        case .uploadAborted:
+            self.bodies.discarded.noteAbort(of: abort.upload, at: self.environment.now)
+            self.counters.writes.uploadsAborted.add()
         case .noSuchUpload: throw AccessError.noSuchUpload
         case .uploadActive:
             throw AccessError.broken("an unconditional abort was refused for an active upload")
