@@ -93,7 +93,7 @@ extension DriveWorld {
     }
 
     @Test func `eviction gets past more protected rows than one entry reads`() throws {
-        let world = try DriveWorld(quotaBytes: 10)
+        let world = try DriveWorld(quotaBytes: 10 << 20)
         for start in stride(from: 0, to: 1_100, by: 100) {
             let commands = (start..<start + 100).flatMap {
                 [
@@ -103,8 +103,8 @@ extension DriveWorld {
             }
             try world.group.apply(commands.map { world.group.command($0) })
         }
-        for _ in 0..<8 { try world.save("a", 4) }
-        #expect(try world.versions("a") == [4, 4])
+        for _ in 0..<8 { try world.save("a", 4 << 20) }
+        #expect(try world.versions("a") == [4 << 20, 4 << 20])
     }
 
     @Test func `a manager deletes the versions since their share, in batches`() throws {

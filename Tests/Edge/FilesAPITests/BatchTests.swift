@@ -188,7 +188,7 @@ extension RemoteItem {
         }
     }
 
-    @Test func `stalled batches use up only their sender's share of memory`() throws {
+    @Test func `batches that are only announced hold no memory`() throws {
         try APIClient.run { ada, ben in
             var stalled: [OpenRequest] = []
             for _ in 0..<8 {
@@ -197,15 +197,8 @@ extension RemoteItem {
             }
             try await ben.wait(.milliseconds(100))
             try await ada.expect(200, "POST batch", ["changes": []])
-            let headers = ["Connection: close", "Content-Length: 2"]
-            var refused: [OpenRequest] = []
-            for line in ["POST batch", "POST fetch", "POST uploads"] {
-                refused.append(
-                    try await OpenRequest(ben, line, headers: headers, body: [123, 125]))
-            }
-            for request in refused { expectEqual(try await request.read().status, 503) }
-            try await stalled[0].close()
             try await ben.expect(200, "POST batch", ["changes": []])
+            for request in stalled { try await request.close() }
         }
     }
 

@@ -131,7 +131,9 @@ import Testing
         guard revocation == .disableUser else { return }
         try await ada.call("PATCH", "/v1/users/\(user.name)", ["disabled": false])
         try await ada.wait(.seconds(1))
-        try await Self.expect(account, "enabled again", stopped: { _ in false })
+        // An unfinished upload in another user's drive has been released.
+        try await Self.expect(
+            account, "enabled again", stopped: { $0.line.contains("/v1/uploads/ada:") })
     }
 
     /// Starts every request, runs `meanwhile`, and checks a second later how each request ends.

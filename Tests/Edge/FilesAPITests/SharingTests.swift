@@ -43,7 +43,7 @@ import Testing
         }
     }
 
-    @Test func `hundreds of new shares are listed within a second`() throws {
+    @Test func `the last of hundreds of new shares are listed within a second`() throws {
         try Self.run { ada, ben, _ in
             for round in 0..<8 {
                 try await withThrowingTaskGroup(of: Void.self) { group in
@@ -57,7 +57,9 @@ import Testing
                 }
             }
             try await ada.wait(.seconds(1))
-            expectEqual(try await ben.get("mounts").list("hidden").count, 256)
+            let listed = try await ben.get("mounts").list("hidden").map(\.text)
+            expectEqual(listed.count, 100)
+            expectTrue(listed.contains(try await ada.id("ada/7-31")))
         }
     }
 

@@ -14,7 +14,7 @@ import Testing
 
 @Suite struct TenantTests {
     @Test func `every credential is charged to its tenant, which only administrators see`() throws {
-        try APIClient.run { ada, ben in
+        try APIClient.run(hasAllSlots: true) { ada, ben in
             try await ada.grant("manager", on: "ada:1", to: "ben")
             let account = try await RevocationAccount(ben, drive: "ada")
             try await ben.wait(.seconds(61))
