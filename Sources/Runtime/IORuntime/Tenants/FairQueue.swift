@@ -44,7 +44,7 @@ package struct FairQueue: Sendable {
             self.waitingCount += change.waitingCount
             guard let name = path.first else {
                 if let claim = change.added { self.claims.append(claim) }
-                if let ticket = change.removed { self.claims.removeAll { $0.ticket == ticket } }
+                if let ticket = change.removed { self.claims.removeOne { $0.ticket == ticket } }
                 return
             }
             var flow = self.divisions.removeValue(forKey: name) ?? Flow()
@@ -60,7 +60,7 @@ package struct FairQueue: Sendable {
             let wasWaiting = flow.waitingCount > 0
             flow.apply(change, along: path.dropFirst())
             if change.cost != 0 || wasWaiting != (flow.waitingCount > 0) {
-                if wasWaiting { self.backlog.removeAll { $0.name == name } }
+                if wasWaiting { self.backlog.removeOne { $0.name == name } }
                 if flow.waitingCount > 0 {
                     let before = self.backlog.lastIndex { $0.start <= flow.start } ?? -1
                     self.backlog.insert((name, flow.start), at: before + 1)
@@ -73,10 +73,25 @@ package struct FairQueue: Sendable {
         }
 
         /// Returns the first match among the oldest claims of the flows, in their order.
-        func first(where matches: (Claim) -> Bool) -> Claim? {
-            if let claim = self.claims.first, matches(claim) { return claim }
+        ///
+        /// It skips flows in which no allowance exceeds `blocked`, so that a tenant can't slow the
+        /// queue down with many divisions.
+        ///
+        /// - Parameters:
+        ///   - ceiling: The largest allowance that a claim of this flow can have.
+        ///   - holdsMuch: Whether no flow down to this one holds little.
+        func first(
+            ceiling: Int, holdsMuch: Bool, blocked: inout Int,
+            where matches: (Claim, _ blocked: inout Int) -> Bool
+        ) -> Claim? {
+            if let claim = self.claims.first, matches(claim, &blocked) { return claim }
             for (name, _) in self.backlog {
-                if let claim = self.divisions[name]?.first(where: matches) { return claim }
+                guard blocked < ceiling, let flow = self.divisions[name] else { break }
+                let holdsMuch = holdsMuch && flow.held > ceiling / 4
+                let claim = flow.first(
+                    ceiling: holdsMuch ? ceiling / 2 : ceiling, holdsMuch: holdsMuch,
+                    blocked: &blocked, where: matches)
+                if let claim { return claim }
             }
             return nil
         }
@@ -151,14 +166,14 @@ package struct FairQueue: Sendable {
     /// small claims can't starve a large one.
     package var first: Claim? {
         var blocked = -1
-        let found = self.root.first { claim in
+        return self.root.first(ceiling: self.reserve, holdsMuch: true, blocked: &blocked) {
+            claim, blocked in
             let allowance = self.allowance(of: claim)
             guard allowance > blocked else { return false }
             if self.fits(claim, allowance) { return true }
             blocked = allowance
-            return blocked == self.reserve
+            return false
         }
-        return blocked == self.reserve ? nil : found
     }
 
     /// Grants `first`.
@@ -222,5 +237,13 @@ package struct FairQueue: Sendable {
 
     static func path(of tenant: Tenant) -> ArraySlice<String> {
         PlantedBug.ignoreTenants.isPlanted ? [] : tenant.path[...]
+    }
+}
+
+extension Array {
+    /// Removes the only match, which is usually the first element or one of the last.
+    fileprivate mutating func removeOne(where matches: (Element) -> Bool) {
+        let index = self.first.map(matches) == true ? 0 : self.lastIndex(where: matches)
+        if let index { self.remove(at: index) }
     }
 }
