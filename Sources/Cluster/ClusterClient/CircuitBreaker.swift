@@ -25,6 +25,11 @@ package struct CircuitBreaker: Sendable {
         self.lastContact[group].map { $0 + Self.timeout }
     }
 
+    /// Returns whether two probes in a row have failed, or `nil` if the group isn't probed.
+    func isSilent(_ group: GroupID, at now: Instant) -> Bool? {
+        self.lastContact[group].map { now - $0 > Self.probePeriod * 5 / 2 }
+    }
+
     /// Records an answer from a leader that has a quorum.
     package mutating func reached(_ group: GroupID, at now: Instant) {
         if self.lastContact[group] != nil { self.lastContact[group] = now }

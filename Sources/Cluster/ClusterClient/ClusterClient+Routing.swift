@@ -53,14 +53,16 @@ extension ClusterClient {
         deadline: Instant, ignoringBreaker: Bool = false, onError: (CallError) -> Void = { _ in }
     ) async throws(ClusterError) -> Call.Answer? {
         var (attempts, timeouts, isInDoubt) = (0, 0, false)
-        var resend: Resend?
-        var silent: Set<NodeID> = []
+        var (resend, silent) = (Resend?.none, Set<NodeID>())
         defer { if let resend { resend.queue.leave(resend.ticket) } }
         while true {
             if !silent.isEmpty { try await self.checkResend(to: group, silent, resend, deadline) }
-            let call = try await makeCall(timeouts)
-            let request = call.peerRequest
-            let now = self.environment.now
+            let call: Call
+            do throws(ClusterError) { call = try await makeCall(timeouts) } catch {
+                if isInDoubt, case .overloaded = error { throw .unavailable("\(error)") }
+                throw error
+            }
+            let (request, now) = (call.peerRequest, self.environment.now)
             guard now < deadline else { throw .unavailable("no answer before the deadline") }
             let (route, opensAt) = self.state.withLock {
                 ($0.routes.route(to: group), ignoringBreaker ? nil : $0.breaker.opensAt(for: group))
@@ -342,11 +344,7 @@ extension ClusterClient {
         }
         let last = deadline - min(self.settings.attemptTimeout, (deadline - self.loop.now) / 2)
         guard let ticket = await budget.take(1, for: context, on: self.loop, by: last) else {
-            // Calls also pile up during an outage.
-            if self.state.withLock({ $0.routes.leader(of: group) }) == nil {
-                throw .unavailable("cannot reach a leader of group \(group)")
-            }
-            throw .overloaded(kind.resource)
+            throw self.refusal(of: kind, by: group)
         }
         var (rows, doublings) = (0, 0)
         defer { budget.release(ticket, charging: rows) }
@@ -367,6 +365,17 @@ extension ClusterClient {
             context.meter?.record(
                 .waited(self.loop.now - began), of: kind.resource, by: context.tenant)
         } while !context.isAbandoned()
-        throw .overloaded(kind.resource)
+        throw self.refusal(of: kind, by: group)
+    }
+
+    /// Tells overload from an outage, during which calls also pile up, and a leader without a
+    /// quorum is "busy". Routes can't tell, since one slow answer makes them forget the leader.
+    private func refusal(of kind: CallClass, by group: GroupID) -> ClusterError {
+        let now = self.environment.now
+        let isDown = self.state.withLock {
+            $0.breaker.isSilent(group, at: now) ?? ($0.routes.leader(of: group) == nil)
+        }
+        return isDown
+            ? .unavailable("cannot reach a leader of group \(group)") : .overloaded(kind.resource)
     }
 }

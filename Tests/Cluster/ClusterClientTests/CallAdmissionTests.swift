@@ -57,6 +57,14 @@ import Testing
         #expect(Set(world.cluster.calls.compactMap { $0.command?.identity?.sequence }).count == 1)
     }
 
+    @Test func `a command that may have run never ends as overload`() throws {
+        let world = try Self.world(
+            [.failsAfterRunning(.connectionLost(mayHaveRun: true))] + Self.busy)
+        let result = try Self.submit(in: world).value
+        if case .failure(.outcomeUnknown) = result { return }
+        Issue.record("unexpected result: \(result)")
+    }
+
     @Test func `one tenant can't fill the command window`() throws {
         let world = try Self.world(Array(repeating: .isSilent, count: 1_100))
         let (client, command) = (world.client, try PlayedWorld.create("later"))

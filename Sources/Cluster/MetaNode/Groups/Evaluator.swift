@@ -81,7 +81,10 @@ final class Evaluator {
     // MARK: Events
 
     func received(_ proposal: consuming Proposal) {
-        guard self.waiting.count < Self.maxWaiting else { return proposal.refuse(.overloaded) }
+        guard self.waiting.count < Self.maxWaiting else {
+            let refusal: GroupRefusal = proposal.tenant == .system ? .overloaded : .busy
+            return proposal.refuse(refusal)
+        }
         self.order.received(from: proposal.tenant, at: proposal.arrival)
         self.waiting.append(proposal)
     }
