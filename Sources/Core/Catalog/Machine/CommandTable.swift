@@ -166,7 +166,7 @@ package enum CommandTable {
             RevokeUserSession.rules, SetTeamMember.rules, SetMembership.rules, RemoveTeam.rules,
             SetGrant.rules, DeleteShareLink.rules, ChangeShareLink.rules,
             RevokeNestedShareLinks.rules, DeleteAccessKey.rules, DeleteOwnAccessKey.rules,
-            SetAccessKeyState.rules, FenceWriter.rules, OpenCommandStream.rules,
+            SetAccessKeyState.rules, RevokeClaims.rules, FenceWriter.rules, OpenCommandStream.rules,
         ].map(\.tag))
 
     /// Returns the command types whose rules name this proposer.
