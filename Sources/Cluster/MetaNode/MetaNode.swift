@@ -395,7 +395,7 @@ package actor MetaNode {
             ])
         if change.leader != nil { driver.membership.leaderlessSince = nil }
         driver.membership.leadingSince = change.role == .leader ? self.environment.now : nil
-        driver.syncNotes = change.role == .leader ? SyncNoteTable(term: change.term) : nil
+        driver.syncNotes = change.role == .leader ? SyncNoteTables(term: change.term) : nil
         guard change.role == .leader else { return }
         self.counters.electionsWon.add()
         let isCurrent = !driver.replica.unappliedEntries.contains { $0.kind == .command }

@@ -23,10 +23,10 @@ import Wire
         return State(ItemNumber(rawValue: 4), revision: revision, change: revision, isFolder: false)
     }
 
-    private var table = SyncNoteTable(term: Term(1))
+    private var table = SyncNoteTables(term: Term(1))
     private var epoch = Epoch(1)
     private var device: UInt64 = 1
-    private let drive: BucketName
+    private var drive: BucketName
     private let root = SyncNoteTests.folder(1, change: 10)
     private let outer = SyncNoteTests.folder(2, change: 9)
     private let inner = SyncNoteTests.folder(3, change: 9)
@@ -103,7 +103,7 @@ import Wire
     @Test(arguments: [false, true])
     func `a start that arrives in a later term or epoch is ignored`(isNewTerm: Bool) {
         let start = self.beginListing(self.root)
-        if isNewTerm { self.table = SyncNoteTable(term: Term(3)) } else { self.epoch = Epoch(3) }
+        if isNewTerm { self.table = SyncNoteTables(term: Term(3)) } else { self.epoch = Epoch(3) }
         self.send(start)
         #expect(self.takesLast(self.outer) == nil)
     }
@@ -134,6 +134,17 @@ import Wire
         #expect(self.takesLast(self.outer, self.inner, Self.file(revision: 9)) == nil)
     }
 
+    @Test func `listings in another drive don't end a run`() throws {
+        self.send(self.beginListing(self.root))
+        let own = self.drive
+        self.drive = try #require(BucketName("eve"))
+        for number in 0...UInt64(2 * SyncNoteTable.generationCount) {
+            self.send(.listed(Self.folder(100 + number, change: 1), ancestors: []))
+        }
+        self.drive = own
+        #expect(self.send(below: [self.root]).run != nil)
+    }
+
     @Test func `calls and responses survive encoding`() throws {
         let (path, start) = ([self.root.number, self.outer.number], self.beginListing(self.root))
         let request = SyncNotesRequest(
@@ -151,7 +162,7 @@ import Wire
 
     @Test func `each refusal marks the folders above it again, also in a later term`() {
         let marks = [Term(1), Term(2)].flatMap { term in
-            self.table = SyncNoteTable(term: term)
+            self.table = SyncNoteTables(term: term)
             return (0..<2).compactMap { _ in
                 self.send(.refused(below: [self.outer.number]), reading: [self.outer])
                     .items[0].refusal

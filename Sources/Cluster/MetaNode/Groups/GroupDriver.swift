@@ -52,7 +52,7 @@ final class GroupDriver {
     /// The last entry that every voter's log holds, as reported by the leader.
     var heldByAll = LogIndex.zero
     /// What sync clients have done during this replica's term as leader.
-    var syncNotes: SyncNoteTable?
+    var syncNotes: SyncNoteTables?
 
     init(
         group: GroupID, state: GroupState, replica: RaftReplica,

@@ -3,13 +3,35 @@ import Catalog
 import ClusterClient
 import Primitives
 
-/// What sync clients have listed and transferred, as a group's leader has noted it in one term.
+/// A leader's `SyncNoteTable` for each drive. One drive can fill only half of their memory, and the
+/// table that was used longest ago is dropped.
+package struct SyncNoteTables {
+    let term: Term
+    private var requestCount: UInt64 = 0
+    private var tables = SieveCache<BucketName, SyncNoteTable>(capacityBytes: 40 << 20)
+
+    package init(term: Term) { self.term = term }
+
+    /// See `SyncNoteTable.answer`.
+    package mutating func answer(_ request: SyncNotesRequest, in epoch: Epoch) -> SyncNotesPage {
+        // The requests of earlier terms and dropped tables have lower numbers, so count as lost.
+        var table =
+            self.tables.peek(request.drive)
+            ?? SyncNoteTable(after: self.term.rawValue << 40 + self.requestCount)
+        self.tables.remove(request.drive)
+        self.requestCount += 1
+        defer { self.tables.insert(table, for: request.drive, sizeBytes: table.sizeBytes) }
+        return table.answer(request, in: epoch)
+    }
+}
+
+/// What sync clients have listed and transferred in a drive, as a leader has noted it in one term.
 ///
 /// This is soft state, in at most 20 MiB. A folder that a run has *not* listed counts as complete
 /// on the device, so a run with a gap would let a client delete files that it has never seen. The
 /// table therefore reports a run only while it has every listing since the run's start. Losing
 /// anything else makes an item count as unseen.
-package struct SyncNoteTable {
+package struct SyncNoteTable: Sendable {
     /// The slot's epoch is part of the key, so notes don't survive a move of the drive.
     private struct Key: Hashable, Sendable {
         let epoch: Epoch
@@ -41,8 +63,8 @@ package struct SyncNoteTable {
     package static let generationCount = 16_384
     /// The estimated size of a copy, which counts against the cache's capacity.
     private static let copyBytes = 192
+    private static let folderBytes = 256
 
-    package let term: Term
     /// The number of the current request.
     private var sequence: UInt64
     private var recent: [Key: Folder] = [:]
@@ -53,18 +75,19 @@ package struct SyncNoteTable {
     private var lostThrough: UInt64
     private var copies = SieveCache<Key, Copy>(capacityBytes: 12 << 20)
 
-    package init(term: Term) {
-        self.term = term
-        // The requests of all earlier terms have lower numbers, and so count as lost.
-        self.sequence = term.rawValue << 40
-        self.olderThrough = self.sequence
-        self.lostThrough = self.sequence
+    fileprivate init(after sequence: UInt64) {
+        (self.sequence, self.olderThrough, self.lostThrough) = (sequence, sequence, sequence)
+    }
+
+    /// An estimate, in which an empty table counts as two folders.
+    fileprivate var sizeBytes: Int {
+        (2 + self.recent.count + self.older.count) * Self.folderBytes + self.copies.sizeBytes
     }
 
     /// Adds a request's notes, and returns those that it asks for.
     ///
     /// - Parameter epoch: The epoch in which the group owns the drive's slot.
-    package mutating func answer(_ request: SyncNotesRequest, in epoch: Epoch) -> SyncNotesPage {
+    mutating func answer(_ request: SyncNotesRequest, in epoch: Epoch) -> SyncNotesPage {
         self.sequence += 1
         let key = { Key(epoch: epoch, device: request.device, item: $0) }
         for note in request.notes {
