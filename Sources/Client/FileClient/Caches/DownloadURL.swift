@@ -32,6 +32,17 @@ struct DownloadURL: Sendable {
         request.headers = [("content-type", "application/json")]
         request.acceptsCompression = true
         request.triesEachEdgeOnce = !retries
+        guard retries else { return try await Self.sign(versions, with: request) }
+        return try await first.client.edges.inBatches(versions, of: request) {
+            (versions, request) async throws(FileClientError) in
+            try await Self.sign(versions, with: request)
+        }
+    }
+
+    private static func sign(
+        _ versions: [DriveVersion], with request: EdgeRequest
+    ) async throws(FileClientError) -> [Result<DownloadURL, EdgeRefusal>] {
+        let first = versions[0]
         let document: JSONValue = [
             "restore_generation": first.restoreGeneration.json,
             "files": .array(
