@@ -81,6 +81,7 @@ export class PhotosView {
         // The end of the chosen day, in the user's time zone.
         const before = this.#date.value ? new Date(`${this.#date.value}T23:59:59.999`).toISOString() : null;
         let page;
+        let incompletePage;
         try {
             do {
                 const limit = cursor ? pageSize.later : pageSize.first;
@@ -88,13 +89,14 @@ export class PhotosView {
                 page = await send("GET", "search", {query, signal: loading.signal});
                 files = files.concat(page.files);
                 cursor = page.next_cursor;
+                if (page.unavailable.length > 0) incompletePage ??= page;
             } while (cursor && files.length < this.#wantedCount);
         } finally {
             if (this.#loading === loading) this.#loading = null;
         }
         this.#files = files;
         this.#cursor = cursor;
-        this.#showStatus(page);
+        this.#showStatus(incompletePage ?? page);
         this.#layOut();
         this.#view();
     }

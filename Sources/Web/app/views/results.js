@@ -112,11 +112,13 @@ class ResultsView {
     /** Gets up to `limit` results. While a drive is being indexed, it shows the others' and asks again. */
     search(query, limit, onResults) {
         return this.load(async signal => {
-            for (let retries = 0; retries < indexingRetries.count; retries += 1) {
+            for (let tries = 1; ; tries += 1) {
                 const results = await findFiles(query, limit, signal, () => {
                     this.status.textContent = "The server is busy. Retrying…";
                     this.#message.replaceChildren();
                 });
+                // The drives then count as unavailable.
+                if (tries === indexingRetries.count) results.indexing = [];
                 onResults(results);
                 if (results.indexing.length === 0) return;
                 await sleep(indexingRetries.delayMilliseconds);
@@ -276,12 +278,14 @@ async function findFiles(query, limit, signal, onBusy) {
     // A file that changes between two pages can be on both.
     const files = new Map();
     let page = null;
+    let gaps = null;
     do {
         page = await send("GET", "search", {signal, onBusy, isPaged: true,
             query: {...query, limit: Math.min(limit - files.size, maxResultsPerRequest), cursor: page?.next_cursor}});
         for (const file of page.files) files.set(file.id, file);
+        if (page.unavailable.length > 0) gaps ??= {unavailable: page.unavailable, indexing: page.indexing};
     } while (page.next_cursor && files.size < limit);
-    return {...page, files: [...files.values()]};
+    return {...page, ...gaps, files: [...files.values()]};
 }
 
 /** The user can't see the folder of an item that is shared by itself. */
