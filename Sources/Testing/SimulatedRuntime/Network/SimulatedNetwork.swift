@@ -28,6 +28,9 @@ package final class SimulatedNetwork: @unchecked Sendable {
     private var cloggedUntil: [NetworkPath: Instant] = [:]
     /// The loss probabilities of paths that lose more than `conditions` says.
     private var losses: [NetworkPath: Double] = [:]
+    /// By machine: the one-way delay of its paths, and the bytes that were sent to it.
+    private var delays: [Int: Duration] = [:]
+    private var received: [Int: Int] = [:]
     private var busyUntil: [NetworkPath: Instant] = [:]
     private var machines: [String: SimulatedNode] = [:]
     private var listeners: [ListeningPoint: [ListeningSocket]] = [:]
@@ -151,6 +154,18 @@ extension SimulatedNetwork {
         }
     }
 
+    /// Adds a one-way delay to all paths from and to a machine.
+    package func setDelay(_ delay: Duration, at node: SimulatedNode) {
+        self.delays[node.index] = delay
+    }
+
+    /// Returns the total size of the packets that were sent to a machine.
+    package func receivedBytes(of node: SimulatedNode) -> Int { self.received[node.index] ?? 0 }
+
+    package func connectionCount(between a: SimulatedNode, and b: SimulatedNode) -> Int {
+        self.connections.count { !$0.isOver && $0.joins(a, b) }
+    }
+
     /// The number of connections that are not fully closed.
     package var connectionCount: Int {
         self.prune()
@@ -181,6 +196,8 @@ extension SimulatedNetwork {
             self.busyUntil[path] = time
         }
         time = time + self.generator.duration(in: conditions.delay)
+        if let delay = self.delays[path.from] ?? self.delays[path.to] { time = time + delay }
+        self.received[path.to, default: 0] += sizeBytes
         var pause = Duration.milliseconds(200)
         for _ in 0..<5 where self.generator.chance(conditions.lossProbability) {
             time = time + pause
