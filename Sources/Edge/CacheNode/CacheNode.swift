@@ -18,6 +18,9 @@ import Telemetry
 ///
 /// It responds with 503 until an edge has answered.
 package final class CacheNode: Sendable {
+    /// How long a download waits for an edge. The node's `BlockReader` needs this as its timeout.
+    package static let maxPause: Duration = .seconds(60)
+
     private let plain: HTTPServer
     private let secure: HTTPServer?
     private let follower: LeaseFollower

@@ -237,9 +237,10 @@ final class CacheResponder: HTTPResponder {
             content = .chunks(transfer)
             if head.size > Self.maxUnwatchedBytes {
                 watched = follower.watch(transfer, exchange.authorization)
-                exchange.requireCredential(hasGracePeriod: true) { [bound = site.maxStaleness] in
-                    try await transfer.isAuthorized(maxStaleness: bound, deadline: $0)
-                }
+            }
+            // Even a small response may have paused for longer than the staleness bound.
+            exchange.requireCredential(hasGracePeriod: true) { [bound = site.maxStaleness] _ in
+                try await transfer.isAuthorized(maxStaleness: bound)
             }
         }
         let reader = ObjectReader(

@@ -1,5 +1,6 @@
 import Catalog
 import Cryptography
+import FilesAPI
 import Gateway
 import HTTPSyntax
 import HTTPTransport
@@ -7,6 +8,7 @@ import IORuntime
 import ObjectAccess
 import Primitives
 import SignedURLs
+import Synchronization
 
 /// Presents clients' requests to the edge, and takes in the leases that it answers with.
 final class LeaseClient: Sendable {
@@ -30,9 +32,14 @@ final class LeaseClient: Sendable {
         if-modified-since if-unmodified-since sec-fetch-site x-requested-with cookie sec-fetch-mode
         """.splitBytes(separator: " ").map { Array($0.utf8)[...] }
 
+    /// How long a lease waits for the content that another is bringing, before it fetches that.
+    private static let maxContentWait: Duration = .seconds(2)
+
     let origin: OriginClient
     let follower: LeaseFollower
     let blocks: BlockReader
+    /// The labels whose content may be on its way with a lease, and who waits for it.
+    private let arriving = Mutex<[UInt64: [OneShot<Bool>]]>([:])
 
     init(origin: OriginClient, follower: LeaseFollower, blocks: BlockReader) {
         self.origin = origin
@@ -44,7 +51,8 @@ final class LeaseClient: Sendable {
     /// that came with it, as far as its conditions allow.
     ///
     /// - Parameter isAbandoned: Polled during the wait, which also ends if the node is cut off.
-    /// - Throws: 503 if no answer arrives, or 400 if the request can't be passed on.
+    /// - Throws: 503 if no answer arrives, 429 if its turn doesn't come, or 400 if the request
+    ///   can't be passed on.
     func present(
         _ received: HTTPRequest, body: RequestBody = .none, on loop: any EventLoop,
         deadline: Instant, isAbandoned: @escaping () -> Bool = { false }
@@ -53,13 +61,24 @@ final class LeaseClient: Sendable {
         let head = received.head
         let label = head.method == .get ? Self.label(of: head) : nil
         let isShared = label != nil && head.isPublic && !head.headers.contains("authorization")
-        let request = try self.outgoing(received, label: label, isShared: isShared)
+        let ticket = head.isShortRead ? try await self.awaitTurn(on: loop, by: deadline) : nil
+        // A response that is passed on lasts as long as its client likes, so it holds no ticket.
+        defer { if let ticket { self.origin.missQueue.release(ticket) } }
+        let isFirst = ticket != nil && label.map(self.beginArrival) == true
+        defer { if isFirst, let label { self.endArrival(of: label) } }
+        let have = label.flatMap { label in
+            ticket != nil && !isFirst
+                ? "*" : self.blocks.cachedChunk(labelled: label).map { "\($0)" }
+        }
+        let request = try self.outgoing(received, have: have, isShared: isShared)
+        let isHopeless = { isAbandoned() || self.follower.isCutOff }
         let requested = loop.now
         let response: HTTPClientResponse
         do throws(HTTPClientError) {
             response = try await self.origin.send(
-                request, body: body, expectsContinue: head.expectsContinue, deadline: deadline,
-                isAbandoned: { isAbandoned() || self.follower.isCutOff }, on: loop)
+                request, body: body, expectsContinue: head.expectsContinue,
+                in: ticket == nil ? .others : .misses, deadline: deadline, isAbandoned: isHopeless,
+                on: loop)
         } catch {
             throw error == .bodySourceFailed ? Refusal(.incompleteBody) : Refusal.cutOff("\(error)")
         }
@@ -67,16 +86,61 @@ final class LeaseClient: Sendable {
             return .response(response)
         }
         var lease: ContentLease
-        do throws(OriginCallError) { lease = try await response.message() } catch {
+        do throws(OriginCallError) {
+            lease = try await self.origin.message(in: response, on: loop, by: deadline, isHopeless)
+        } catch {
             throw Refusal.cutOff("\(error)")
         }
         let source = try self.storeContent(of: &lease, label: label)
+        if !isFirst, let ticket {
+            self.origin.missQueue.release(ticket)
+            await self.awaitContent(of: lease, label: label, on: loop)
+        }
         if isShared { self.follower.insert(lease, for: ReuseKey(head), requested: requested) }
         return .lease(lease, source)
     }
 
+    /// Waits for the current tenant's turn at the connections for misses, even if its client
+    /// leaves, because others may be waiting for the same answer.
+    ///
+    /// - Returns: A ticket of `missQueue`, which the caller must release.
+    /// - Throws: 503 if the node is cut off, or 429 if the turn doesn't come.
+    func awaitTurn(on loop: any EventLoop, by deadline: Instant) async throws -> FairBudget.Ticket {
+        let (own, follower) = (TenantContext.current, self.follower)
+        let context = TenantContext(
+            own.tenant, meter: own.meter, isAbandoned: { follower.isCutOff })
+        guard loop.now < deadline, !follower.isCutOff else { throw Refusal.cutOff("no answer") }
+        let ticket = await self.origin.missQueue.take(1, for: context, on: loop, by: deadline)
+        if let ticket { return ticket }
+        throw follower.isCutOff ? Refusal.cutOff("no edge is reachable") : Refusal(.overloaded)
+    }
+
+    /// Returns whether no other request is asking for a label's content. If so, this one does.
+    private func beginArrival(of label: UInt64) -> Bool {
+        self.arriving.withLock { arriving in
+            guard arriving[label] == nil else { return false }
+            arriving[label] = []
+            return true
+        }
+    }
+
+    private func endArrival(of label: UInt64) {
+        let waiters = self.arriving.withLock { $0.removeValue(forKey: label) }
+        for waiter in waiters ?? [] { waiter.send(true) }
+    }
+
+    /// Waits for the request that may bring a lease's content. If it doesn't, readers fetch that.
+    private func awaitContent(of lease: ContentLease, label: UInt64, on loop: any EventLoop) async {
+        guard case .chunks(let run, _) = lease.content, let chunk = run.wholeRequest?.chunk.name,
+            lease.response.mayStore, self.blocks.cachedChunk(labelled: label) != chunk
+        else { return }
+        let arrived = OneShot<Bool>()
+        guard self.arriving.withLock({ $0[label]?.append(arrived) != nil }) else { return }
+        _ = await arrived.receive(on: loop, by: loop.now + Self.maxContentWait)
+    }
+
     /// Returns the request for the edge. It has all that the client may have signed.
-    private func outgoing(_ received: HTTPRequest, label: UInt64?, isShared: Bool) throws
+    private func outgoing(_ received: HTTPRequest, have: String?, isShared: Bool) throws
         -> OutgoingRequest
     {
         let head = received.head
@@ -91,9 +155,7 @@ final class LeaseClient: Sendable {
         }
         headers.addChecked(CacheHeader.client, received.clientAddress)
         headers.addChecked(CacheHeader.scheme, received.isSecure ? "https" : "http")
-        if let chunk = label.flatMap(self.blocks.cachedChunk(labelled:)) {
-            headers.addChecked(CacheHeader.have, "\(chunk)")
-        }
+        if let have { headers.addChecked(CacheHeader.have, have) }
         let isUpgrade = !isShared && head.headers.text("upgrade")?.lowercased() == "websocket"
         if isUpgrade { headers.addChecked("Upgrade", "websocket") }
         guard let target = head.originForm, let host = head.host else {
@@ -138,6 +200,16 @@ extension RequestHead {
         PublicRequest.matches(self, hostNamesBucket: false, isForCloudFront: false)
             || CloudFrontAPI.handles(self)
                 && PublicRequest.matches(self, hostNamesBucket: false, isForCloudFront: true)
+    }
+
+    /// Whether the edge answers without waiting for the client, or for a change as in a long poll.
+    var isShortRead: Bool {
+        guard self.method == .get || self.method == .head, self.framing == .none else {
+            return false
+        }
+        if self.isPublic { return true }
+        let isFile = ["/v1/content/", "/v1/files/"].contains { self.path.starts(with: $0.utf8) }
+        return !self.headers.contains("upgrade") && (isFile || !FilesAPI.handles(self))
     }
 
     /// The path and query as sent, or `nil` if they aren't UTF-8.

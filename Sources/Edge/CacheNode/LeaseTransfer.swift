@@ -12,7 +12,7 @@ import Wire
 /// and knows whether the response may continue.
 ///
 /// If the edge has lost the lease, or stopped confirming it, the transfer presents its request
-/// again and continues with the new one.
+/// again and continues with the new one. While there is no edge, it pauses.
 final class LeaseTransfer: ChunkSource {
     private struct State {
         var lease: ContentLease
@@ -26,6 +26,8 @@ final class LeaseTransfer: ChunkSource {
     private let request: HTTPRequest
     private let client: LeaseClient
     private let loop: any EventLoop
+    /// Whether it began before any outage. Otherwise its client had better get an error at once.
+    private let mayPause: Bool
     private let state: Mutex<State>
 
     init(
@@ -35,6 +37,7 @@ final class LeaseTransfer: ChunkSource {
         self.request = request
         self.client = client
         self.loop = loop
+        self.mayPause = !client.follower.isCutOff
         self.state = Mutex(State(lease: lease, confirmed: confirmed))
     }
 
@@ -55,8 +58,9 @@ final class LeaseTransfer: ChunkSource {
 
     /// Returns whether the response may continue. It waits for an edge if the lease is stale.
     ///
-    /// - Throws: `.unavailable` if no edge has answered by the deadline.
-    func isAuthorized(maxStaleness: Duration, deadline: Instant) async throws -> Bool {
+    /// - Throws: `.unavailable` if no edge has answered within `CacheNode.maxPause`.
+    func isAuthorized(maxStaleness: Duration) async throws -> Bool {
+        let deadline = self.loop.now + CacheNode.maxPause
         do {
             _ = try await self.validLease(maxStaleness: maxStaleness, deadline: deadline)
             return true
@@ -93,11 +97,14 @@ final class LeaseTransfer: ChunkSource {
         let answer: LeaseClient.Answer
         do {
             answer = try await self.client.present(self.request, on: self.loop, deadline: deadline)
+            // Reading an error keeps its connection for the next attempt.
+            if case .response(let response) = answer, response.head.status.isTransient {
+                _ = try await response.collect(limit: OriginClient.maxMessageBytes) { true }
+                return nil
+            }
         } catch { return nil }
         switch answer {
-        case .response(let response):
-            guard response.head.status.isTransient else { throw AccessError.forbidden }
-            return nil
+        case .response: throw AccessError.forbidden
         case .lease(let lease, _):
             let (old, new) = (self.lease.response.head, lease.response.head)
             guard old.manifest == new.manifest, old.etag == new.etag else {
@@ -137,21 +144,23 @@ final class LeaseTransfer: ChunkSource {
         return try request.verify(sealed)
     }
 
-    /// Makes a call about the lease, and repeats it across a change of edge.
+    /// Makes a call about the lease, and repeats it across an outage or a change of edge.
     private func call<Message: WireMessage, Answer: WireMessage>(
         _ path: String, deadline: Instant, _ message: (LeaseToken) -> Message
     ) async throws -> Answer {
         let follower = self.client.follower
-        while !follower.isCutOff {
+        while self.mayPause || !follower.isCutOff {
             let token = try await self.validLease(maxStaleness: nil, deadline: deadline).token
-            do throws(OriginCallError) {
+            do {
+                let ticket = try await self.client.awaitTurn(on: self.loop, by: deadline)
+                defer { self.client.origin.missQueue.release(ticket) }
                 return try await self.client.origin.call(
-                    path, message(token), on: self.loop, deadline: deadline
+                    path, message(token), in: .misses, on: self.loop, deadline: deadline
                 ) { follower.isCutOff || Task.isCancelled }
             } catch {
-                if case .status(.gone) = error {
+                if case OriginCallError.status(.gone) = error {
                     self.leaseWasLost(token.id)
-                } else if case .status(let status) = error, !status.isTransient {
+                } else if case OriginCallError.status(let status) = error, !status.isTransient {
                     follower.remove(token.id)
                     throw status == .forbidden
                         ? AccessError.forbidden : AccessError.unreadable("\(path): \(status)")

@@ -14,30 +14,36 @@ enum OriginCallError: Error {
 extension OriginClient {
     /// Posts a message to one of the edge's `CachePath`s, and returns its answer.
     func call<Answer: WireMessage>(
-        _ path: String, _ message: some WireMessage, on loop: any EventLoop, deadline: Instant,
-        isAbandoned: @escaping () -> Bool
+        _ path: String, _ message: some WireMessage, in pool: Pool = .others,
+        on loop: any EventLoop, deadline: Instant, isAbandoned: @escaping () -> Bool
     ) async throws(OriginCallError) -> Answer {
         let response: HTTPClientResponse
         do throws(HTTPClientError) {
             response = try await self.send(
-                Self.request(.post, path), body: .bytes(message.encoded), deadline: deadline,
+                Self.request(.post, path), body: .bytes(message.encoded), in: pool,
+                deadline: deadline,
                 isAbandoned: isAbandoned, on: loop)
         } catch { throw .transport(error) }
-        return try await response.message()
+        return try await self.message(in: response, on: loop, by: deadline, isAbandoned)
     }
-}
 
-extension HTTPClientResponse {
     /// A block of sealed frames is the largest message.
-    private static let maxMessageBytes = 2 << 20
+    static let maxMessageBytes = 2 << 20
 
-    /// Reads a body that is one message. An error's body is read too, to keep the connection.
-    func message<Message: WireMessage>() async throws(OriginCallError) -> Message {
+    /// Reads a body that is one message. An error's body is read too, to keep the connection. One
+    /// that stalls is given up at the deadline, or when the node changes its edge.
+    func message<Message: WireMessage>(
+        in response: HTTPClientResponse, on loop: any EventLoop, by deadline: Instant,
+        _ isAbandoned: @escaping () -> Bool
+    ) async throws(OriginCallError) -> Message {
+        let edge = self.endpoint
         let body: [UInt8]
         do throws(HTTPClientError) {
-            body = try await self.collect(limit: Self.maxMessageBytes)
+            body = try await response.collect(limit: Self.maxMessageBytes) {
+                isAbandoned() || self.endpoint != edge || loop.now >= deadline
+            }
         } catch { throw .transport(error) }
-        guard self.head.status == .ok else { throw .status(self.head.status) }
+        guard response.head.status == .ok else { throw .status(response.head.status) }
         do throws(FormatError) { return try Message(decoding: body) } catch {
             throw .malformed(error)
         }

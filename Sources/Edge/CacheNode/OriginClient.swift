@@ -31,6 +31,14 @@ package final class OriginClient: Sendable {
         }
     }
 
+    /// A set of connections that no other kind of request uses.
+    package enum Pool: Sendable {
+        /// For leases and frames. A request needs a ticket of `missQueue`, so these stay few.
+        case misses
+        /// For reports, the feed, uploads and long polls, none of which waits for another.
+        case others
+    }
+
     private struct State {
         var endpoint: HTTPEndpoint?
         var assignment: CacheAssignment?
@@ -56,11 +64,15 @@ package final class OriginClient: Sendable {
     private static let pollPeriod: Duration = .milliseconds(20)
     /// The connections per loop that stay open while there are no requests.
     private static let warmConnections = 4
+    /// How long the others stay open. NAT gateways forget an idle connection after four minutes.
+    private static let idleTimeout: Duration = .seconds(200)
     private static let maxAssignmentBytes = 1 << 20
 
     let node: NodeID
+    /// The misses that are at the edge. At 80 ms, this allows 300 small files or blocks a second.
+    let missQueue = FairBudget(.originConnections, capacity: 24, reserve: 8, maxWaiting: 16_384)
     private let loop: any EventLoop
-    private let clients: [(loop: any EventLoop, client: HTTPClient)]
+    private let clients: [(loop: any EventLoop, pools: [Pool: HTTPClient])]
     private let delegate: Delegate
     private let logger: Logger
     private let failovers: Counter
@@ -76,10 +88,15 @@ package final class OriginClient: Sendable {
         var settings = HTTPClientSettings()
         settings.connectionsPerEndpoint = maxConnections
         settings.connectTimeout = Self.checkTimeout
+        settings.idleTimeout = Self.idleTimeout
+        settings.idleConnections /= 2
         self.node = node
         self.loop = environment.loops[0]
         self.clients = environment.loops.map { loop in
-            (loop, HTTPClient(environment, loop: loop, security: security, settings: settings))
+            let make = {
+                HTTPClient(environment, loop: loop, security: security, settings: settings)
+            }
+            return (loop, [.misses: make(), .others: make()])
         }
         self.delegate = delegate
         self.logger = logger
@@ -100,35 +117,38 @@ package final class OriginClient: Sendable {
     // MARK: Requests
 
     /// Returns the client of one of the environment's loops.
-    package func client(on loop: any EventLoop) -> HTTPClient {
-        guard let own = self.clients.first(where: { $0.loop === loop }) else {
+    private func client(_ pool: Pool, on loop: any EventLoop) -> HTTPClient {
+        guard let own = self.clients.first(where: { $0.loop === loop })?.pools[pool] else {
             brokenInvariant("every loop of the environment has a client")
         }
-        return own.client
+        return own
     }
 
     /// Sends a request to the edge, from a task of `loop`. If the connection fails and repeating
-    /// the request is safe, it is sent once more, to the edge that takes over.
+    /// the request is safe, it is sent once more, to the edge that takes over. So is a miss that
+    /// still waits when the node changes its edge.
     ///
     /// - Throws: `HTTPClientError` if no response arrives.
     package func send(
         _ request: OutgoingRequest, body: RequestBody = .none, expectsContinue: Bool = false,
-        deadline: Instant, isAbandoned: (() -> Bool)? = nil, on loop: any EventLoop
+        in pool: Pool = .others, deadline: Instant, isAbandoned: (() -> Bool)? = nil,
+        on loop: any EventLoop
     ) async throws(HTTPClientError) -> HTTPClientResponse {
-        let client = self.client(on: loop)
+        let client = self.client(pool, on: loop)
         let first = self.endpoint
         var failure = HTTPClientError.connection(.closed)
         if let first {
             do throws(HTTPClientError) {
                 return try await client.send(
                     request, to: first, body: body, expectsContinue: expectsContinue,
-                    deadline: deadline, isAbandoned: isAbandoned)
+                    deadline: deadline
+                ) { isAbandoned?() == true || pool == .misses && self.endpoint != first }
             } catch {
-                guard case .connection(let cause) = error else { throw error }
                 if isAbandoned?() == true { throw error }
+                if error != .abandoned { failure = error }
+                guard case .connection(let cause) = failure else { throw error }
                 self.recheck()
                 guard Self.mayRepeat(request, body, after: cause) else { throw error }
-                failure = error
             }
         }
         await self.awaitCheck(on: loop, by: min(deadline, loop.now + Self.checkTimeout))
@@ -240,7 +260,7 @@ package final class OriginClient: Sendable {
 
     private func send(_ report: CacheReport, to endpoint: HTTPEndpoint) async -> Reply {
         do {
-            let response = try await self.client(on: self.loop).send(
+            let response = try await self.client(.others, on: self.loop).send(
                 Self.request(.post, CachePath.report), to: endpoint, body: .bytes(report.encoded),
                 deadline: self.loop.now + Self.checkTimeout)
             let body = try await response.collect(limit: Self.maxAssignmentBytes)
@@ -266,13 +286,17 @@ package final class OriginClient: Sendable {
         }
         if let old = before.endpoint, old != endpoint { self.failovers.add() }
         if !before.isConnected || before.endpoint != endpoint {
+            // The idle connections may have died silently.
+            for (loop, pools) in self.clients { loop.spawn { pools[.misses]?.closeUnused() } }
             self.logger.info("connected to an edge", ["address": endpoint.address])
         }
     }
 
     /// Sends concurrent pings, so that a miss finds an open connection and costs one round trip.
     private func warm(_ endpoint: HTTPEndpoint) {
-        for (loop, client) in self.clients {
+        guard self.missQueue.held == 0 else { return }
+        for (loop, _) in self.clients {
+            let client = self.client(.misses, on: loop)
             for _ in 0..<Self.warmConnections {
                 loop.spawn {
                     do throws(HTTPClientError) {

@@ -32,6 +32,8 @@ extension EdgeSettings {
         var settings = self.http
         settings.trustedProxies = TrustedProxies()
         settings.maxConnectionsPerClient = 0
+        // Longer than a cache node keeps them, because a new one costs it two round trips.
+        settings.idleTimeout = .seconds(300)
         return settings
     }
 }

@@ -37,7 +37,8 @@ package final class CacheNodeProcess: Sendable {
         var access = options.access
         access.diskCache.directory = access.diskCache.directory ?? options.dataDirectory + "/cache"
         let blocks = BlockReader(
-            access, environment: environment, registry: registry, logger: logger)
+            access, environment: environment, registry: registry, logger: logger,
+            timeout: CacheNode.maxPause)
         let node = CacheNode(
             startup.options.edge, environment: environment, origin: origin,
             blocks: blocks, diskDirectory: access.diskCache.directory, https: security.https,

@@ -15,6 +15,9 @@ package final class HTTPClientResponse {
     private let isReusable: Bool
     private var isReleased = false
 
+    /// How long a read waits for more bytes before it calls `isAbandoned`.
+    private static let stallPeriod: Duration = .seconds(1)
+
     init(
         _ head: ResponseHead, _ messages: MessageStream, _ settings: HTTPClientSettings,
         isReusable: Bool, pool: ConnectionPool, endpoint: HTTPEndpoint
@@ -42,14 +45,24 @@ package final class HTTPClientResponse {
     }
 
     /// Reads up to `limit` bytes of the body. The result is empty at its end.
-    package func read(upTo limit: Int) async throws(HTTPClientError) -> [UInt8] {
-        do throws(BodyReader.Failure) {
-            let bytes = try await self.body.read(upTo: limit, by: .distantFuture)
-            if self.body.decoder.isEnded { self.release() }
-            return bytes
-        } catch {
-            throw self.broken(error)
-        }
+    package func read(
+        upTo limit: Int, isAbandoned: (() -> Bool)? = nil
+    ) async throws(HTTPClientError) -> [UInt8] {
+        repeat {
+            let loop = self.messages.loop
+            let check = isAbandoned == nil ? Instant.distantFuture : loop.now + Self.stallPeriod
+            do throws(BodyReader.Failure) {
+                let bytes = try await self.body.read(upTo: limit, by: check)
+                if self.body.decoder.isEnded { self.release() }
+                return bytes
+            } catch {
+                guard case .stream(.deadlineExceeded) = error, loop.now >= check else {
+                    throw self.broken(error)
+                }
+            }
+        } while isAbandoned?() != true
+        self.close()
+        throw .abandoned
     }
 
     /// Reads into `buffer` and returns the number of bytes, or 0 at the end of the body.
@@ -67,12 +80,16 @@ package final class HTTPClientResponse {
 
     /// Reads the whole body.
     ///
+    /// - Parameter isAbandoned: Polled while no bytes arrive. `true` closes the connection.
     /// - Throws: `HTTPClientError.responseTooLarge` if it has more than `limit` bytes.
-    package func collect(limit: Int) async throws(HTTPClientError) -> [UInt8] {
+    package func collect(
+        limit: Int, isAbandoned: (() -> Bool)? = nil
+    ) async throws(HTTPClientError) -> [UInt8] {
         var collected: [UInt8] = []
         collected.reserveCapacity(min(Int(clamping: self.body.decoder.remaining ?? 0), limit))
         while true {
-            let bytes = try await self.read(upTo: min(65_536, limit - collected.count + 1))
+            let bytes = try await self.read(
+                upTo: min(65_536, limit - collected.count + 1), isAbandoned: isAbandoned)
             if bytes.isEmpty { return collected }
             guard collected.count + bytes.count <= limit else {
                 self.close()

@@ -42,6 +42,46 @@ import Testing
         }
     }
 
+    enum Recovery: CaseIterable { case sameEdge, otherEdge, restartedEdge, overwritten }
+
+    @Test(arguments: Recovery.allCases)
+    func `a cold download pauses, and continues with its own version`(recovery: Recovery) throws {
+        try Branch.run { branch in
+            let (content, network) = (bytes(5 << 20), branch.testbed.simulator.network)
+            let id = try await branch.publish("a", content).id
+            let link = try await branch.ben.link(id).string("path")
+            let edge = try #require(branch.cache.edge)
+            network.setDelay(.milliseconds(40), at: branch.cache.machine)
+            let download = try await branch.open("GET \(link)")
+            var received = OpenRequest.Received?.none
+            for _ in 0..<100 where received?.bytes.isEmpty != false {
+                received = try await download.read(for: .milliseconds(50))
+            }
+            branch.cutOff()
+            if recovery == .overwritten {
+                try await branch.ben.expect(200, "PUT content/ben/a", body: bytes(5 << 20, 2))
+            }
+            if recovery == .restartedEdge {
+                edge.crash()
+                branch.testbed.cluster.restart(edge)
+            }
+            var body = received?.body ?? []
+            for _ in 0..<(recovery == .sameEdge ? 4 : 1) {
+                let paused = try await download.read(for: .seconds(11))
+                #expect(!paused.isClosed)
+                body += paused.bytes
+            }
+            let staysAtEdge = recovery == .sameEdge || recovery == .restartedEdge
+            network.heal(
+                [branch.cache.machine],
+                branch.testbed.cluster.machines.filter { ($0 === edge) == staysAtEdge })
+            let rest = try await download.read(for: .seconds(20))
+            body += rest.bytes
+            #expect(rest.isClosed && content.starts(with: body))
+            expectEqual(body.count == content.count, recovery != .overwritten)
+        }
+    }
+
     @Test func `warming fails if a file, or a run of files, exceeds the disk tier`() throws {
         var settings = SimulatedClusterSettings()
         settings.access.diskCache.capacityBytes = 1_000_000

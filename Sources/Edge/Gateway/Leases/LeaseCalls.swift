@@ -6,6 +6,7 @@ extension CacheHeader {
     /// Marks a response whose body is a `ContentLease`. No stored object can set it.
     package static let lease = "Holdfast-Lease"
     /// The description of a `ChunkName` that the cache node has, so that a lease needn't bring it.
+    /// With `*`, no lease brings a chunk, because another is about to.
     package static let have = "Holdfast-Have"
 }
 

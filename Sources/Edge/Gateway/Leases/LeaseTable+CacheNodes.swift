@@ -91,7 +91,7 @@ extension LeaseTable {
             .limited(from: 0, maxChunks: Self.maxChunks)
         guard head.size <= Self.maxAttachedBytes, plan != .notModified,
             let request = run.wholeRequest,
-            headers.text("holdfast-have") != "\(request.chunk.name)"
+            !["*", "\(request.chunk.name)"].contains(headers.text("holdfast-have"))
         else { return .chunks(run, frames: nil) }
         let frames = try await self.access.blocks.sealedFrames(
             request, from: source, on: exchange.loop)

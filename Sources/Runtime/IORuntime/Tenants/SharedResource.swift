@@ -8,6 +8,8 @@ package enum SharedResource: String, CaseIterable, Sendable {
     case passwords
     case handshakes
     case connections
+    /// A cache node's connections to its edge.
+    case originConnections = "origin_connections"
     case uploadMemory = "upload_memory"
     case requestMemory = "request_memory"
     case readMemory = "read_memory"
