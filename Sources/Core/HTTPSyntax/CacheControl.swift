@@ -1,13 +1,13 @@
 import Primitives
 
 /// What a response allows a shared cache to do (RFC 9111 §3 and §4.2.1).
-///
-/// Holdfast never serves a response after its lifetime, so `must-revalidate` always holds.
 package struct CacheControl: Equatable, Sendable {
     /// Whether the response may be stored. `no-store` and `private` forbid that.
     package private(set) var mayStore = true
     /// How long the response may be reused without validation, or `nil` if it doesn't say.
     package private(set) var lifetime: Duration?
+    /// How much longer it may be reused if validation fails with an error (RFC 5861 §4).
+    package private(set) var staleIfError = Duration.zero
 
     /// Larger numbers of seconds count as this one (§1.2.2).
     private static let maxSeconds: Int64 = 1 << 31
@@ -18,12 +18,15 @@ package struct CacheControl: Equatable, Sendable {
     /// - Parameter now: The response's date, from which `expires` counts.
     package init(cacheControl: String?, expires: String?, now: Timestamp) {
         var (maxAge, sharedMaxAge, needsValidation): (Int64?, Int64?, Bool) = (nil, nil, false)
+        var staleIfError: Int64?
         for (name, value) in Self.directives(in: cacheControl ?? "") {
             switch name {
             case "no-store", "private": self.mayStore = false
             case "no-cache": needsValidation = true
             case "max-age": maxAge = min(maxAge ?? .max, Self.seconds(value))
             case "s-maxage": sharedMaxAge = min(sharedMaxAge ?? .max, Self.seconds(value))
+            case "stale-if-error": staleIfError = min(staleIfError ?? .max, Self.seconds(value))
+            case "must-revalidate", "proxy-revalidate": staleIfError = 0
             default: break
             }
         }
@@ -32,6 +35,7 @@ package struct CacheControl: Equatable, Sendable {
         }
         let seconds = needsValidation || !self.mayStore ? 0 : sharedMaxAge ?? maxAge ?? untilExpiry
         self.lifetime = seconds.map { .seconds($0) }
+        if self.mayStore, !needsValidation { self.staleIfError = .seconds(staleIfError ?? 0) }
     }
 
     /// Returns whether a request's `Cache-Control` asks for a validated response (§5.2.1).

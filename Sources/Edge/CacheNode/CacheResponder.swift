@@ -29,6 +29,8 @@ final class CacheResponder: HTTPResponder {
 
     /// How long a signed URL or a link waits for the edge, which itself gives up after 30 seconds.
     private static let publicTimeout: Duration = .seconds(35)
+    /// How long it waits if `stale-if-error` lets an expired lease serve it instead.
+    private static let staleTimeout: Duration = .seconds(2)
     /// The limit for any other request, including its upload. It ends sooner if its client leaves.
     private static let forwardingTimeout: Duration = .seconds(86_400)
     /// A read that waits for this long during a shutdown is taken for a long poll.
@@ -117,29 +119,39 @@ final class CacheResponder: HTTPResponder {
             }
             throw Refusal(.unavailable, "This cache node was removed from the cluster")
         }
-        let isPublic = head.isPublic
-        guard isPublic || site.allowsForwarding else {
+        guard head.isPublic || site.allowsForwarding else {
             try await self.redirect(exchange)
             return .refused
         }
+        return try await self.answer(exchange, transport, site)
+    }
+
+    private func answer(
+        _ exchange: APIExchange, _ transport: HTTPExchange, _ site: CacheSite
+    ) async throws -> Outcome {
+        let (head, isPublic) = (exchange.head, exchange.head.isPublic)
         let isRead = isPublic && (head.method == .get || head.method == .head)
         let isReload =
             isRead && head.headers.text("cache-control").map(CacheControl.demandsValidation) == true
         var isRequesting = false
+        var timeout = isPublic ? Self.publicTimeout : Self.forwardingTimeout
         if isRead, !isReload {
             switch await self.find(exchange, site) {
             case .found(let found): return try await self.reuse(found, site, exchange, transport)
             case .mustRequest: isRequesting = true
             case .requested, .missing: break
             }
+            let hasFallback = self.client.follower.hasFallback(
+                ReuseKey(head), client: exchange.clientAddress, at: exchange.loop.now, site)
+            if hasFallback { timeout = Self.staleTimeout }
         }
         let requested = exchange.loop.now
         let answer: LeaseClient.Answer
         do {
             defer { if isRequesting { self.client.follower.endRequest(for: ReuseKey(head)) } }
-            answer = try await self.present(exchange, transport, isPublic: isPublic)
+            answer = try await self.present(exchange, transport, timeout: timeout)
         } catch {
-            guard isReload, Refusal(of: error).status == .unavailable,
+            guard isRead, Refusal(of: error).status.isTransient,
                 let found = self.fallback(for: exchange)
             else { throw error }
             return try await self.reuse(found, site, exchange, transport)
@@ -151,10 +163,8 @@ final class CacheResponder: HTTPResponder {
             try await self.serve(lease, as: use, site, exchange, transport)
             return .leased
         case .response(let response):
-            if isReload, [.unavailable, .tooManyRequests].contains(response.head.status),
-                let found = self.fallback(for: exchange)
-            {
-                response.close()
+            if isRead, response.head.status.isTransient, let found = self.fallback(for: exchange) {
+                await response.discard()
                 return try await self.reuse(found, site, exchange, transport)
             }
             let sentBytes = await transport.relay(response, self.environment)
@@ -180,25 +190,25 @@ final class CacheResponder: HTTPResponder {
         return lookup(coalesces: false)
     }
 
-    /// Returns the lease that serves a reload which the cluster can't validate.
+    /// Returns the lease that serves a request which the cluster has failed to answer.
     private func fallback(for exchange: APIExchange) -> LeaseCache<ContentLease>.Found? {
         guard let site = self.client.origin.site,
             case .found(let found) = self.client.follower.find(
                 ReuseKey(exchange.head), client: exchange.clientAddress, at: exchange.loop.now,
-                maxStaleness: site.maxStaleness, coalesces: false)
+                maxStaleness: site.maxStaleness, coalesces: false, afterError: true)
         else { return nil }
         return found
     }
 
     private func present(
-        _ exchange: APIExchange, _ transport: HTTPExchange, isPublic: Bool
+        _ exchange: APIExchange, _ transport: HTTPExchange, timeout: Duration
     ) async throws -> LeaseClient.Answer {
         let (loop, began, isRead) = (exchange.loop, exchange.loop.now, exchange.head.method == .get)
-        let hasClientClosed = transport.hasClientClosed
+        let (hasClientClosed, isPublic) = (transport.hasClientClosed, exchange.head.isPublic)
         // The time spent waiting for an identical request counts too.
         return try await self.client.present(
             exchange.request, body: transport.relayedBody(of: exchange.head), on: loop,
-            deadline: exchange.began + (isPublic ? Self.publicTimeout : Self.forwardingTimeout)
+            deadline: exchange.began + timeout
         ) {
             // Other requests may be waiting for the answer to a public one.
             guard !isPublic else { return false }

@@ -51,14 +51,18 @@ package struct LeaseCache<Value: Sendable>: Sendable {
 
     /// Returns the lease for a request, if it may be reused now.
     ///
-    /// - Parameter client: The client's IP address.
+    /// - Parameters:
+    ///   - client: The client's IP address.
+    ///   - afterError: Whether the cluster has failed to answer, so that `stale-if-error` applies.
     package mutating func find(
-        _ key: ReuseKey, client: String, at now: Instant, maxStaleness: Duration
+        _ key: ReuseKey, client: String, at now: Instant, maxStaleness: Duration,
+        afterError: Bool = false
     ) -> Found? {
         guard let entry = self.entries.value(for: key),
             entry.options.position.epoch == self.position.epoch,
             entry.options.position.sequence >= self.floor,
-            now - entry.requested < entry.options.lifetime,
+            now - entry.requested < entry.options.lifetime
+                + (afterError ? entry.options.staleIfError : .zero),
             let confirmed = self.confirmedTime(of: entry.options.groups),
             now - confirmed < maxStaleness
         else { return nil }

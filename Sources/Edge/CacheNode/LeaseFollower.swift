@@ -85,11 +85,12 @@ final class LeaseFollower: Sendable {
     ///
     /// - Parameter coalesces: Whether a miss shares one request to the edge with concurrent ones.
     func find(
-        _ key: ReuseKey, client: String, at now: Instant, maxStaleness: Duration, coalesces: Bool
+        _ key: ReuseKey, client: String, at now: Instant, maxStaleness: Duration, coalesces: Bool,
+        afterError: Bool = false
     ) -> Lookup {
         self.state.withLock { state in
             if let found = state.cache.find(
-                key, client: client, at: now, maxStaleness: maxStaleness)
+                key, client: client, at: now, maxStaleness: maxStaleness, afterError: afterError)
             {
                 let hit = HitKey(lease: found.value.token, address: client)
                 if state.hits[hit] != nil || state.hitShares.admit(Tenant(path: found.value.tenant))
@@ -108,6 +109,15 @@ final class LeaseFollower: Sendable {
             let answered = OneShot<Bool>()
             state.requests[key]?.append(answered)
             return .requested(answered)
+        }
+    }
+
+    /// Returns whether a lease would serve a request that the cluster fails to answer.
+    func hasFallback(_ key: ReuseKey, client: String, at now: Instant, _ site: CacheSite) -> Bool {
+        self.state.withLock {
+            $0.cache.find(
+                key, client: client, at: now, maxStaleness: site.maxStaleness, afterError: true)
+                != nil
         }
     }
 

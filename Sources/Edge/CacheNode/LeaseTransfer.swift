@@ -97,14 +97,12 @@ final class LeaseTransfer: ChunkSource {
         let answer: LeaseClient.Answer
         do {
             answer = try await self.client.present(self.request, on: self.loop, deadline: deadline)
-            // Reading an error keeps its connection for the next attempt.
-            if case .response(let response) = answer, response.head.status.isTransient {
-                _ = try await response.collect(limit: OriginClient.maxMessageBytes) { true }
-                return nil
-            }
         } catch { return nil }
         switch answer {
-        case .response: throw AccessError.forbidden
+        case .response(let response):
+            guard response.head.status.isTransient else { throw AccessError.forbidden }
+            await response.discard()
+            return nil
         case .lease(let lease, _):
             let (old, new) = (self.lease.response.head, lease.response.head)
             guard old.manifest == new.manifest, old.etag == new.etag else {

@@ -28,7 +28,7 @@ extension OriginClient {
     }
 
     /// A block of sealed frames is the largest message.
-    static let maxMessageBytes = 2 << 20
+    fileprivate static let maxMessageBytes = 2 << 20
 
     /// Reads a body that is one message. An error's body is read too, to keep the connection. One
     /// that stalls is given up at the deadline, or when the node changes its edge.
@@ -47,5 +47,12 @@ extension OriginClient {
         do throws(FormatError) { return try Message(decoding: body) } catch {
             throw .malformed(error)
         }
+    }
+}
+
+extension HTTPClientResponse {
+    /// Skips the body of an error, which keeps the connection unless it stalls.
+    func discard() async {
+        do { _ = try await self.collect(limit: OriginClient.maxMessageBytes) { true } } catch {}
     }
 }

@@ -82,6 +82,49 @@ import Testing
         }
     }
 
+    @Test func `stale-if-error ends with its period, the URL, the file and the staleness bound`()
+        throws
+    {
+        try Branch.run(maxStaleness: .seconds(30)) { branch in
+            let (ben, lasting) = (branch.ben, "max-age=1, stale-if-error=600")
+            let cases: [(control: String, status: Int)] = [
+                (lasting, 200), ("max-age=0, stale-if-error=600", 200),
+                ("max-age=1", 503), ("max-age=1, stale-if-error=4", 503),
+                (lasting + ", must-revalidate", 503), (lasting + ", no-cache", 503),
+            ]
+            func publish(_ name: String, _ control: String) async throws -> String {
+                try await ben.expect(
+                    200, "PUT /ben/\(name)", body: [1], headers: ["Cache-Control": control])
+                return try await ben.get("files?path=ben/\(name)").string("id")
+            }
+            let id = try await publish("deleted", lasting)
+            let deleted = try await ben.signedURL(of: id)
+            try await branch.settle()
+            try await branch.download(deleted, [1])
+            try await ben.call("DELETE", "/v1/files/\(id)")
+            var urls: [String] = []
+            for (number, test) in cases.enumerated() {
+                urls.append(try await ben.signedURL(of: publish("\(number)", test.control)))
+            }
+            let brief = try await ben.signedURL(of: publish("brief", lasting), ["expires_in": 5])
+            try await branch.settle()
+            for url in urls + [brief] { try await branch.download(url, [1]) }
+            try await ben.wait(.seconds(2))
+            #expect(try await !branch.download(urls[0], [1]).hasPrefix("hit"))
+            try await ben.wait(.seconds(2))
+            branch.cutOff()
+            let early = try await branch.open("GET \(urls[0])")
+            expectEqual(try await early.read(for: .seconds(3)).status, 200)
+            for (url, test) in zip(urls, cases) {
+                try await branch.visitor.expect(test.status, "GET \(url)")
+            }
+            try await branch.visitor.expect(503, "GET \(deleted)")
+            #expect(try await !branch.visitor.request("GET \(brief)").status.isSuccess)
+            try await ben.wait(.seconds(30))
+            try await branch.visitor.expect(503, "GET \(urls[0])")
+        }
+    }
+
     @Test func `warming fails if a file, or a run of files, exceeds the disk tier`() throws {
         var settings = SimulatedClusterSettings()
         settings.access.diskCache.capacityBytes = 1_000_000

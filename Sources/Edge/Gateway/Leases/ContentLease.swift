@@ -40,6 +40,8 @@ import Wire
         @Limit(CatalogLimits.groups) package var groups: [GroupID]
         /// The end of the feed when the lease was issued. Its drop has a later position.
         package var position: FeedPosition
+        /// How long after `lifetime` it serves the requests that the cluster fails to answer.
+        package var staleIfError: Duration = Duration.zero
     }
 
     package let token: LeaseToken

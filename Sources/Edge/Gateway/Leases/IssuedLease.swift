@@ -12,6 +12,8 @@ final class IssuedLease: Sendable {
     struct Options: Sendable {
         let reuse: LeaseDraft.Reuse
         let lifetime: Duration
+        /// See `ContentLease.Reuse`.
+        let staleIfError: Duration
         /// The groups whose streams announce `hashes`.
         let groups: [GroupID]
         /// The invalidations that drop the lease. There is at least one.

@@ -143,7 +143,8 @@ extension LeaseTable {
             return (lease, lease.map(state.index.isWatched) ?? false)
         }
         guard let lease else { return nil }
-        let overdue = now - lease.issued - (lease.options?.lifetime ?? .zero)
+        let overdue =
+            now - lease.issued - (lease.options.map { $0.lifetime + $0.staleIfError } ?? .zero)
         guard overdue < Self.maxTransferTime else { return nil }
         let isReusable = isWatched && overdue < .zero
         return lease.transfers.withLock { transfers in

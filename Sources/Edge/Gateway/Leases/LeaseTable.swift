@@ -169,7 +169,7 @@ package final class LeaseTable: Sendable {
         if let options, let position {
             reuse = ContentLease.Reuse(
                 lifetime: options.lifetime, network: options.reuse.network, groups: options.groups,
-                position: position)
+                position: position, staleIfError: options.staleIfError)
         }
         self.issued.add()
         var headers = exchange.makeHeaders()
@@ -190,14 +190,17 @@ package final class LeaseTable: Sendable {
     private func options(
         _ reuse: LeaseDraft.Reuse, of head: ObjectHead, at now: Timestamp
     ) -> IssuedLease.Options? {
-        let limits = [head.cacheControl(at: now)?.lifetime, reuse.until.map { $0 - now }]
-        let lifetime = limits.compactMap { $0 }.reduce(Self.maxLifetime, min)
-        guard lifetime > .zero, let groups = self.groups(of: reuse.tags), !groups.isEmpty else {
+        let control = head.cacheControl(at: now)
+        let limit = min(reuse.until.map { $0 - now } ?? Self.maxLifetime, Self.maxLifetime)
+        let lifetime = min(control?.lifetime ?? limit, limit)
+        let stale = min(control?.staleIfError ?? .zero, limit - lifetime)
+        guard lifetime + stale > .zero, let groups = self.groups(of: reuse.tags), !groups.isEmpty
+        else {
             return nil
         }
         let access = groups.map(Self.hash) + reuse.tags.flatMap(\.access)
         return IssuedLease.Options(
-            reuse: reuse, lifetime: lifetime, groups: groups,
+            reuse: reuse, lifetime: lifetime, staleIfError: stale, groups: groups,
             hashes: access + reuse.tags.compactMap(\.content), accessHashes: access)
     }
 
