@@ -33,9 +33,9 @@ package final class OriginClient: Sendable {
 
     /// A set of connections that no other kind of request uses.
     package enum Pool: Sendable {
-        /// For leases and frames. A request needs a ticket of `missQueue`, so these stay few.
+        /// Carries leases and frames. Each needs a ticket of `missQueue`, so these stay few.
         case misses
-        /// For reports, the feed, uploads and long polls, none of which waits for another.
+        /// Carries reports, the feed, uploads and long polls, none of which waits for another.
         case others
     }
 

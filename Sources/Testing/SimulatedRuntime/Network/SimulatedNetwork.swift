@@ -28,7 +28,7 @@ package final class SimulatedNetwork: @unchecked Sendable {
     private var cloggedUntil: [NetworkPath: Instant] = [:]
     /// The loss probabilities of paths that lose more than `conditions` says.
     private var losses: [NetworkPath: Double] = [:]
-    /// By machine: the one-way delay of its paths, and the bytes that were sent to it.
+    /// The one-way delay of each machine, and the bytes that were sent to it.
     private var delays: [Int: Duration] = [:]
     private var received: [Int: Int] = [:]
     private var busyUntil: [NetworkPath: Instant] = [:]
