@@ -36,7 +36,7 @@ package protocol SealedRecordTransport: AnyObject, Sendable {
 ///     5   tag      16 bytes
 ///     21  payload
 package enum SealedRecord {
-    package static let payloadLimitBytes = 128 << 10
+    package static let payloadLimitBytes = (128 << 10) + 32
     /// The maximum size of the plain bytes that are written together with a payload.
     package static let plainLimitBytes = 4 << 10
     static let headSizeBytes = 21

@@ -108,7 +108,7 @@ package struct CallRequestHead: Equatable {
         let microseconds = try reader.read(UInt64.self)
         // Timeouts are capped at an hour.
         self.timeLeft = .microseconds(Int64(min(microseconds, 3_600_000_000)))
-        self.body = try BodyAnnouncement(from: &reader)
+        self.body = try BodyAnnouncement(from: &reader, eagerBytes: PeerLimits.eagerBodyBytes)
         self.head = reader.readRest()
     }
 }
@@ -126,21 +126,21 @@ package struct CallResponseHead: Equatable {
 
     package init(reading payload: [UInt8]) throws(FormatError) {
         var reader = ByteReader(payload)
-        self.body = try BodyAnnouncement(from: &reader)
+        self.body = try BodyAnnouncement(from: &reader, eagerBytes: PeerLimits.eagerSealedBytes)
         self.head = reader.readRest()
     }
 }
 
 extension BodyAnnouncement {
-    init(from reader: inout ByteReader) throws(FormatError) {
+    init(from reader: inout ByteReader, eagerBytes: Int) throws(FormatError) {
         let size = Int(try reader.read(UInt32.self))
         guard size <= PeerLimits.bodyLimitBytes else {
             throw .tooLarge(field: "body", size: size, limit: PeerLimits.bodyLimitBytes)
         }
         self.init(sizeBytes: size, waitsForCredit: try reader.readBool(field: "credit"))
         // Only small bodies may be sent without credit.
-        guard self.waitsForCredit || size <= PeerLimits.eagerBodyBytes else {
-            throw .tooLarge(field: "eager body", size: size, limit: PeerLimits.eagerBodyBytes)
+        guard self.waitsForCredit || size <= eagerBytes else {
+            throw .tooLarge(field: "eager body", size: size, limit: eagerBytes)
         }
     }
 }

@@ -214,7 +214,8 @@ struct CallServer: Sendable {
     private mutating func stage(_ response: PeerResponse, to id: UInt64) {
         guard !response.isTooLarge else { return self.refuse(id, .responseTooLarge) }
         let size = response.body.reduce(0) { $0 + $1.count }
-        let waits = size > PeerLimits.eagerBodyBytes
+        let waits =
+            size > (response.isSealed ? PeerLimits.eagerSealedBytes : PeerLimits.eagerBodyBytes)
         let body = BodyAnnouncement(sizeBytes: size, waitsForCredit: waits)
         self.sendQueue.stage(.responseHead, isLast: size == 0, call: id) {
             CallResponseHead.append(body: body, head: response.head, to: &$0)

@@ -13,9 +13,12 @@ package struct PeerLimits: Sendable {
     /// Requests with a body of at least this size use the bulk lane.
     package static let bulkSizeBytes = 64 << 10
     /// The maximum part of a body or message per frame, which bounds the delay for other calls.
-    package static let partSizeBytes = 128 << 10
+    /// It fits two frames of a chunk with their tags, so that a reader needn't join them.
+    package static let partSizeBytes = (128 << 10) + 32
     /// Bodies up to this size may be sent eagerly. Larger ones wait for the receiver's credit.
     package static let eagerBodyBytes = 256 << 10
+    /// The same for a sealed response: one block, for which its reader has reserved memory.
+    static let eagerSealedBytes = 8 * Self.partSizeBytes
 
     /// The maximum total size of eager bodies without a response, per connection.
     package var eagerWindowBytes = 4 << 20
