@@ -39,14 +39,15 @@ package struct MemoryGovernor: Sendable {
     package mutating func measured(residentBytes: Int, cachedBytes: Int) -> Decision {
         let capacity = max(self.minCapacityBytes, cachedBytes + self.targetBytes - residentBytes)
         self.samplesSinceRelease += 1
-        guard residentBytes > self.targetBytes else {
-            return Decision(capacityBytes: capacity, releasesFreeMemory: false)
-        }
         // Memory that a burst has freed stays resident, and would keep the cache from growing back.
         let isShort = residentBytes > self.highBytes
-        let releases =
-            isShort && capacity < cachedBytes || self.samplesSinceRelease >= Self.releaseInterval
+        let isDue =
+            self.samplesSinceRelease >= Self.releaseInterval
+            && (residentBytes > self.targetBytes
+                || residentBytes - cachedBytes > self.minCapacityBytes)
+        let releases = isShort && capacity < cachedBytes || isDue
         if releases { self.samplesSinceRelease = 0 }
-        return Decision(capacityBytes: isShort ? capacity : nil, releasesFreeMemory: releases)
+        let resizes = isShort || residentBytes <= self.targetBytes
+        return Decision(capacityBytes: resizes ? capacity : nil, releasesFreeMemory: releases)
     }
 }

@@ -21,10 +21,11 @@ struct MemoryGovernorTests {
                 == .init(capacityBytes: capacity, releasesFreeMemory: releases))
     }
 
-    @Test func `memory that a burst left behind is released every ten seconds`() {
+    @Test(arguments: [600, 1_350])
+    func `memory that a burst left behind is released every ten seconds`(resident: Int) {
         var governor = MemoryGovernor(limitBytes: 1_600)
         let releases = (1...100).filter { _ in
-            governor.measured(residentBytes: 1_350, cachedBytes: 100).releasesFreeMemory
+            governor.measured(residentBytes: resident, cachedBytes: 100).releasesFreeMemory
         }
         #expect(releases.map { MemoryGovernor.period * $0 } == [.seconds(10), .seconds(20)])
     }
