@@ -235,6 +235,27 @@ package final class HTTPExchange {
         try await self.write(bytes[...])
     }
 
+    /// Sends as much of a body of declared length as the stream accepts without waiting.
+    ///
+    /// - Returns: The number of bytes, or `nil` if the caller must wait for `writable`.
+    package func writeNow(_ bytes: ArraySlice<UInt8>) throws(HTTPExchangeError) -> Int? {
+        guard case .streaming(.length(let declared), let before) = self.phase,
+            before + UInt64(bytes.count) <= declared, self.head.method != .head
+        else { throw .outOfOrder }
+        do throws(StreamError) {
+            let taken = try self.messages.sendNow(bytes)
+            self.phase = .streaming(.length(declared), written: before + UInt64(taken.ofBytes))
+            return taken.nothing ? nil : taken.ofBytes
+        } catch { throw self.sendFailed(error) }
+    }
+
+    /// Waits until `writeNow` may accept bytes.
+    package func writable() async throws(HTTPExchangeError) {
+        do throws(StreamError) {
+            try await self.messages.writable(by: .distantFuture)
+        } catch { throw self.sendFailed(error) }
+    }
+
     /// Sends buffered output now, for responses that are produced slowly.
     package func flush() async throws(HTTPExchangeError) { try await self.send([]) }
 
@@ -322,11 +343,15 @@ package final class HTTPExchange {
 
     private func send(_ bytes: ArraySlice<UInt8>) async throws(HTTPExchangeError) {
         do throws(StreamError) { try await self.messages.send(bytes) } catch {
-            self.isLast = true
-            // Otherwise the stream would end normally when the responder returns.
-            self.http2?.close()
-            throw error == .deadlineExceeded ? .tooSlow : .connection(error)
+            throw self.sendFailed(error)
         }
+    }
+
+    private func sendFailed(_ error: StreamError) -> HTTPExchangeError {
+        self.isLast = true
+        // Otherwise the stream would end normally when the responder returns.
+        self.http2?.close()
+        return error == .deadlineExceeded ? .tooSlow : .connection(error)
     }
 
     // MARK: For the connection

@@ -38,9 +38,8 @@ final class HTTP2Stream: ByteStream, @unchecked Sendable {
     private static let initialWindowBytes = 65_535
     /// The window once it reads, which allows at least 200 Mbit/s at a round trip of 80 ms.
     private static let maxWindowBytes = 4 << 20
-    private static let unsentLimitBytes = 128 << 10
-    /// A blocked writer continues when this much of `unsent` is free.
-    private static let minWriteBytes = 32 << 10
+    /// The streams of a connection share 2 MiB, since their windows may never open.
+    private var unsentLimitBytes: Int { (2 << 20) / max(self.connection.streams.count, 16) }
 
     init(_ id: Int32, _ head: Result<RequestHead, HTTPRefusal>, on connection: HTTP2Connection) {
         self.id = id
@@ -114,7 +113,7 @@ final class HTTP2Stream: ByteStream, @unchecked Sendable {
         if let error = self.error { throw error }
         var total = 0
         for buffer in buffers {
-            let piece = buffer.prefix(Self.unsentLimitBytes - self.unsent.count)
+            let piece = buffer.prefix(max(0, self.unsentLimitBytes - self.unsent.count))
             self.unsent.append(UnsafeRawBufferPointer(rebasing: piece))
             total += piece.count
         }
@@ -133,7 +132,7 @@ final class HTTP2Stream: ByteStream, @unchecked Sendable {
         }
     }
 
-    private var hasSpace: Bool { self.unsent.count <= Self.unsentLimitBytes - Self.minWriteBytes }
+    private var hasSpace: Bool { self.unsent.count <= self.unsentLimitBytes / 4 * 3 }
 
     func finishWriting() {
         guard self.error == nil, !self.isResponseComplete else { return }
