@@ -51,7 +51,7 @@ package final class CacheNode: Sendable {
         func server(_ security: (any ChannelSecurity)?) -> HTTPServer {
             HTTPServer(
                 environment, settings: settings.http, security: security, responder: responder,
-                isLowOnMemory: { blocks.budget.isLowOnMemory })
+                isLowOnMemory: { blocks.isLowOnMemory })
         }
         self.plain = server(nil)
         self.secure = https.map(server)

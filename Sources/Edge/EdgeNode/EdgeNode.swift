@@ -102,7 +102,7 @@ package final class EdgeNode: Sendable {
             leases: LeaseTable(
                 access, urls: urls, capacityBytes: settings.leaseCacheBytes, registry: registry),
             metrics: EdgeMetrics(registry), meter: meter, logger: logger, settings: settings)
-        let isLowOnMemory = { @Sendable in access.blocks.budget.isLowOnMemory }
+        let isLowOnMemory = { @Sendable in access.blocks.isLowOnMemory }
         self.plain = HTTPServer(
             environment, settings: settings.http, responder: router, isLowOnMemory: isLowOnMemory)
         self.secure = https.map { security in

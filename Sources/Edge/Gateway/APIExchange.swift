@@ -302,8 +302,7 @@ package final class APIExchange {
         }
         for (position, part) in parts.enumerated() {
             reader.restrict(to: part.range)
-            var slice: ArraySlice<UInt8>?
-            do { slice = try await reader.next() } catch {
+            do { try await reader.fill() } catch {
                 guard position > 0 else { throw error }
                 return self.cut("\(error)")
             }
@@ -316,12 +315,18 @@ package final class APIExchange {
                         OutgoingResponse(status, headers: headers), length: body.lengthBytes)
                 }
                 try await self.write(part.prefix[...])
-                // `take()` releases the sent bytes before the next ones are fetched.
-                while let bytes = slice.take() {
-                    try await self.write(bytes)
-                    do { slice = try await reader.next() } catch {
-                        return self.cut("\(error)")
+                while reader.remainingBytes > 0 {
+                    do {
+                        try await reader.fill()
+                        try await self.authorization.validate()
+                    } catch { return self.cut("\(error)") }
+                    // No bytes are held during a wait, so a slow client's can be taken back.
+                    guard let count = try self.writeNow(from: reader) else {
+                        try await self.exchange.writable()
+                        continue
                     }
+                    try await self.exchange.flush()
+                    await self.moved(count)
                 }
             } catch {
                 self.cause = "\(error)"
@@ -384,6 +389,17 @@ package final class APIExchange {
             self.cause = "\(error)"
             return nil
         }
+    }
+
+    private func writeNow(from reader: ObjectReader) throws(HTTPExchangeError) -> Int? {
+        let bytes = reader.available.prefix(Self.maxWriteBytes)
+        guard !bytes.isEmpty else { return 0 }
+        self.offeredBytes += UInt64(bytes.count)
+        let count = try self.exchange.writeNow(bytes)
+        self.offeredBytes -= UInt64(bytes.count - (count ?? 0))
+        self.sentBytes += UInt64(count ?? 0)
+        reader.advance(by: count ?? 0)
+        return count
     }
 
     private func write(_ bytes: consuming ArraySlice<UInt8>) async throws(HTTPExchangeError) {

@@ -7,9 +7,11 @@
 // for reads, and `CurrentObjects` for how cached metadata stays linearizable.
 
 import Catalog
+import ChunkProtocol
 import ClusterClient
 import IORuntime
 import Primitives
+import Synchronization
 import Telemetry
 
 /// The object operations of an edge. A process has one instance, from which requests derive their
@@ -59,6 +61,14 @@ package final class ObjectAccess: ObjectStore {
         self.currentObjects = access.currentObjects
         self.chunkReader = access.chunkReader
         self.blocks = access.blocks
+    }
+
+    /// Reads frames from the store in this process.
+    package typealias LocalRead = @Sendable (ReadChunkRequest) async -> (ReadChunkResponse, [UInt8])
+
+    /// Reads this node's own copies without a call from now on.
+    package func useLocalStore(_ read: @escaping LocalRead) {
+        self.chunkReader.localRead.withLock { $0 = read }
     }
 
     /// The deadline for a call that starts now.
@@ -112,7 +122,7 @@ package struct ObjectAccessSettings: Sendable, Equatable {
     package var intakeBudgetBytes = 64 << 20
     /// How long an upload in progress waits for more of that memory.
     package var intakeTimeout: Duration = .seconds(30)
-    /// The initial size of the block cache. It shrinks by the bytes that readers hold.
+    /// The initial size of the block cache.
     package var cacheBytes = 128 << 20
     package var diskCache = DiskCacheSettings()
     /// The size of the cache for heads, inline objects and missing keys.
@@ -120,8 +130,7 @@ package struct ObjectAccessSettings: Sendable, Equatable {
     /// The maximum staleness of `ReadAge.bounded` reads, which serve signed URLs. An edge that has
     /// not heard from a group for this long stops using its cache for them.
     package var boundedAge: Duration = .seconds(5)
-    /// The memory for bytes that readers hold. Two thirds are reserved for reads of single frames,
-    /// so that a thousand slow readers can make progress concurrently.
+    /// The memory for bytes that readers hold. A quarter is reserved for tenants with few.
     package var readBudgetBytes = 96 << 20
     /// The maximum size of one request body. Amazon S3 allows 5 GiB. Here a body of any size needs
     /// constant memory, because its rows are committed as it arrives.

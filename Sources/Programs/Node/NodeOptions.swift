@@ -70,7 +70,7 @@ package struct NodeOptions: Sendable {
         self.access.headCacheBytes = total / 16
         self.edge.leaseCacheBytes = total / 32
         self.log.cachedBytes = total / 128
-        // Enough for the largest requests of two users, and for five hundred stalled downloads.
+        // Enough for the largest requests of two users, and for a dozen downloads at full speed.
         self.access.requestBudgetBytes = max(total / 8, 96 << 20)
         self.access.readBudgetBytes = max(transfers, 48 << 20)
         self.access.intakeBudgetBytes = transfers

@@ -17,7 +17,7 @@ package struct PeerLimits: Sendable {
     package static let partSizeBytes = (128 << 10) + 32
     /// Bodies up to this size may be sent eagerly. Larger ones wait for the receiver's credit.
     package static let eagerBodyBytes = 256 << 10
-    /// The same for a sealed response: one block, for which its reader has reserved memory.
+    /// The largest eager sealed response: one block, for which its reader has reserved memory.
     static let eagerSealedBytes = 8 * Self.partSizeBytes
 
     /// The maximum total size of eager bodies without a response, per connection.

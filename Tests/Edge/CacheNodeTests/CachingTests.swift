@@ -1,6 +1,7 @@
 import CacheNode
 import Formats
 import HTTPSyntax
+import IORuntime
 import Node
 import ObjectAccess
 import Primitives
@@ -52,6 +53,19 @@ import Testing
             for request in requests { #expect(try await request.read().body == content) }
             expectEqual([branch.requests("leased"), branch.requests("reused")], [1, 7])
             expectEqual(branch.missBytes, 100_000)
+        }
+    }
+
+    @Test func `a paused download gives its memory back, and then arrives intact`() throws {
+        try Branch.run { branch in
+            let content = bytes(2_000_000)
+            let request = try await branch.open("GET \(try await branch.publish("a", content).url)")
+            let budget = try #require(branch.cache.process).blocks.budget
+            try await branch.ben.wait(.seconds(2))
+            expectTrue(budget.held > 0)
+            try await branch.ben.wait(.seconds(11))
+            expectEqual(budget.held, 0)
+            expectTrue(try await request.read().body == content)
         }
     }
 

@@ -16,7 +16,7 @@ import Testing
 @Suite struct TenantIsolationTests {
     enum Row: String, CaseIterable {
         case commands, queries, searches, thumbnails, passwords, decoders, compressors
-        case uploadMemory, requestMemory, holdings, items
+        case uploadMemory, readMemory, requestMemory, holdings, items
     }
 
     private typealias Users = Neighborhood<SimulatedCluster>
@@ -51,6 +51,7 @@ import Testing
         // The simulator's frequent flushes and sweeps would be a load of their own.
         (settings.log, settings.sweep) = (MetaLogSettings(), SweepSettings())
         if row == .uploadMemory { settings.access.intakeBudgetBytes = 512 << 10 }
+        if row == .readMemory { settings.access.readBudgetBytes = 512 << 10 }
         try Testbed(settings).run { testbed in
             let edges = [SimulatedClient.edge(of: testbed[0])]
             let users = try await Users(
@@ -78,7 +79,7 @@ import Testing
         case .passwords: machine.durations.lanes[.compute] = .milliseconds(100)
         case .compressors: machine.durations.lanes[.compute] = .seconds(1)
         case .thumbnails: machine.durations.isolated = .milliseconds(500)
-        case .decoders, .uploadMemory, .requestMemory, .holdings, .items: break
+        case .decoders, .uploadMemory, .readMemory, .requestMemory, .holdings, .items: break
         }
     }
 
@@ -116,6 +117,7 @@ import Testing
                     "POST", "batch", body: padding + (["changes": [change]] as JSONValue).bytes,
                     headers: [("Content-Type", type)])
             }
+        case .readMemory: return try await Self.stalledDownloads(users)
         case .holdings: return try await users.holdings()
         case .items: return try await users.emptyFiles()
         }
@@ -133,6 +135,24 @@ import Testing
             try await users.loop.sleep(for: .seconds(2) + .milliseconds(number % 32 * 30))
             try await request.close()
         }
+    }
+
+    /// Downloads that are never read, each of other blocks, beside one that is.
+    private static func stalledDownloads(_ users: Users) async throws -> Contention {
+        let (width, step) = (24, 512 << 10)
+        try await users.greedy.put("film", bytes(width * step))
+        try await users.victim.put("a", bytes(30_000))
+        return Contention(
+            width: width,
+            greedy: { number in
+                let start = number % width * step
+                let request = try await OpenRequest(
+                    users.greedy.client, "GET content/\(users.greedy.name)/film",
+                    headers: ["Range: bytes=\(start)-\(start + step - 1)"])
+                try await users.loop.sleep(for: .seconds(2) + .milliseconds(number % width * 30))
+                try await request.close()
+            },
+            victim: { _ in try await users.victim.send("GET", "content/\(users.victim.name)/a") })
     }
 
     /// Many compressed downloads, beside one that must be compressed too. That one is too short to

@@ -67,11 +67,12 @@ struct AccessWorld: Sendable {
         try await self.put(key, BytesSource(bytes), declared)
     }
 
-    /// Reads a range of an object with a new reader.
+    /// Reads a range of an object with a new reader that uses the cache.
     func get(_ key: String, _ range: Range<UInt64>? = nil) async throws -> [UInt8] {
         let reader = try await self.access.read(
             try Self.key(key), in: try Self.bucket, on: self.loop,
             deadline: self.loop.now + .seconds(20))
+        reader.usesCache = true
         if let range { reader.restrict(to: range) }
         var bytes: [UInt8] = []
         while let part = try await reader.next() { bytes += part }

@@ -101,7 +101,7 @@ struct DiskCacheTests {
             world.node.disk.loseFile(world.node.disk.filePaths[0])
             #expect(try await world.reader(file, blocks).warm())
             #expect(try await world.read(file, blocks).allSatisfy { $0 == .disk })
-            #expect(file.fetches.count == 7 && blocks.budget.heldBytes == 0)
+            #expect(file.fetches.count == 7 && blocks.budget.held == 0)
             #expect(await blocks.purge())
             #expect(world.node.disk.filePaths.isEmpty && blocks.status.disk.usedBytes == 0)
             #expect(try await world.read(file, blocks).allSatisfy { $0 == nil })

@@ -5,6 +5,7 @@ import IORuntime
 import ObjectAccess
 import Primitives
 import SimulatedRuntime
+import Synchronization
 import Telemetry
 import Testing
 
@@ -122,8 +123,8 @@ struct FrameReadTests {
             var part = try await world.get("k", range)
             #expect(part == Array(body[Int(range.lowerBound)..<Int(range.upperBound)]))
             #expect(world.cluster.frameReads == [17..<19])
-            part = try await world.get("k", (1 << 20)..<(1 << 20) + 5)
-            #expect(part == Array(body[(1 << 20)..<(1 << 20) + 5]))
+            part = try await world.get("k", range.prefix(5))
+            #expect(part == Array(body[Int(range.lowerBound)...].prefix(5)))
             #expect(world.cluster.frameReads == [17..<19, 16..<32])
             _ = try await world.get("k", (2 << 20) - 5..<(2 << 20))
             #expect(world.cluster.frameReads.count == 2)
@@ -150,89 +151,39 @@ struct FrameReadTests {
 
     // MARK: Memory
 
-    /// A budget of three blocks: one whole block, and 32 single frames.
-    private static let tight = settings { $0.readBudgetBytes = 3 << 20 }
-
-    @Test func `stalled readers stay within the budget and don't block others`()
-        throws
-    {
-        let world = try AccessWorld(Self.tight)
-        let body = someBytes(2 << 20)
-        world.run {
-            _ = try await world.put("k", body)
-            var stalled: [ObjectReader] = []
-            for number in 0..<33 {
-                let reader = try await Self.reader(world)
-                let part = try #require(try await reader.next())
-                #expect(part.count == (number == 0 ? 1 << 20 : Self.frame))
-                stalled.append(reader)
-            }
-            #expect(world.access.blocks.budget.heldBytes == 3 << 20)
-            // One more reader has to wait, and times out.
-            let late = try await Self.reader(world)
-            let began = world.loop.now
-            await #expect(throws: AccessError.self) { _ = try await late.next() }
-            #expect(world.loop.now - began == world.client.settings.callTimeout)
-            #expect(world.access.counters.reads.readsStarved.value == 1)
-            // When a reader is released, the next in the queue is served.
-            async let waiting = Self.reader(world).next()?.count
-            try await world.loop.sleep(for: .seconds(1))
-            stalled.removeLast()
-            #expect(try await waiting == Self.frame)
-            // The earlier readers can finish, one frame at a time.
-            var bytes: [UInt8] = []
-            let reader = stalled[5]
-            while let part = try await reader.next() { bytes += part }
-            let isSame = bytes == Array(body[Self.frame...])
-            #expect(isSame)
-            stalled = []
-            #expect(world.access.blocks.budget.heldBytes == 0)
-        }
-    }
-
-    @Test func `a cancelled reader leaves the queue for memory`() throws {
-        let world = try AccessWorld(Self.tight)
+    @Test func `an ordinary read leaves nothing in memory`() throws {
+        let world = try AccessWorld(Self.settings())
         world.run {
             _ = try await world.put("k", someBytes(2 << 20))
-            var stalled: [ObjectReader] = []
-            for _ in 0..<33 {
+            for _ in 0..<2 {
                 let reader = try await Self.reader(world)
-                _ = try await reader.next()
-                stalled.append(reader)
+                while try await reader.next() != nil {}
             }
-            try await withThrowingTaskGroup(of: Void.self) { group in
-                group.addTask {
-                    let reader = try await Self.reader(world)
-                    await #expect(throws: AccessError.self) { _ = try await reader.next() }
-                }
-                try await world.loop.sleep(for: .milliseconds(100))
-                let began = world.loop.now
-                group.cancelAll()
-                try await group.waitForAll()
-                #expect(world.loop.now - began < .milliseconds(10))
-            }
-            stalled = []
-            #expect(world.access.blocks.budget.heldBytes == 0)
+            #expect(world.cluster.frameReads.count == 4)
+            #expect(world.access.blocks.memoryBytes == 0 && world.access.blocks.budget.held == 0)
         }
     }
 
-    @Test func `the cache shrinks by what readers hold`() throws {
-        let world = try AccessWorld(
-            Self.settings {
-                $0.cacheBytes = 2 << 20
-                $0.readBudgetBytes = 6 << 20
-            })
+    @Test(arguments: [0, 100])
+    func `a local copy is read without a call, and another if it is missing or hangs`(
+        seconds: Int
+    ) throws {
+        let world = try AccessWorld()
+        let body = someBytes(24 * AccessWorld.chunkBytes)
+        let reads = Atomic(0)
+        world.access.useLocalStore { _ in
+            reads.add(1, ordering: .relaxed)
+            await world.loop.spawn { try? await world.loop.sleep(for: .seconds(seconds)) }
+                .finished()
+            return (.missing, [])
+        }
         world.run {
-            _ = try await world.put("k", someBytes(1 << 20))
-            _ = try await world.put("other", someBytes(1 << 20, seed: 2))
-            _ = try await world.get("k")
-            let reads = world.cluster.chunkReads.count
-            let reader = try await Self.reader(world, "other")
-            _ = try await reader.next()
-            #expect(world.cluster.chunkReads.count == reads + 1)
-            // The cache has no space left next to the block that the reader holds.
-            _ = try await world.get("k")
-            #expect(world.cluster.chunkReads.count == reads + 2)
+            _ = try await world.put("k", body)
+            let began = world.loop.now
+            let isSame = try await world.get("k") == body
+            let count = reads.load(ordering: .relaxed)
+            #expect(isSame && world.loop.now - began < .seconds(20))
+            #expect(count > 0 && !world.cluster.chunkReads.contains(NodeID(1)))
         }
     }
 

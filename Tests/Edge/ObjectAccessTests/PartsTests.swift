@@ -1,73 +1,10 @@
-import CachePolicy
 import Catalog
 import ChunkProtocol
 import Cryptography
-import IORuntime
 import ObjectAccess
 import Primitives
 import SimulatedRuntime
-import Synchronization
-import Telemetry
 import Testing
-
-struct BlockCacheTests {
-    private let key = BlockKey(chunk: ChunkName(high: 1, low: 2), block: 0)
-
-    private func cache() -> BlockCache {
-        BlockCache(capacityBytes: 1 << 20, counters: ReadCounters(MetricsRegistry()))
-    }
-
-    @Test func `all waiters for an unreadable block fail together`() {
-        let simulator = Simulator(seed: 1)
-        let cache = self.cache()
-        let key = self.key
-        let seen = Mutex((fetches: 0, errors: 0))
-        for number in 0..<50 {
-            simulator.spawn("\(number)") {
-                do {
-                    _ = try await cache.block(key) {
-                        seen.withLock { $0.fetches += 1 }
-                        do { try await simulator.loop.sleep(for: .seconds(10)) } catch {}
-                        throw AccessError.unreadable("no copy")
-                    }
-                } catch { seen.withLock { $0.errors += 1 } }
-            }
-        }
-        #expect(simulator.run(for: .seconds(11)).ending == .finished)
-        seen.withLock { #expect($0.fetches == 1 && $0.errors == 50) }
-    }
-
-    @Test func `a waiter takes over a cancelled fetch`() {
-        let simulator = Simulator(seed: 2)
-        let cache = self.cache()
-        let key = self.key
-        let read = Mutex<[UInt8]>([])
-        simulator.spawn("scenario") {
-            let first = simulator.loop.spawn {
-                do {
-                    _ = try await cache.block(key) {
-                        do { try await simulator.loop.sleep(for: .seconds(10)) } catch {}
-                        throw AccessError.unavailable("given up")
-                    }
-                    Issue.record("a fetch that failed gave a block")
-                } catch { #expect(error as? AccessError == .unavailable("given up")) }
-            }
-            do { try await simulator.loop.sleep(for: .seconds(1)) } catch {}
-            simulator.spawn("second") {
-                do {
-                    let block = try await cache.block(key) {
-                        CachedBlock([7], sealed: nil, from: nil)
-                    }
-                    read.withLock { $0 = block.plain }
-                } catch { Issue.record(error) }
-            }
-            do { try await simulator.loop.sleep(for: .seconds(1)) } catch {}
-            first.cancel()
-        }
-        #expect(simulator.run(for: .seconds(5)).ending == .finished)
-        #expect(read.withLock { $0 } == [7])
-    }
-}
 
 struct SealedChunkTests {
     private let name = ChunkName(high: 3, low: 4)

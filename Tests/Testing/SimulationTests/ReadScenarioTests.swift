@@ -113,7 +113,7 @@ struct ReadScenarioTests {
                         _ = try await reader.next()
                         stalled.append(reader)
                     }
-                    let heldBytes = access.blocks.budget.heldBytes
+                    let heldBytes = access.blocks.budget.held
                     let reader = try await access.read(
                         key, in: bucket, on: loop, deadline: loop.now + .seconds(20))
                     var found: [UInt8] = []
@@ -124,9 +124,8 @@ struct ReadScenarioTests {
                     return .success(heldBytes)
                 } catch { return .failure(AccessError(of: error)) }
             }
-            #expect(try #require(heldBytes).get() <= 96 << 20)
-            #expect(access.blocks.budget.heldBytes == 0)
-            #expect(access.counters.reads.partsThrottled.value > 900)
+            #expect(try #require(heldBytes).get() <= 2 << 20)
+            #expect(access.blocks.budget.held == 0)
         }
     }
 }

@@ -99,6 +99,7 @@ package final class ReadyResponse: Sendable {
         var use = use
         if !self.mayStore { use.source = .uncacheable }
         reader.mayStore = self.mayStore
+        reader.usesCache = true
         var headers = exchange.makeHeaders()
         let age = self.hasLifetime ? use.age : min(use.age, use.staleness)
         headers.add("Age", number: max(0, age.components.seconds))

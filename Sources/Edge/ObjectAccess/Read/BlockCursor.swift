@@ -26,9 +26,12 @@ struct BlockCursor: Sendable {
             return start / frameBytes..<(start + wanted.count + frameBytes - 1) / frameBytes
         }
 
-        /// Returns the distance of an offset in the object from the start of its frame.
-        func offsetInFrame(of position: UInt64) -> Int {
-            Int(position - self.range.lowerBound) % SealedLayout.frameBytes
+        var allFrames: Range<Int> { self.frames(covering: self.range) }
+
+        /// Returns the range of the object that some of the block's frames hold.
+        func bytes(of frames: Range<Int>) -> Range<UInt64> {
+            let start = self.chunkStart + UInt64(frames.lowerBound * SealedLayout.frameBytes)
+            return (start..<self.range.upperBound).prefix(frames.count * SealedLayout.frameBytes)
         }
 
         /// Returns a request for frames of the chunk, or `nil` if it lacks one. This may derive a

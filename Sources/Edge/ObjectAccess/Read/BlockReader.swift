@@ -18,10 +18,10 @@ package final class BlockReader: Sendable {
     }
 
     private static let maxLabels = 1 << 15
-    /// How long a prefetched block that must not be stored waits for its reader.
-    private static let unstoredLifetime = Duration.seconds(5)
 
-    package let budget: ReadBudget
+    /// The memory for what readers have fetched but not yet sent.
+    package let budget: FairBudget
+    private let lowMemoryBytes: Int
     let environment: any Environment
     let counters: ReadCounters
     let memory: BlockCache
@@ -37,53 +37,22 @@ package final class BlockReader: Sendable {
         self.environment = environment
         self.timeout = timeout
         self.counters = ReadCounters(registry)
-        self.memory = BlockCache(capacityBytes: settings.cacheBytes, counters: self.counters)
-        self.budget = ReadBudget(
-            totalBytes: settings.readBudgetBytes, cache: self.memory, counters: self.counters)
+        let quarter = settings.readBudgetBytes / 4
+        self.budget = FairBudget(.readMemory, capacity: 3 * quarter, reserve: quarter)
+        self.lowMemoryBytes = 2 * quarter
+        self.memory = BlockCache(capacityBytes: settings.cacheBytes, budget: self.budget)
         self.disk = DiskCache(
             settings.diskCache, environment: environment, registry: registry, logger: logger)
     }
 
     var deadline: Instant { self.environment.now + self.timeout }
 
+    /// Whether readers hold so much that slow clients must give their buffers back.
+    package var isLowOnMemory: Bool { self.budget.held > self.lowMemoryBytes }
+
     // MARK: For `ObjectReader`
 
-    /// Returns a block, and leaves it in memory. Concurrent calls share one read.
-    func block(
-        _ location: BlockCursor.Location, from source: any ChunkSource, on loop: any EventLoop
-    ) async throws -> CachedBlock {
-        try await self.memory.block(location.key) {
-            try await self.load(location, from: source, on: loop)
-        }
-    }
-
-    /// Brings a block into memory. If it must not be stored, this returns only once it has removed
-    /// the block again, which cancellation hastens.
-    ///
-    /// - Parameter reservation: It accounts for the block until the cache does.
-    func prefetch(
-        _ location: BlockCursor.Location, from source: any ChunkSource, mayStore: Bool,
-        _ reservation: ReadReservation, on loop: any EventLoop
-    ) async {
-        await self.memory.prefetch(location.key) {
-            defer { reservation.release() }
-            return try await self.load(location, from: source, on: loop)
-        }
-        reservation.release()
-        guard !mayStore else { return }
-        do { try await loop.sleep(for: Self.unstoredLifetime) } catch {}
-        self.memory.remove(location.key)
-    }
-
-    private func load(
-        _ location: BlockCursor.Location, from source: any ChunkSource, on loop: any EventLoop
-    ) async throws -> CachedBlock {
-        let request = try location.request(covering: location.range)
-        let (frames, tier) = try await self.frames(request, from: source, on: loop)
-        return self.makeBlock(frames, from: tier)
-    }
-
-    private func makeBlock(_ frames: VerifiedFrames, from tier: CacheTier?) -> CachedBlock {
+    func makeBlock(_ frames: VerifiedFrames, from tier: CacheTier?) -> CachedBlock {
         let mayReachDisk = self.disk != nil && tier == nil
         return CachedBlock(frames.plain, sealed: mayReachDisk ? frames.sealed : nil, from: tier)
     }
@@ -119,6 +88,9 @@ package final class BlockReader: Sendable {
         _ location: BlockCursor.Location, from source: any ChunkSource, on loop: any EventLoop
     ) async throws -> Bool {
         guard let disk = self.disk, disk.isWritable else { return false }
+        guard let ticket = await self.budget.take(location.range.count, on: loop, by: self.deadline)
+        else { throw OverloadError(.readMemory) }
+        defer { self.budget.release(ticket) }
         var sealed = self.memory.cachedBlock(location.key)?.sealed
         if sealed == nil {
             let request = try location.request(covering: location.range)
@@ -179,7 +151,7 @@ package final class BlockReader: Sendable {
 
     // MARK: For operators
 
-    /// The memory that the cache and its readers use.
+    /// The memory that the cache uses.
     package var memoryBytes: Int { self.memory.usedBytes }
 
     /// Sets the limit on `memoryBytes`, and evicts what exceeds it.

@@ -1,6 +1,6 @@
 import Synchronization
 
-/// A block in the memory tier.
+/// A block in the memory tier, or the frames of a `BlockLoad`.
 package final class CachedBlock: Sendable {
     package let plain: [UInt8]
     /// The encrypted form, which is kept until a second request admits the block to the disk.

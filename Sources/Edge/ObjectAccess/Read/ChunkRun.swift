@@ -64,7 +64,7 @@ package struct ChunkRun: WireMessage, Equatable {
         guard let first = cursor.location(at: self.start), first.range == self.range else {
             return nil
         }
-        return first.request(first.frames(covering: first.range))
+        return first.request(first.allFrames)
     }
 
     func key(ofChunk index: Int) -> SymmetricKey {

@@ -8,30 +8,38 @@ import Telemetry
 /// Reads a byte range of one version sequentially. The caller pulls one part at a time, and each
 /// part is authenticated before it is returned.
 ///
-/// A part is at most one block. Blocks that the range covers in full go through the cache, and the
-/// following ones are prefetched. From a partly covered block only the needed frames are read,
-/// unless the cache has or wants the whole block. A part counts against `ReadBudget` until the next
-/// one is requested. If the budget can't fit a block, the reader continues one frame at a time.
+/// A part is at most one block. It belongs to the cache or to a `BlockLoad`, and the reader refers
+/// to it weakly. So it can be taken from a slow client, and is then fetched again.
 package final class ObjectReader {
     /// The number of blocks that `warm` fetches at a time, enough for 400 Mbit/s at 80 ms.
     private static let warmWindow = 4
+    /// The largest read-ahead windows in blocks. Stores are nearer than a cache node's edge.
+    private static let maxWindow = (cached: 8, streamed: 3)
 
     package let head: ObjectHead
     package let content: ReadableContent
     /// Whether caches may keep what is read.
     package var mayStore = true
+    /// Whether the content is likely to be read here again. Otherwise it bypasses the block cache.
+    package var usesCache: Bool
     /// The tier that served the last part, or `nil` if it had to be fetched. It is `.memory` before
     /// the first part, and for inline content.
     package private(set) var tier: CacheTier? = .memory
     let blocks: BlockReader
     private let loop: any EventLoop
-    /// The range to read and its unread remainder, as offsets in the object.
-    private var range: Range<UInt64>
+    /// The unread remainder of the range, as offsets in the object.
     private var rest: Range<UInt64>
     /// The cursor over the current run of chunks, or `nil` before the first run is loaded.
     private var cursor: BlockCursor?
-    /// The memory reserved for the part that was returned last.
-    private var reservation: ReadReservation?
+    /// The current part, and where it is from.
+    private weak var block: CachedBlock?
+    private var part: (range: Range<UInt64>, fetch: BlockFetch)?
+    /// The offset up to which parts have been counted as hits or misses.
+    private var countedEnd: UInt64 = 0
+    private let id: UInt64
+    private let held = HeldLoads()
+    /// The load whose bytes the caller of `next` has.
+    private var lent: BlockLoad?
     private var ahead: ReadAhead
 
     package init(
@@ -41,17 +49,20 @@ package final class ObjectReader {
         self.content = content
         self.blocks = blocks
         self.loop = loop
-        self.range = 0..<head.size
-        self.rest = self.range
-        self.ahead = ReadAhead(
-            blocks: blocks.memory.blocksAhead, maxBlocks: blocks.memory.maxBlocksAhead)
+        self.id = blocks.budget.newTicket()
+        self.usesCache = blocks.disk != nil
+        self.rest = 0..<head.size
+        self.ahead = ReadAhead(self.rest, of: head.size)
     }
 
     /// Restricts the reader to a byte range, clamped to the object. It may be called before or
     /// between calls to `next`, and replaces any earlier range.
     package func restrict(to range: Range<UInt64>) {
-        self.range = range.clamped(to: 0..<self.head.size)
-        self.rest = self.range
+        self.rest = range.clamped(to: 0..<self.head.size)
+        self.ahead = ReadAhead(self.rest, of: self.head.size)
+        (self.part, self.countedEnd) = (nil, 0)
+        // The current part may also hold the new range.
+        self.held.keep(Array(self.held.take().prefix(1)), of: self.blocks, on: self.loop)
     }
 
     package var remainingBytes: UInt64 { UInt64(self.rest.count) }
@@ -61,33 +72,78 @@ package final class ObjectReader {
     /// - Throws: `.unreadable` if no copy of a chunk can be read or the version was deleted;
     ///   `OverloadError` if no memory becomes available in time.
     package func next() async throws -> ArraySlice<UInt8>? {
-        self.reservation = nil
-        self.ahead.asked(at: self.loop.now)
-        guard !self.rest.isEmpty else { return nil }
-        let part: ArraySlice<UInt8>
-        switch self.content {
-        case .inline(let bytes):
-            guard self.rest.upperBound <= UInt64(bytes.count) else {
-                throw AccessError.broken(
-                    "version \(self.head.version) is shorter than its recorded size")
-            }
-            part = bytes[Int(self.rest.lowerBound)..<Int(self.rest.upperBound)]
-        case .chunks(let source):
-            let location = try await self.location(at: self.rest.lowerBound, in: source)
-            part = try await self.part(of: location, source)
-            self.blocks.counters.count(part.count, from: self.tier)
+        self.lent = nil
+        guard !self.rest.isEmpty else {
+            self.held.take()
+            return nil
         }
-        self.rest = self.rest.lowerBound + UInt64(part.count)..<self.rest.upperBound
-        self.blocks.counters.bytesRead.add(UInt64(part.count))
-        self.ahead.handedOut(at: self.loop.now)
-        return part
+        var bytes = try await self.fill()
+        if let (range, fetch) = self.part {
+            // The caller may keep the bytes for long, and a slice retains its whole block.
+            let frames = fetch.location.frames(covering: range)
+            let load = self.blocks.memory.load(frames, of: fetch.location)
+            if !self.blocks.isLowOnMemory, load.hasStarted || fetch.cachedBlock != nil,
+                fetch.startNow(load)
+            {
+                self.lent = load
+            } else {
+                bytes = bytes.prefix(SealedLayout.frameBytes).withUnsafeBytes { Array($0) }[...]
+            }
+        }
+        self.advance(by: bytes.count)
+        return bytes
+    }
+
+    /// The next bytes if they are in memory, or else none. Don't keep them across a suspension.
+    package var available: ArraySlice<UInt8> {
+        if case .inline(let bytes) = self.content {
+            return bytes.dropFirst(Int(self.rest.lowerBound)).prefix(self.rest.count)
+        }
+        guard let range = self.part?.range, let block = self.block else { return [] }
+        return block.plain.dropFirst(Int(self.rest.lowerBound - range.lowerBound))
+            .prefix(self.rest.count)
+    }
+
+    /// Consumes bytes of `available`.
+    package func advance(by count: Int) {
+        self.rest = self.rest.dropFirst(count)
+        self.blocks.counters.bytesRead.add(UInt64(count))
+    }
+
+    /// Waits until bytes are `available`, unless the range has ended, and returns them.
+    ///
+    /// - Throws: The errors of `next`.
+    @discardableResult
+    package func fill() async throws -> ArraySlice<UInt8> {
+        if case let bytes = self.available, !bytes.isEmpty || self.rest.isEmpty { return bytes }
+        guard case .chunks(let source) = self.content else {
+            throw AccessError.broken(
+                "version \(self.head.version) is shorter than its recorded size")
+        }
+        let (position, began) = (self.rest.lowerBound, self.loop.now)
+        self.ahead.asked(at: began, isRepeat: self.part?.range.contains(position) == true)
+        let fetch = self.fetch(try await self.location(at: position, in: source), source)
+        var loads = self.held.take().filter { $0.end > position }
+        let (block, range) = try await self.load(fetch, &loads)
+        guard block.plain.count == range.count else {
+            throw AccessError.broken(
+                "chunk \(fetch.location.key.chunk) differs in size from its manifest")
+        }
+        let (wanted, wait) = (self.rest.clamped(to: range), self.loop.now - began)
+        if position >= self.countedEnd { await self.noteRequest(for: wanted, of: block, fetch) }
+        self.ahead.arrived(
+            wanted.count, after: wait, at: self.loop.now,
+            maxBlocks: self.usesCache ? Self.maxWindow.cached : Self.maxWindow.streamed)
+        self.held.keep(loads, of: self.blocks, on: self.loop)
+        (self.block, self.part) = (block, (range, fetch))
+        return withExtendedLifetime(block) { self.available }
     }
 
     /// Puts the blocks of the rest of the range on the disk tier, instead of returning them.
     ///
     /// - Returns: `false` if there is no disk tier, if it fails or is smaller than the range, or if
     ///   the content must not be stored.
-    /// - Throws: The errors of `next`, or `OverloadError` if readers hold too much memory.
+    /// - Throws: The errors of `next`.
     @discardableResult
     package func warm() async throws -> Bool {
         guard self.mayStore, let disk = self.blocks.disk, self.rest.count <= disk.capacityBytes
@@ -98,23 +154,15 @@ package final class ObjectReader {
             defer { group.cancelAll() }
             var running = 0
             while !self.rest.isEmpty || running > 0 {
-                if !self.rest.isEmpty, running < Self.warmWindow,
-                    let reservation = blocks.budget.tryAcquire(BlockCache.blockBytes)
-                {
+                if !self.rest.isEmpty, running < Self.warmWindow {
                     let next = try await self.location(at: self.rest.lowerBound, in: source)
                     let end = self.rest.upperBound
                     self.rest = min(next.range.upperBound, end)..<end
                     running += 1
-                    group.addTask {
-                        defer { reservation.release() }
-                        return try await blocks.warm(next, from: source, on: loop)
-                    }
+                    group.addTask { try await blocks.warm(next, from: source, on: loop) }
                     continue
                 }
-                guard let isStored = try await group.next() else {
-                    throw OverloadError(.readMemory)
-                }
-                guard isStored else { return false }
+                guard try await group.next() == true else { return false }
                 running -= 1
             }
             return true
@@ -138,120 +186,85 @@ package final class ObjectReader {
 
     // MARK: Parts
 
-    private func part(
-        of location: BlockCursor.Location, _ source: any ChunkSource
-    ) async throws -> ArraySlice<UInt8> {
-        let wanted = self.rest.clamped(to: location.range)
-        // False if the start of the block was already sent, and would be fetched again.
-        let isCovered = wanted == location.range
-        if isCovered || self.blocks.memory.shouldFetchWhole(location.key) {
-            if let reservation = self.blocks.budget.tryAcquire(location.range.count) {
-                self.reservation = reservation
-                if isCovered { self.prefetch(after: location, source) }
-                let block = try await self.block(location, source)
-                return try await self.cut(wanted, from: block, location)
+    private func fetch(_ location: BlockCursor.Location, _ source: any ChunkSource) -> BlockFetch {
+        BlockFetch(
+            location: location, source: source, isCaching: self.usesCache && self.mayStore,
+            reader: self.id, blocks: self.blocks, loop: self.loop)
+    }
+
+    /// Returns the next part and its range. A cache hit needs no read memory.
+    private func load(
+        _ fetch: BlockFetch, _ loads: inout HeldLoads.Loads
+    ) async throws -> (CachedBlock, Range<UInt64>) {
+        while true {
+            if let block = self.cachedBlock(fetch, &loads) {
+                self.prefetch(after: fetch, into: &loads)
+                return (block, fetch.location.range)
             }
-        } else if let reservation = self.blocks.budget.tryAcquire(
-            location.frames(covering: wanted).count * SealedLayout.frameBytes)
-        {
-            self.reservation = reservation
-            return try await self.frames(of: wanted, location, source)
-        }
-        return try await self.throttledPart(wanted, location, source)
-    }
-
-    /// Reads only the next frame, because the read budget is low.
-    private func throttledPart(
-        _ wanted: Range<UInt64>, _ location: BlockCursor.Location, _ source: any ChunkSource
-    ) async throws -> ArraySlice<UInt8> {
-        self.blocks.counters.partsThrottled.add()
-        guard
-            let reservation = await self.blocks.budget.acquireFrame(
-                by: self.blocks.deadline, on: self.loop)
-        else { throw OverloadError(.readMemory) }
-        self.reservation = reservation
-        let restOfFrame = SealedLayout.frameBytes - location.offsetInFrame(of: wanted.lowerBound)
-        let part = wanted.prefix(restOfFrame)
-        guard let block = self.blocks.memory.cachedBlock(location.key) else {
-            return try await self.frames(of: part, location, source)
-        }
-        // Copy, because a slice would retain the whole block.
-        return Array(try await self.cut(part, from: block, location))[...]
-    }
-
-    /// Returns a range of a block, and decides which tiers keep the block.
-    private func cut(
-        _ wanted: Range<UInt64>, from block: CachedBlock, _ location: BlockCursor.Location
-    ) async throws -> ArraySlice<UInt8> {
-        guard block.plain.count == location.range.count else {
-            throw AccessError.broken(
-                "chunk \(location.key.chunk) differs in size from its manifest")
-        }
-        self.tier = block.noteRead()
-        if !self.mayStore { self.blocks.memory.remove(location.key) }
-        if self.noteRequest(for: wanted, location) {
-            await self.blocks.admit(block, location.key, on: self.loop)
-        }
-        let start = Int(wanted.lowerBound - location.range.lowerBound)
-        return block.plain[start..<start + wanted.count]
-    }
-
-    /// Reads only the frames that cover the range, bypassing the memory tier.
-    private func frames(
-        of wanted: Range<UInt64>, _ location: BlockCursor.Location, _ source: any ChunkSource
-    ) async throws -> ArraySlice<UInt8> {
-        let request = try location.request(covering: wanted)
-        let (frames, tier) = try await self.blocks.frames(request, from: source, on: self.loop)
-        self.tier = tier
-        _ = self.noteRequest(for: wanted, location)
-        let offset = location.offsetInFrame(of: wanted.lowerBound)
-        return frames.plain[offset..<offset + wanted.count]
-    }
-
-    /// Returns whether the disk tier wants the block.
-    private func noteRequest(for wanted: Range<UInt64>, _ location: BlockCursor.Location) -> Bool {
-        guard self.mayStore, let disk = self.blocks.disk else { return false }
-        let frame = location.frames(covering: wanted).lowerBound
-        return disk.noteRequest(for: location.key, frame: frame, sizeBytes: wanted.count)
-    }
-
-    /// Returns a block. Cancelling the caller's task also cancels the prefetches, because the
-    /// caller may be waiting for one of them.
-    private func block(
-        _ location: BlockCursor.Location, _ source: any ChunkSource
-    ) async throws -> CachedBlock {
-        let (blocks, loop) = (self.blocks, self.loop)
-        if let block = blocks.memory.cachedBlock(location.key) { return block }
-        let ahead = self.ahead.tasks
-        let began = loop.now
-        defer { self.ahead.waited(loop.now - began, for: location.range) }
-        return try await withTaskCancellationHandler {
-            try await blocks.block(location, from: source, on: loop)
-        } onCancel: {
-            for task in ahead { task.cancel() }
-        }
-    }
-
-    /// Starts prefetching the next blocks of the range, as far as the window and the budget allow.
-    private func prefetch(after location: BlockCursor.Location, _ source: any ChunkSource) {
-        guard var cursor = self.cursor else { return }
-        let (blocks, loop, mayStore) = (self.blocks, self.loop, self.mayStore)
-        var end = location.range.upperBound
-        for _ in 0..<self.ahead.window {
-            guard end < self.range.upperBound, let next = cursor.location(at: end),
-                next.range.upperBound <= self.range.upperBound
-            else { return }
-            end = next.range.upperBound
-            guard self.ahead.isNew(next.range), blocks.memory.cachedBlock(next.key) == nil else {
-                continue
+            let load = self.plan(fetch)
+            let (range, isJoining) = (fetch.location.bytes(of: load.key.frames), load.hasStarted)
+            if !loads.contains(where: { $0.load === load }) {
+                if isJoining { self.blocks.counters.blocksCoalesced.add() }
+                // Readers that waited for memory while they held some could deadlock.
+                loads = [(range.upperBound, load)] + (fetch.startNow(load) ? loads : [])
             }
-            guard let reservation = blocks.budget.tryAcquire(next.range.count) else { return }
-            self.ahead.start(next.range) {
-                loop.spawn(for: .current.detached) {
-                    await blocks.prefetch(
-                        next, from: source, mayStore: mayStore, reservation, on: loop)
+            if load.hasStarted { self.prefetch(after: fetch, into: &loads) }
+            do { return (try await fetch.block(of: load), range) } catch {
+                // Another reader's loss of access says nothing about this one's.
+                guard error as? AccessError == .forbidden, load.starter != fetch.reader else {
+                    throw error
                 }
             }
         }
+    }
+
+    /// Also shares the block's load if it still has one, which protects it from eviction for free.
+    private func cachedBlock(_ fetch: BlockFetch, _ loads: inout HeldLoads.Loads) -> CachedBlock? {
+        guard let block = fetch.cachedBlock else { return nil }
+        let load = self.blocks.memory.load(fetch.location.allFrames, of: fetch.location)
+        if load.hasStarted { loads.append((fetch.location.range.upperBound, load)) }
+        return block
+    }
+
+    /// Returns a load for the first unread bytes in a block.
+    private func plan(_ fetch: BlockFetch) -> BlockLoad {
+        let (location, hasStalled) = (fetch.location, self.ahead.hasStalled)
+        var wanted = self.rest.clamped(to: location.range)
+        // The cache keeps a whole block for a slow client.
+        if !(fetch.isCaching && hasStalled && wanted == location.range) {
+            wanted = wanted.prefix(self.ahead.stepBytes)
+        }
+        return self.blocks.memory.load(
+            location.frames(covering: wanted), of: location,
+            mayWiden: fetch.isCaching && !hasStalled)
+    }
+
+    /// Starts loading the next blocks of the range, as far as the window and the budget allow.
+    private func prefetch(after current: BlockFetch, into loads: inout HeldLoads.Loads) {
+        var (cursor, end) = (self.cursor, current.location.range.upperBound)
+        for _ in 0..<self.ahead.window {
+            guard end < self.rest.upperBound, let next = cursor?.location(at: end) else { return }
+            end = next.range.upperBound
+            let fetch = self.fetch(next, current.source)
+            guard !loads.contains(where: { $0.load.key.block == next.key }),
+                self.cachedBlock(fetch, &loads) == nil
+            else { continue }
+            let load = self.plan(fetch)
+            guard fetch.startNow(load) else { return }
+            loads.append((end, load))
+        }
+    }
+
+    /// Counts a part as a hit or a miss, and offers its block to the disk tier.
+    private func noteRequest(
+        for wanted: Range<UInt64>, of block: CachedBlock, _ fetch: BlockFetch
+    ) async {
+        (self.tier, self.countedEnd) = (block.noteRead(), wanted.upperBound)
+        self.blocks.counters.count(wanted.count, from: self.tier)
+        let (key, frame) = (fetch.location.key, fetch.location.frames(covering: wanted).lowerBound)
+        guard self.mayStore,
+            self.blocks.disk?.noteRequest(for: key, frame: frame, sizeBytes: wanted.count) == true
+        else { return }
+        await self.blocks.admit(block, key, on: self.loop)
     }
 }

@@ -1,66 +1,63 @@
 import IORuntime
 import Primitives
 
-/// Sizes a reader's read-ahead window.
+/// Decides how much a reader fetches at once, and how far ahead.
 ///
-/// The window grows while the reader has to wait for prefetched blocks. It closes while the client
-/// is too slow to benefit, because the blocks of a thousand slow downloads would evict each other
-/// before they are sent.
-struct ReadAhead: ~Copyable {
+/// Neither exceeds what the client has read in sequence, so a client that leaves or stalls wastes
+/// about as much as it has read. Within that, the window grows while the reader has to wait.
+struct ReadAhead {
     /// A client that takes this long per part gains nothing from prefetching.
     static let slowPart = Duration.milliseconds(250)
     /// A wait this long means that the block should have been prefetched earlier.
-    static let starvation = Duration.milliseconds(1)
+    private static let starvation = Duration.milliseconds(1)
     /// A wait this long means that the connection is full, so more requests would only risk
     /// timeouts.
-    static let congestion = Duration.seconds(2)
+    private static let congestion = Duration.seconds(2)
+    private static let initialBlocks = 2
+    private static let seekStepBytes = 256 << 10
+    /// An aligned range up to this size is taken for the last part of a parallel download.
+    private static let maxPartBytes = 16 << 20
 
-    private let initialBlocks: Int
-    private let maxBlocks: Int
-    private var blocks: Int
+    /// Whether the client was so slow that fetched bytes were dropped.
+    private(set) var hasStalled = false
+    private var sequentialBytes: Int
+    private var blocks = Self.initialBlocks
     private var isSlow = false
-    private var handedOutAt: Instant?
-    /// The end offset of the last prefetched block.
-    private var end: UInt64 = 0
-    private(set) var tasks: [SpawnedTask] = []
+    private var last: (arrival: Instant, sizeBytes: Int)?
 
-    init(blocks: Int, maxBlocks: Int) {
-        self.initialBlocks = blocks
-        self.blocks = blocks
-        self.maxBlocks = maxBlocks
+    /// A player that seeks asks for the rest of the file, and may read little of it. Other clients
+    /// want what they ask for.
+    init(_ range: Range<UInt64>, of sizeBytes: UInt64) {
+        let isPart =
+            range.lowerBound.isMultiple(of: UInt64(BlockCache.blockBytes))
+            && range.count <= Self.maxPartBytes
+        let isSeek = range.lowerBound > 0 && range.upperBound == sizeBytes && !isPart
+        self.sequentialBytes = isSeek ? 0 : Self.initialBlocks * BlockCache.blockBytes
     }
 
-    deinit { for task in self.tasks { task.cancel() } }
+    /// How many bytes to fetch at once. The reader rounds that up to a frame.
+    var stepBytes: Int { max(self.sequentialBytes, self.hasStalled ? 1 : Self.seekStepBytes) }
 
     /// The number of blocks that may be prefetched now.
-    var window: Int { self.isSlow ? 0 : self.blocks }
-
-    /// Records a request for the next part, which means that the previous one was sent.
-    mutating func asked(at now: Instant) {
-        guard let before = self.handedOutAt else { return }
-        self.isSlow = now - before >= Self.slowPart
-        if self.isSlow { self.blocks = min(self.blocks, self.initialBlocks) }
+    var window: Int {
+        self.isSlow ? 0 : min(self.blocks, self.sequentialBytes / BlockCache.blockBytes)
     }
 
-    mutating func handedOut(at now: Instant) { self.handedOutAt = now }
+    /// Records that the reader needs more bytes, or those of the last part again.
+    mutating func asked(at now: Instant, isRepeat: Bool) {
+        guard let last = self.last else { return }
+        self.isSlow = now - last.arrival >= Self.slowPart
+        guard self.isSlow else { return self.sequentialBytes += last.sizeBytes }
+        self.blocks = min(self.blocks, Self.initialBlocks)
+        if isRepeat { (self.sequentialBytes, self.hasStalled) = (0, true) }
+    }
 
-    /// Records how long the reader waited for a block.
-    mutating func waited(_ span: Duration, for range: Range<UInt64>) {
-        let wasPrefetched = range.upperBound <= self.end
-        if span >= Self.congestion {
+    mutating func arrived(_ sizeBytes: Int, after wait: Duration, at now: Instant, maxBlocks: Int) {
+        if wait >= Self.congestion {
             self.blocks /= 2
-        } else if wasPrefetched || self.blocks < self.initialBlocks, span >= Self.starvation {
-            self.blocks = min(self.blocks + 1, self.maxBlocks)
+        } else if self.last != nil, wait >= Self.starvation {
+            self.blocks = min(self.blocks + 1, maxBlocks)
         }
-    }
-
-    /// Returns whether the block has not been prefetched yet.
-    func isNew(_ range: Range<UInt64>) -> Bool { range.lowerBound >= self.end }
-
-    mutating func start(_ range: Range<UInt64>, _ begin: () -> SpawnedTask) {
-        self.end = range.upperBound
-        // The oldest task is either done or will be awaited before this one.
-        if self.tasks.count >= self.maxBlocks { self.tasks.removeFirst() }
-        self.tasks.append(begin())
+        self.last = (now, sizeBytes)
     }
 }

@@ -19,8 +19,6 @@ package struct ReadCounters: Sendable {
     package let blockMisses: Counter
     package let blocksCoalesced: Counter
     package let partsFetched: Counter
-    package let partsThrottled: Counter
-    package let readsStarved: Counter
 
     package init(_ registry: MetricsRegistry) {
         func hits(_ tier: CacheTier) -> Served {
@@ -50,12 +48,6 @@ package struct ReadCounters: Sendable {
         self.partsFetched = registry.counter(
             "holdfast_access_parts_fetched_total",
             help: "Partial blocks fetched without caching.")
-        self.partsThrottled = registry.counter(
-            "holdfast_access_parts_throttled_total",
-            help: "Reads limited to one frame because the read budget was low.")
-        self.readsStarved = registry.counter(
-            "holdfast_access_reads_starved_total",
-            help: "Reads that timed out waiting for memory.")
     }
 
     /// Counts a part that came from a tier, or from its source if `tier` is `nil`.

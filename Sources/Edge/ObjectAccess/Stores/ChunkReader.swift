@@ -18,6 +18,7 @@ final class ChunkReader: Sendable {
     /// The read latency of each store.
     private let scores = StoreScores()
     private let hedges = Mutex(HedgeBudget())
+    let localRead = Mutex<ObjectAccess.LocalRead?>(nil)
 
     init(
         environment: any Environment, cluster: ClusterClient, counters: StoreCounters
@@ -82,7 +83,7 @@ final class ChunkReader: Sendable {
             func ask(_ next: ChunkRead.Request?) {
                 guard let next else { return }
                 asked.append((next, self.environment.now))
-                group.addTask { await self.ask(next, of: chunk, by: deadline) }
+                group.addTask { await self.ask(next, of: chunk, on: loop, by: deadline) }
                 let timeout = self.scores.readTimeout(with: next.node)
                 group.addTask {
                     do { try await loop.sleep(for: timeout.hedge) } catch {}
@@ -179,34 +180,46 @@ final class ChunkReader: Sendable {
     }
 
     private func ask(
-        _ ask: ChunkRead.Request, of chunk: ChunkReference, by deadline: Instant
+        _ ask: ChunkRead.Request, of chunk: ChunkReference, on loop: any EventLoop,
+        by deadline: Instant
     ) async -> Event {
-        let name = chunk.name
-        let request = PeerRequest(
-            kind: StoreCallKind.readChunk,
-            head: ReadChunkRequest(name: name, frames: ask.frames).encoded)
-        let node = ask.node
-        let response: PeerResponse
-        do throws(CallError) {
-            response = try await self.cluster.peers.call(
-                node, request, lane: .bulk, deadline: deadline)
-        } catch {
-            return .failed(node, .unreachable(name, node), isStoreFailure: !error.isLocal)
-        }
-        do throws(FormatError) {
-            switch try ReadChunkResponse(decoding: response.head) {
-            case .found(chunk.sealedLength, let lengths):
-                return .answered(node, lengths: lengths.map { Int($0) }, body: response.body)
-            case .found:
+        let (name, node) = (chunk.name, ask.node)
+        let request = ReadChunkRequest(name: name, frames: ask.frames)
+        do {
+            switch try await self.send(request, to: node, on: loop, by: deadline) {
+            case (.found(chunk.sealedLength, let lengths), let body):
+                return .answered(node, lengths: lengths.map { Int($0) }, body: body)
+            case (.found, _):
                 let failure = ChunkError.notAuthentic(name, frame: ask.frames.lowerBound)
                 return .failed(node, failure, isStoreFailure: false)
-            case .missing: return .failed(node, .missing(name), isStoreFailure: false)
-            case .device(let reason):
+            case (.missing, _): return .failed(node, .missing(name), isStoreFailure: false)
+            case (.device(let reason), _):
                 return .failed(node, .device(name, reason: reason), isStoreFailure: true)
             }
         } catch {
-            return .failed(node, .unreachable(name, node), isStoreFailure: true)
+            let isLocal = (error as? CallError)?.isLocal == true
+            return .failed(node, .unreachable(name, node), isStoreFailure: !isLocal)
         }
+    }
+
+    private func send(
+        _ request: ReadChunkRequest, to node: NodeID, on loop: any EventLoop, by deadline: Instant
+    ) async throws -> (ReadChunkResponse, [[UInt8]]) {
+        guard node == self.cluster.node, let read = self.localRead.withLock({ $0 }) else {
+            let response = try await self.cluster.peers.call(
+                node, PeerRequest(kind: StoreCallKind.readChunk, head: request.encoded),
+                lane: .bulk, deadline: deadline)
+            return (try ReadChunkResponse(decoding: response.head), response.body)
+        }
+        // A system call can't be interrupted, so it runs in a task that a hedge can leave behind.
+        let result = OneShot<(ReadChunkResponse, [UInt8])>()
+        let task = loop.spawn { result.send(await read(request)) }
+        guard let (response, frames) = await result.receive(on: loop, by: deadline) else {
+            task.cancel()
+            throw Task.isCancelled
+                ? CallError.cancelled(mayHaveRun: true) : .deadlineExceeded(mayHaveRun: true)
+        }
+        return (response, [frames])
     }
 
     /// Returns the nodes that should have a copy according to the layout and the manifest, best

@@ -1,0 +1,77 @@
+import IORuntime
+import Primitives
+import Telemetry
+
+/// One reader's means to fill a `BlockLoad`: its source, and its tenant's turn for memory.
+struct BlockFetch: Sendable {
+    /// A backstop. The wait for memory and the fetch have their own deadlines.
+    private static let maxWait = Duration.seconds(3_600)
+
+    let location: BlockCursor.Location
+    let source: any ChunkSource
+    let isCaching: Bool
+    let reader: UInt64
+    let blocks: BlockReader
+    let loop: any EventLoop
+
+    var cachedBlock: CachedBlock? {
+        self.isCaching ? self.blocks.memory.cachedBlock(self.location.key) : nil
+    }
+
+    /// Makes sure that a load has started, or returns `false` if it would have to wait for memory.
+    func startNow(_ load: BlockLoad) -> Bool {
+        if load.hasStarted { return true }
+        let size = self.location.bytes(of: load.key.frames).count
+        guard let ticket = self.blocks.budget.takeNow(size) else { return false }
+        self.start(load, ticket)
+        return true
+    }
+
+    /// Waits for a load. If it needs memory, each of its readers queues and the first to be served
+    /// starts it, so that nobody waits in another tenant's queue.
+    func block(of load: BlockLoad) async throws -> CachedBlock {
+        let waiter = load.addWaiter()
+        var claim: SpawnedTask?
+        defer { claim?.cancel() }
+        if !load.hasStarted {
+            claim = self.loop.spawn(for: .current) {
+                let ticket = await self.blocks.budget.take(
+                    self.location.bytes(of: load.key.frames).count, on: self.loop,
+                    by: self.blocks.deadline)
+                if let ticket { return self.start(load, ticket) }
+                if !load.hasStarted { waiter.send(.failure(OverloadError(.readMemory))) }
+            }
+        }
+        guard let outcome = await waiter.receive(on: self.loop, by: self.loop.now + Self.maxWait)
+        else { throw AccessError.unavailable("the read was cancelled") }
+        return try outcome.get()
+    }
+
+    /// The fetch has a task of its own, so the reader that began it may leave.
+    private func start(_ load: BlockLoad, _ ticket: FairBudget.Ticket) {
+        let range = self.location.bytes(of: load.key.frames)
+        load.start(ticket, by: self.reader) {
+            if range == self.location.range, let block = self.cachedBlock {
+                load.finish(.success(block))
+                return nil
+            }
+            return self.loop.spawn(for: .current.detached) { [weak load] in
+                let outcome = await self.read(range)
+                load?.finish(outcome)
+            }
+        }
+    }
+
+    private func read(_ range: Range<UInt64>) async -> BlockLoad.Outcome {
+        do {
+            let (frames, tier) = try await self.blocks.frames(
+                self.location.request(covering: range), from: self.source, on: self.loop)
+            guard self.isCaching, range == self.location.range else {
+                return .success(CachedBlock(frames.plain, sealed: nil, from: tier))
+            }
+            let block = self.blocks.makeBlock(frames, from: tier)
+            self.blocks.memory.insert(block, for: self.location.key)
+            return .success(block)
+        } catch { return .failure(error) }
+    }
+}
