@@ -76,6 +76,8 @@ package final class CacheNode: Sendable {
             self.logger.info("cache listening", ["address": secure, "security": "TLS"])
         }
         self.follower.start()
+        let loop = self.environment.loops[0]
+        loop.spawn { await self.responder.filter.run(self.responder.client.origin, on: loop) }
     }
 
     /// Forgets all leases, and with them the keys and the content of the smallest files.
@@ -95,6 +97,7 @@ package final class CacheNode: Sendable {
     package func drain(by deadline: Instant) async {
         for server in self.servers { await server.beginDrain(by: deadline) }
         for server in self.servers { await server.drain(by: deadline) }
+        self.responder.filter.stop()
         await self.follower.stop()
     }
 }

@@ -41,8 +41,9 @@ final class CacheResponder: HTTPResponder {
     private static let warmStepBytes = 64 << 20
 
     let drain = DrainSignal()
+    let filter = RequestFilter()
     private let environment: any Environment
-    private let client: LeaseClient
+    let client: LeaseClient
     private let warming: WarmingBudget
     private let meter: any UsageMeter
     private let accessLog: AccessLog
@@ -119,7 +120,7 @@ final class CacheResponder: HTTPResponder {
             }
             throw Refusal(.unavailable, "This cache node was removed from the cluster")
         }
-        guard head.isPublic || site.allowsForwarding else {
+        guard head.isPublic || site.allowsForwarding, !self.filter.isGuessing(exchange) else {
             try await self.redirect(exchange)
             return .refused
         }
@@ -149,6 +150,7 @@ final class CacheResponder: HTTPResponder {
         let answer: LeaseClient.Answer
         do {
             defer { if isRequesting { self.client.follower.endRequest(for: ReuseKey(head)) } }
+            if isRead { try await self.filter.checkSignature(of: exchange, at: site) }
             answer = try await self.present(exchange, transport, timeout: timeout)
         } catch {
             guard isRead, Refusal(of: error).status.isTransient,
@@ -167,6 +169,7 @@ final class CacheResponder: HTTPResponder {
                 await response.discard()
                 return try await self.reuse(found, site, exchange, transport)
             }
+            self.filter.note(response, to: exchange)
             let sentBytes = await transport.relay(response, self.environment)
             exchange.noteRelayed(response.head, sentBytes: sentBytes)
             return .relayed

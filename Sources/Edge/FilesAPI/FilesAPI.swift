@@ -56,7 +56,7 @@ package struct FilesAPI: EdgeAPI {
     package func respond(to exchange: APIExchange) async throws {
         let isDownloadURL = SignedURL.isDriveFile(exchange.head.path)
         if isDownloadURL {
-            if await DownloadURLOperations.allowAnyOrigin(exchange) { return }
+            if await CrossOriginRule.allowAnyOrigin(exchange) { return }
         } else if let request = CrossOriginRequest(exchange.head),
             let rule = self.rule(for: request, exchange), rule.allows(request),
             await rule.apply(to: exchange, for: request)

@@ -78,6 +78,20 @@ extension CrossOriginRule {
         return true
     }
 
+    private static let anyOrigin = CrossOriginRule(
+        origins: ["*"], methods: ["GET", "HEAD"], requestHeaders: ["*"], exposedHeaders: ["*"],
+        maxAgeSeconds: 3_600)
+
+    /// Lets any web page read the response, since the URL is its only credential. The headers are
+    /// sent even without `Origin`, because the response may be reused.
+    ///
+    /// - Returns: Whether the request was a preflight, and has been answered.
+    package static func allowAnyOrigin(_ exchange: APIExchange) async -> Bool {
+        let request = CrossOriginRequest(exchange.head)
+        return await self.anyOrigin.apply(
+            to: exchange, for: request ?? CrossOriginRequest(origin: "*", method: "GET"))
+    }
+
     /// Adds the headers of a successful preflight response.
     private func addPreflightHeaders(for request: CrossOriginRequest, to headers: inout HeaderBlock)
     {

@@ -28,7 +28,7 @@ extension SignedURLAPI {
     private static let keyCookie = Array("CloudFront-Key-Pair-Id=".utf8)
 
     /// Returns whether a request has an S3 signature of version 4 or 2.
-    private static func isSignedForS3(_ head: RequestHead) -> Bool {
+    fileprivate static func isSignedForS3(_ head: RequestHead) -> Bool {
         if head.headers.contains("authorization") { return true }
         guard let query = head.query else { return false }
         return Self.s3Parameters.contains { Self.names($0, in: query) }
@@ -43,26 +43,12 @@ extension SignedURLAPI {
     }
 
     func respond(toSignedForCloudFront exchange: APIExchange) async throws {
-        guard !Self.isSignedForS3(exchange.head) else {
-            throw Refusal(.invalidRequest, "Use either an S3 or a CloudFront signature, not both")
-        }
-        try await self.followSigned(exchange)
-    }
-
-    private func followSigned(_ exchange: APIExchange) async throws {
         let head = exchange.head
-        let now = self.environment.wallClock
-        let request = CloudFrontRequest(
-            method: head.method.description, host: Array(head.host ?? []), rawPath: head.path,
-            client: IPAddress(exchange.clientAddress), now: now)
-        let (claim, signer) = try await self.authenticClaim(request, exchange)
+        let signers = try await self.signers.signers(deadline: exchange.deadline)
         try self.cluster.clock.requireSynchronized()
-        let policy: CloudFrontPolicy
-        do throws(SignedURLRefusal) { policy = try claim.policy() } catch {
-            throw self.urls.refused(error)
-        }
-        if let refusal = claim.refusal(of: request, by: policy) {
-            throw self.urls.refused(refusal)
+        let now = self.environment.wallClock
+        let (request, claim, signer, policy) = try self.urls.countingRefusals {
+            try self.verifiedClaims.verify(exchange, by: signers, at: now)
         }
 
         let rawName = exchange.path.dropFirst()
@@ -127,27 +113,6 @@ extension SignedURLAPI {
         case .signed: try ResponseOverrides.read(query).filter { $0.name != "cache-control" }
         }
     }
-
-    /// Verifies the request's signature, and returns it with its signer.
-    private func authenticClaim(
-        _ request: CloudFrontRequest, _ exchange: APIExchange
-    ) async throws -> (CloudFrontClaim, Signer) {
-        let read: CloudFrontClaim?
-        do throws(SignedURLRefusal) {
-            read = try CloudFrontClaim.read(
-                rawQuery: exchange.head.query.map { Array($0) },
-                cookies: exchange.head.headers.all("cookie"))
-        } catch { throw self.urls.refused(error) }
-        guard let claim = read else { throw Refusal(.forbidden) }
-        let signers = try await self.signers.signers(deadline: exchange.deadline)
-        guard let signer = signers[claim.keyID] else {
-            throw self.urls.refused(.unknownSigner(claim.keyID))
-        }
-        guard self.verifiedClaims.isValid(claim, signer, for: request) else {
-            throw self.urls.refused(.badSignature)
-        }
-        return (claim, signer)
-    }
 }
 
 /// Caches successful CloudFront signature checks, keyed by a digest of all their inputs.
@@ -157,7 +122,33 @@ final class VerifiedClaims: Sendable {
 
     private let names = Mutex<Set<[UInt8]>>([])
 
-    func isValid(_ claim: CloudFrontClaim, _ signer: Signer, for request: CloudFrontRequest) -> Bool
+    /// Verifies a request's signature, and that its policy allows the request.
+    ///
+    /// - Throws: `SignedURLRefusal`, or `Refusal` unless the request has exactly one signature.
+    func verify(
+        _ exchange: APIExchange, by signers: SignerKeys.Signers, at now: Timestamp
+    ) throws -> (CloudFrontRequest, CloudFrontClaim, Signer, CloudFrontPolicy) {
+        let head = exchange.head
+        guard !SignedURLAPI.isSignedForS3(head) else {
+            throw Refusal(.invalidRequest, "Use either an S3 or a CloudFront signature, not both")
+        }
+        let claim = try CloudFrontClaim.read(
+            rawQuery: head.query.map { Array($0) }, cookies: head.headers.all("cookie"))
+        guard let claim else { throw Refusal(.forbidden) }
+        guard let signer = signers[claim.keyID] else {
+            throw SignedURLRefusal.unknownSigner(claim.keyID)
+        }
+        let request = CloudFrontRequest(
+            method: head.method.description, host: Array(head.host ?? []), rawPath: head.path,
+            client: IPAddress(exchange.clientAddress), now: now)
+        guard self.isValid(claim, signer, for: request) else { throw SignedURLRefusal.badSignature }
+        let policy = try claim.policy()
+        if let refusal = claim.refusal(of: request, by: policy) { throw refusal }
+        return (request, claim, signer, policy)
+    }
+
+    private func isValid(_ claim: CloudFrontClaim, _ signer: Signer, for request: CloudFrontRequest)
+        -> Bool
     {
         let texts = claim.signedTexts(for: request)
         // If the key's grant requires SHA-256, the URL must not select the weaker hash.

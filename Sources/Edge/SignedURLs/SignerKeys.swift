@@ -62,10 +62,12 @@ final class SignerKeys: Sendable {
     }
 
     private func fetch(deadline: Instant) async throws -> Signers {
+        Self.usable(try await self.source.urlKeys(deadline: deadline))
+    }
+
+    static func usable(_ keys: [URLKey]) -> Signers {
         var signers: Signers = [:]
-        for key in try await self.source.urlKeys(deadline: deadline) {
-            signers[key.id] = Signer(key)
-        }
+        for key in keys { signers[key.id] = Signer(key) }
         return signers
     }
 }

@@ -22,7 +22,12 @@ extension WebUI {
                 request.secret, address: exchange.auditAddress(exchange.clientAddress),
                 deadline: exchange.deadline)
         }
-        guard let found else { throw Self.linkNotFound }
+        guard let found else {
+            if exchange.cacheNode != nil {
+                exchange.extendHeaders { $0.addChecked(CacheHeader.wrongLink, "1") }
+            }
+            throw Self.linkNotFound
+        }
         let link = found.link
         let opened = ShareLinkVisit(
             exchange: exchange, drives: self.drives, link: link, subject: found.subject)

@@ -56,6 +56,15 @@ package enum AccessKeyState: UInt8, WireMessage {
 
     package var withoutPrivateKey: URLKey { self.with(wrappedPrivateKey: []) }
 
+    /// The public key without the names of its owner, buckets and folders, for cache nodes.
+    package var anonymized: URLKey {
+        var key = self.withoutPrivateKey
+        key.grant = self.grant.flatMap { grant in
+            OwnerID("anonymous").flatMap { URLKeyGrant(owner: $0, onlySHA256: grant.onlySHA256) }
+        }
+        return key
+    }
+
     func with(wrappedPrivateKey: [UInt8]) -> URLKey {
         URLKey(
             id: self.id, algorithm: self.algorithm, publicKey: self.publicKey,

@@ -172,18 +172,4 @@ enum DownloadURLOperations {
             tags: [.signingKeys, .drive(file.drive), .user(url.subject.user)])
         return (file, try VersionOperations.id(request.captures[1]))
     }
-
-    private static let anyOrigin = CrossOriginRule(
-        origins: ["*"], methods: ["GET", "HEAD"], requestHeaders: ["*"], exposedHeaders: ["*"],
-        maxAgeSeconds: 3_600)
-
-    /// Lets any web page read the response, since the URL is its only credential. The headers are
-    /// sent even without `Origin`, because the response may be reused.
-    ///
-    /// - Returns: Whether the request was a preflight, and has been answered.
-    static func allowAnyOrigin(_ exchange: APIExchange) async -> Bool {
-        let request = CrossOriginRequest(exchange.head)
-        return await self.anyOrigin.apply(
-            to: exchange, for: request ?? CrossOriginRequest(origin: "*", method: "GET"))
-    }
 }

@@ -8,6 +8,8 @@ extension CacheHeader {
     /// The description of a `ChunkName` that the cache node has, so that a lease needn't bring it.
     /// With `*`, no lease brings a chunk, because another is about to.
     package static let have = "Holdfast-Have"
+    /// Marks the response to a share link that doesn't exist.
+    package static let wrongLink = "Holdfast-Wrong-Link"
 }
 
 /// These take a POST. The first two respond with 410 if the edge doesn't know the lease, and with
@@ -19,6 +21,16 @@ extension CachePath {
     package static let chunks = "/_/chunks"
     /// Takes a `FeedRequest`, and returns a `FeedResponse` within a second.
     package static let feed = "/_/feed"
+    /// Takes no body, and returns `VerificationKeys`.
+    package static let keys = "/_/keys"
+}
+
+/// What a cache node needs to check signed URLs.
+@Wire package struct VerificationKeys: WireMessage, Equatable {
+    /// All keys that existed when the request arrived, as `URLKey.anonymized`.
+    @Limit(CatalogLimits.urlKeys) package let keys: [URLKey]
+    /// The cluster's time.
+    package let time: Timestamp
 }
 
 /// Asks for sealed frames of one chunk of a lease.

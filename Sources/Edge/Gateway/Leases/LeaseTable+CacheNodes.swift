@@ -51,6 +51,10 @@ extension LeaseTable {
             case CachePath.feed:
                 TenantContext.current.identify(as: .system)
                 body = try await self.poll(Self.read(exchange), node, exchange).encoded
+            case CachePath.keys:
+                let cluster = self.access.metadata.cluster
+                let keys = try await cluster.urlKeys(deadline: exchange.deadline).map(\.anonymized)
+                body = VerificationKeys(keys: keys, time: cluster.clock.time).encoded
             default: throw Refusal(.noSuchKey)
             }
         } catch {

@@ -44,20 +44,11 @@ package final class SignedURLAuthenticator: Sendable {
 
     /// Returns the request's signed URL. Throws 403 unless one of the cluster's keys signed it.
     package func authenticURL(_ exchange: APIExchange) async throws -> SignedURL {
-        let read: SignedURL?
-        do throws(SignedURLRefusal) {
-            read = try SignedURL.read(rawQuery: Array(exchange.head.query ?? []))
-        } catch { throw self.refused(error) }
+        let query = Array(exchange.head.query ?? [])
+        let read = try self.countingRefusals { try SignedURL.read(rawQuery: query) }
         guard let signedURL = read else { throw Refusal(.forbidden) }
-        guard let key = try await self.key(signedURL.policy.keyID, deadline: exchange.deadline)
-        else {
-            throw self.refused(.unknownKey(signedURL.policy.keyID))
-        }
-        if self.verified.contains(signedURL, by: key) { return signedURL }
-        guard signedURL.isAuthentic({ key.isValid(signature: $0, of: $1) }) else {
-            throw self.refused(.badSignature)
-        }
-        self.verified.insert(signedURL, by: key)
+        let key = try await self.key(signedURL.policy.keyID, deadline: exchange.deadline)
+        try self.countingRefusals { try self.verified.verify(signedURL, by: key) }
         return signedURL
     }
 
@@ -69,10 +60,9 @@ package final class SignedURLAuthenticator: Sendable {
         _ signedURL: SignedURL, allows rawPath: ArraySlice<UInt8>, _ exchange: APIExchange
     ) throws {
         try self.cluster.clock.requireSynchronized()
-        let request = SignedURLRequest(
-            method: exchange.head.method.description, rawPath: rawPath,
-            client: IPAddress(exchange.clientAddress), now: self.environment.wallClock)
-        if let refusal = signedURL.refusal(of: request) { throw self.refused(refusal) }
+        let refusal = signedURL.refusal(
+            of: exchange, rawPath: rawPath, at: self.environment.wallClock)
+        if let refusal { throw self.refused(refusal) }
     }
 
     /// Returns whether the key that signed a URL still exists.
@@ -94,8 +84,23 @@ package final class SignedURLAuthenticator: Sendable {
         return Refusal(of: refusal)
     }
 
+    /// Runs a check, and passes its `SignedURLRefusal` through `refused`.
+    package func countingRefusals<Value>(_ check: () throws -> Value) throws -> Value {
+        do { return try check() } catch let error as SignedURLRefusal { throw self.refused(error) }
+    }
+
     private func key(_ id: URLKeyID, deadline: Instant) async throws -> Ed25519PublicKey? {
         if let key = try await self.keys.keys(deadline: deadline)[id] { return key }
         return await self.recentKeys.key(id, deadline: deadline)
+    }
+}
+
+extension SignedURL {
+    /// Returns why the policy doesn't allow a request's path, method, client or time, if so.
+    package func refusal(
+        of exchange: APIExchange, rawPath: ArraySlice<UInt8>, at now: Timestamp
+    ) -> SignedURLRefusal? {
+        let (method, client) = (exchange.head.method.description, IPAddress(exchange.clientAddress))
+        return self.refusal(of: .init(method: method, rawPath: rawPath, client: client, now: now))
     }
 }

@@ -16,8 +16,8 @@ extension ClusterClient: URLKeySource {}
 
 /// Caches the public keys that verify signed URLs. If metadata is unavailable, the cached keys are
 /// used for up to 5 s, and then all signed URLs fail.
-final class URLKeyRing: Sendable {
-    typealias Keys = [URLKeyID: Ed25519PublicKey]
+package final class URLKeyRing: Sendable {
+    package typealias Keys = [URLKeyID: Ed25519PublicKey]
 
     private static let refreshAge: Duration = .seconds(1)
     private static let lifetime: Duration = .seconds(5)
@@ -51,7 +51,8 @@ final class URLKeyRing: Sendable {
         }
     }
 
-    private static func usable(_ all: [URLKey]) -> Keys {
+    /// Returns the cluster's own keys.
+    package static func usable(_ all: [URLKey]) -> Keys {
         var keys: Keys = [:]
         for key in all {
             guard key.algorithm == .ed25519, let id = UInt32(key.id),
@@ -65,7 +66,7 @@ final class URLKeyRing: Sendable {
 
 /// Caches successful signature checks. Expiry and all other conditions are checked for each
 /// request.
-final class VerifiedURLs: Sendable {
+package final class VerifiedURLs: Sendable {
     /// The cache is cleared when it reaches this many entries, of about 1 KB each.
     private static let maxCount = 8_192
 
@@ -77,15 +78,14 @@ final class VerifiedURLs: Sendable {
 
     private let names = Mutex<Set<Name>>([])
 
-    func contains(_ signedURL: SignedURL, by key: Ed25519PublicKey) -> Bool {
-        let name = Name(
-            policy: signedURL.policy, signature: signedURL.signature, publicKey: key.bytes)
-        return self.names.withLock { $0.contains(name) }
-    }
+    package init() {}
 
-    func insert(_ signedURL: SignedURL, by key: Ed25519PublicKey) {
-        let name = Name(
-            policy: signedURL.policy, signature: signedURL.signature, publicKey: key.bytes)
+    /// Throws unless `key`, the key that the URL names, exists and has signed it.
+    package func verify(_ url: SignedURL, by key: Ed25519PublicKey?) throws(SignedURLRefusal) {
+        guard let key else { throw .unknownKey(url.policy.keyID) }
+        let name = Name(policy: url.policy, signature: url.signature, publicKey: key.bytes)
+        if self.names.withLock({ $0.contains(name) }) { return }
+        guard url.isAuthentic({ key.isValid(signature: $0, of: $1) }) else { throw .badSignature }
         self.names.withLock { names in
             if names.count >= Self.maxCount { names.removeAll() }
             names.insert(name)

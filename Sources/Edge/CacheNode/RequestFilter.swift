@@ -1,0 +1,139 @@
+import Catalog
+import Gateway
+import HTTPSyntax
+import HTTPTransport
+import IORuntime
+import Primitives
+import SignedURLs
+import Signing
+import Synchronization
+
+/// Keeps forged and expired URLs, and guessed share links, from traveling to the cluster. The edge
+/// still decides about every request that passes.
+final class RequestFilter: Sendable {
+    private struct Keys {
+        var check = SignatureCheck()
+        /// When the keys were requested and received, and the cluster's time in between.
+        var fetch: (sent: Instant, received: Instant, time: Timestamp)?
+    }
+
+    private struct State {
+        var keys = Keys()
+        /// Requests with an unknown key. They learn whether the next refresh has succeeded.
+        var waiters: [OneShot<Bool>] = []
+        var wrongLinks: [ClientNetwork: Int] = [:]
+        var isStopped = false
+    }
+
+    private static let startPause: Duration = .milliseconds(50)
+    private static let refreshPause: Duration = .seconds(1)
+    private static let refreshTimeout: Duration = .seconds(4)
+    /// How soon a corrected clock is noticed, or a new key that has the ID of a removed one.
+    private static let maxKeyAge: Duration = .seconds(4)
+    /// The wrong share links that one client may present within `wrongLinkPeriod`.
+    private static let maxWrongLinks = 20
+    private static let wrongLinkPeriod: Duration = .seconds(60)
+    /// Once this many clients have presented wrong links, all are redirected for the period.
+    private static let maxClients = 65_536
+
+    private let state = Mutex(State())
+
+    /// Throws the edge's error if a public GET or HEAD has a signature that doesn't allow it. For
+    /// an unknown key, it first waits for keys that are newer than the request.
+    func checkSignature(of exchange: APIExchange, at site: CacheSite) async throws {
+        guard Self.needsSignature(exchange.head, site) else { return }
+        while true {
+            let (keys, now) = (self.state.withLock { $0.keys }, exchange.loop.now)
+            do {
+                if let fetch = keys.fetch {
+                    return try keys.check.verify(exchange, at: fetch.time + (now - fetch.received))
+                }
+            } catch SignedURLRefusal.notYetValid {
+                // This node's time is behind by the connection's delay.
+                return
+            } catch let refusal as SignedURLRefusal {
+                if !refusal.isForUnknownKey || keys.fetch?.sent ?? now >= exchange.began {
+                    // A script must be able to see that its URL has expired.
+                    _ = await CrossOriginRule.allowAnyOrigin(exchange)
+                    throw Refusal(of: refusal)
+                }
+            }
+            let refreshed = OneShot<Bool>()
+            self.state.withLock { $0.waiters.append(refreshed) }
+            guard await refreshed.receive(on: exchange.loop, by: exchange.deadline) == true else {
+                throw Refusal.cutOff("cannot get the URL signing keys")
+            }
+        }
+    }
+
+    private static func needsSignature(_ head: RequestHead, _ site: CacheSite) -> Bool {
+        guard !head.path.starts(with: "/s/".utf8), !head.path.starts(with: "/ui/".utf8) else {
+            return false
+        }
+        // Other APIs ignore CloudFront's cookies, and on a bucket's host, `/f/` is a folder.
+        return !site.allowsForwarding || SignedURL.isPresent(in: head.query)
+            || head.query?.firstRange(of: "Key-Pair-Id=".utf8) != nil
+    }
+
+    /// Returns whether a request is for a share link, and its client has presented many wrong ones.
+    func isGuessing(_ exchange: APIExchange) -> Bool {
+        guard exchange.head.path.starts(with: "/s/".utf8) else { return false }
+        return self.state.withLock {
+            $0.wrongLinks[ClientNetwork(exchange.clientAddress)] ?? 0 >= Self.maxWrongLinks
+                || $0.wrongLinks.count >= Self.maxClients
+        }
+    }
+
+    /// Counts the edge's response if it refuses a share link.
+    func note(_ response: HTTPClientResponse, to exchange: APIExchange) {
+        guard response.head.headers.first(named: CacheHeader.wrongLink) != nil else { return }
+        self.state.withLock {
+            $0.wrongLinks[ClientNetwork(exchange.clientAddress), default: 0] += 1
+        }
+    }
+
+    /// Keeps the keys and the time current, and forgets wrong links, until `stop` is called.
+    func run(_ origin: OriginClient, on loop: any EventLoop) async {
+        var periodStart = loop.now
+        while !self.state.withLock({ $0.isStopped }) {
+            let (now, isConnected) = (loop.now, origin.site != nil)
+            let isDue = self.state.withLock { state in
+                if now - periodStart >= Self.wrongLinkPeriod {
+                    (periodStart, state.wrongLinks) = (now, [:])
+                }
+                return !state.waiters.isEmpty
+                    || state.keys.fetch.map { now - $0.sent >= Self.maxKeyAge } ?? true
+            }
+            if isDue, isConnected { await self.refresh(origin, on: loop) }
+            let pause = isConnected ? Self.refreshPause : Self.startPause
+            do { try await loop.sleep(for: pause) } catch { return }
+        }
+    }
+
+    func stop() { self.state.withLock { $0.isStopped = true } }
+
+    private func refresh(_ origin: OriginClient, on loop: any EventLoop) async {
+        var (keys, isRefreshed) = (self.state.withLock { $0.keys }, true)
+        let sent = loop.now
+        do {
+            let answer: VerificationKeys = try await origin.send(
+                OriginClient.request(.post, CachePath.keys), body: .bytes([]),
+                deadline: sent + Self.refreshTimeout, on: loop
+            ).message()
+            keys.check.replaceKeys(with: answer.keys)
+            keys.fetch = (sent, loop.now, answer.time)
+        } catch { isRefreshed = false }
+        let waiters = self.state.withLock { state in
+            defer { (state.keys, state.waiters) = (keys, []) }
+            return state.waiters
+        }
+        for waiter in waiters { waiter.send(isRefreshed) }
+    }
+}
+
+extension SignedURLRefusal {
+    fileprivate var isForUnknownKey: Bool {
+        if case .unknownKey = self { return true }
+        return if case .unknownSigner = self { true } else { false }
+    }
+}
