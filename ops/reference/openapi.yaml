@@ -1382,6 +1382,7 @@ paths:
                   maximum: 1000
                   nullable: true
                   description: The link stops serving content after this many downloads
+                public_cache_seconds: {$ref: "#/components/schemas/PublicCacheSeconds"}
       responses:
         "201":
           description: The link's URL
@@ -1414,6 +1415,7 @@ paths:
                 password: {type: string, maxLength: 1024, nullable: true}
                 role: {$ref: "#/components/schemas/LinkRole"}
                 max_downloads: {type: integer, minimum: 1, maximum: 1000, nullable: true}
+                public_cache_seconds: {$ref: "#/components/schemas/PublicCacheSeconds"}
       responses:
         "200":
           description: The updated link
@@ -2020,7 +2022,7 @@ paths:
                           description: >
                             What changed, as far as it applies: `user`, `role`, `previousRole`, `previousName`,
                             `previousFolder`, `folder`, `replaced`, `changed`, `label`, `expires`, `password`,
-                            `maxDownloads`, `twoFactor`, `quota`, `reason`, `sender` and `omitted`.
+                            `maxDownloads`, `publicCache`, `twoFactor`, `quota`, `reason`, `sender` and `omitted`.
                             A setting that was removed is `none`.
                           additionalProperties: {type: string}
                         changes:
@@ -2520,6 +2522,15 @@ components:
           type: integer
           description: The number of downloads. They are counted only if max_downloads is set
         max_downloads: {type: integer, nullable: true}
+        public_cache_seconds: {$ref: "#/components/schemas/PublicCacheSeconds"}
+    PublicCacheSeconds:
+      type: integer
+      minimum: 1
+      nullable: true
+      description: >
+        How long browsers and proxies may keep the link's files, even after a revocation, but never beyond its expiry.
+        At most the server's `--max-public-cache`. It needs the role `viewer` without a password or download limit,
+        and is cleared when that changes.
     Link:
       allOf:
         - {$ref: "#/components/schemas/LinkSettings"}

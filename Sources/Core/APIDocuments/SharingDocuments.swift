@@ -40,6 +40,7 @@ import Primitives
     package let role: String
     package let downloads: Int
     package let maxDownloads: Int?
+    package let publicCacheSeconds: Int?
 }
 
 /// A share link. If it doesn't work, `detail` says why.

@@ -76,6 +76,8 @@ package enum SignedURLPath: Hashable, Sendable {
     package var name: String
     /// The SHA-256 of a session's token, if the URL has that session's scope and ends with it.
     package var session: [UInt8]?
+    /// The SHA-256 of a share link's secret, if the URL has that link's scope and ends with it.
+    package var link: [UInt8]?
 }
 
 /// The signed content of a URL.

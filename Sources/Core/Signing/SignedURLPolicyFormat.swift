@@ -4,17 +4,16 @@ package import Primitives
 /// kind u8 (0 exact, 1 prefix), path, not-before i64, expiry i64, bucket epoch u64, creator epoch
 /// u64, then the optional network (4 or 6, prefix bits, address), body limit u64 and object
 /// version. That is all of version 1. A policy with a user has version 2, which appends the user's
-/// name, and the optional session and body hash of 32 bytes each.
+/// name, and the optional session and body hash of 32 bytes each. Version 3 appends a link's hash.
 ///
 /// The encoding is canonical: decoding and re-encoding yields the same bytes. There is no checksum,
 /// because the signature covers every byte.
 extension SignedURLPolicy {
-    private static let formatVersion: UInt8 = 2
     private static let hashBytes = 32
 
     package func encoded() -> [UInt8] {
         var writer = ByteWriter(capacity: 96 + self.path.bytes.count)
-        writer.write(self.user == nil ? 1 : Self.formatVersion)
+        writer.write(UInt8(self.user.map { $0.link == nil ? 2 : 3 } ?? 1))
         writer.write(self.id.rawValue)
         writer.write(self.keyID.rawValue)
         writer.write(self.methods.rawValue)
@@ -34,6 +33,7 @@ extension SignedURLPolicy {
             writer.writeString(user.name)
             writer.writeOptional(user.session) { $0.writeRaw($1) }
             writer.writeOptional(self.bodySHA256) { $0.writeRaw($1) }
+            if let link = user.link { writer.writeRaw(link) }
         }
         return writer.bytes
     }
@@ -43,8 +43,8 @@ extension SignedURLPolicy {
     /// - Throws: `FormatError` if it is malformed, allows no method or has an invalid path.
     package init(decoding bytes: [UInt8]) throws(FormatError) {
         var reader = ByteReader(bytes)
-        let hasUser = bytes.first == Self.formatVersion
-        try reader.readVersion(hasUser ? Self.formatVersion : 1)
+        let version = min(max(bytes.first ?? 1, 1), 3)
+        try reader.readVersion(version)
         let id = SignedURLID(try reader.read(UInt64.self))
         let keyID = URLKeyID(try reader.read(UInt32.self))
         let methodsAt = reader.offset
@@ -66,11 +66,12 @@ extension SignedURLPolicy {
             version: try reader.readOptional { reader throws(FormatError) in
                 Array(try reader.readBytes(field: "version", limit: Self.versionLimitBytes))
             })
-        if hasUser {
+        if version >= 2 {
             self.user = SignedURLUser(
                 name: try reader.readString(field: "user", limit: SignedURLUser.nameLimitBytes),
                 session: try reader.readOptional(Self.readHash))
             self.bodySHA256 = try reader.readOptional(Self.readHash)
+            if version == 3 { self.user?.link = try Self.readHash(&reader) }
         }
         try reader.finish()
     }

@@ -47,10 +47,17 @@ extension DriveAccess {
         _ text: String, address: String, deadline: Instant
     ) async throws -> OpenedShareLink? {
         guard let secret = BearerToken(text), secret.kind == .link else { return nil }
+        return try await self.link(
+            TokenHash(of: text), in: secret.slot, address: address, deadline: deadline)
+    }
+
+    /// Resolves a link by the hash of its secret, which is no credential by itself.
+    package func link(
+        _ token: TokenHash, in slot: Slot, address: String, deadline: Instant
+    ) async throws -> OpenedShareLink? {
         let link: ShareLink
         do {
-            link = try await self.query(
-                ShareLinkQuery(TokenHash(of: text), in: secret.slot), deadline: deadline)
+            link = try await self.query(ShareLinkQuery(token, in: slot), deadline: deadline)
         } catch is DriveRefusal {
             return nil
         }

@@ -61,8 +61,7 @@ package final class EdgeNode: Sendable {
         isOwnName: @escaping @Sendable (String) -> Bool = { _ in false },
         registry: MetricsRegistry, meter: any UsageMeter, logger: Logger
     ) {
-        (self.logger, self.meter) = (logger, meter)
-        self.health = HealthEndpoints(cluster)
+        (self.logger, self.meter, self.health) = (logger, meter, HealthEndpoints(cluster))
         let drives = DriveAccess(access, registry: registry, logger: logger)
         (self.drives, self.cluster) = (drives, cluster)
         self.failures = FailedSignIns(
@@ -79,13 +78,14 @@ package final class EdgeNode: Sendable {
             environment: environment, cluster: cluster, registry: registry)
         let signedURLs = SignedURLAPI(access: access, authenticator: authenticator, urls: urls)
         let dav = WebDAVAPI(drives: drives, users: users)
-        let web = WebUI(drives: drives) {
+        let driveURLs = DriveURLs(urls, users, drives, maxPublicCache: settings.maxPublicCache)
+        let web = WebUI(drives: drives, urls: driveURLs) {
             EdgeOrigins(cluster, settings).all(isSecure: $0, asSeenAt: $1)
         }
         // A request goes to the first API that handles it, and otherwise to S3.
         let apis: [any EdgeAPI] = [
             signedURLs,
-            FilesAPI(drives: drives, users: users, urls: urls) {
+            FilesAPI(drives: drives, users: users, urls: driveURLs) {
                 EdgeOrigins(cluster, settings).mayUseSession(pageOf: $0, isSecure: $1, host: $2)
             },
             NextcloudAPI(dav, logger: logger), dav, web, CloudFrontAPI(signedURLs),

@@ -19,6 +19,8 @@ package struct EdgeSettings: Sendable {
     package var clientBytes = 0
     /// The memory for leases.
     package var leaseCacheBytes = 32 << 20
+    /// The longest time for which a share link may allow public caching.
+    package var maxPublicCache: Duration = .seconds(86_400)
     /// Whether every request is logged, whatever the log level.
     package var logsAccess = false
 

@@ -45,11 +45,11 @@ package struct FilesAPI: EdgeAPI {
 
     package init(
         drives: DriveAccess, users: UserAuthenticator,
-        urls: SignedURLAuthenticator, mayUseSession: @escaping SessionSharing
+        urls: DriveURLs, mayUseSession: @escaping SessionSharing
     ) {
         self.drives = drives
         self.users = users
-        self.urls = DriveURLs(urls: urls, users: users)
+        self.urls = urls
         self.mayUseSession = mayUseSession
     }
 

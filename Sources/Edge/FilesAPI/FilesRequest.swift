@@ -17,7 +17,7 @@ struct FilesRequest: DriveRequest {
     let exchange: APIExchange
     let drives: DriveAccess
     let users: UserAuthenticator
-    private let urls: DriveURLs
+    let urls: DriveURLs
     /// The user and session, or `nil` for anonymous requests and signed URLs.
     private(set) var signedIn: SignedInUser?
     /// The request's credential, if it is a signed URL.

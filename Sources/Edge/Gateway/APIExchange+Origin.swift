@@ -36,6 +36,18 @@ extension APIExchange {
         return IPAddress(self.clientAddress).flatMap { cluster.cacheSite(for: $0) }?.url
     }
 
+    /// Returns the origin of the cache node to which a share link's download may be redirected.
+    package func cacheForRedirect(in cluster: ClusterClient) -> String? {
+        guard self.cacheNode == nil, self.head.method == .get,
+            self.head.path.starts(with: "/s/".utf8),
+            let site = IPAddress(self.clientAddress).flatMap({ cluster.cacheSite(for: $0) }),
+            site.redirectsLinks, !self.isSecure || site.url.hasBytePrefix("https:"),
+            // Without `-L`, curl would save the redirect as the file, and report success.
+            self.head.headers.first("user-agent")?.starts(with: "curl/".utf8) != true
+        else { return nil }
+        return site.url
+    }
+
     /// Returns the absolute URL for a path, in the addressing style of this request.
     ///
     /// - Parameter path: The percent-encoded `/BUCKET/KEY`.

@@ -15,18 +15,26 @@ package enum FileResponse {
     /// - Parameters:
     ///   - isDownload: Whether to send the file as an attachment.
     ///   - mayCompress: Whether to honor `Accept-Encoding`.
+    ///   - publicMaxAge: The seconds for which any cache may keep the file, unless it allows less.
     ///   - declared: The `Last-Modified` to send, or `nil` for the file's own.
     ///   - etag: The ETag to send, or `nil` for `Item.etag`.
     /// - Throws: 404 if the item has no content, and whatever `ObjectResponse` throws.
     package static func serve(
         _ found: FoundItem, in drive: BucketName, for subject: Subject, of drives: DriveAccess,
         to exchange: APIExchange, isDownload: Bool = false, mayCompress: Bool = false,
-        modified declared: Timestamp? = nil, etag: String? = nil
+        publicMaxAge: Int64? = nil, modified declared: Timestamp? = nil, etag: String? = nil
     ) async throws {
         let audit = drives.reads.recorder(of: found.item, in: drive, by: subject)
         audit(exchange.auditAddress(exchange.clientAddress), 1, exchange.loop)
         exchange.leaseDraft?.audit = audit
-        guard let object = found.object, let tag = ObjectETag(etag ?? found.item.etag) else {
+        var etag = etag ?? found.item.etag
+        // A visitor resumes at the link, which must not append the new version to an old one.
+        if subject.link != nil, let version = found.object?.head.version,
+            version != found.item.file?.head.version
+        {
+            etag = "\(version)"
+        }
+        guard let object = found.object, let tag = ObjectETag(etag) else {
             throw Refusal(.noSuchKey)
         }
         var response = ObjectResponse()
@@ -49,8 +57,12 @@ package enum FileResponse {
             modified = declared ?? found.item.modified
             response.changed = found.item.updated
         }
-        // A file's own lifetime mustn't let shared caches keep what needs a session or a password.
-        if exchange.leaseDraft?.reuse == nil, head.cacheControl(at: modified)?.mayStore == true {
+        let own = head.cacheControl(at: drives.clusterTime)
+        if let publicMaxAge, own?.mayStore != false {
+            response.defaultMaxAge = min(publicMaxAge, own?.lifetime?.components.seconds ?? .max)
+            response.isPublic = true
+        } else if exchange.leaseDraft?.reuse == nil, own?.mayStore == true {
+            // A file's own lifetime mustn't let shared caches keep what needs a credential.
             response.overrides.append(("cache-control", "private, no-cache"))
         }
         drives.requireReadPermission(to: DriveItem(found.item.number, in: drive), for: subject)

@@ -11,6 +11,8 @@ package struct ObjectResponse: Sendable {
     /// The seconds for which a browser may keep an object that has neither `Cache-Control` nor
     /// `Expires`, or `nil` to say nothing.
     package var defaultMaxAge: Int64?
+    /// Whether `defaultMaxAge` applies to shared caches too, and replaces the object's own headers.
+    var isPublic = false
     /// Whether to send `x-amz-version-id`.
     package var includesVersion = false
     /// Whether to send the stored checksums (`x-amz-checksum-mode: ENABLED`).
@@ -310,6 +312,9 @@ package struct ObjectResponse: Sendable {
     }
 
     private func addStored(_ stored: [ObjectHeader], to headers: inout HeaderBlock) {
+        let stored =
+            self.isPublic
+            ? stored.filter { !["cache-control", "expires"].contains($0.name) } : stored
         for header in stored where !self.overrides.contains(where: { $0.name == header.name }) {
             headers.addChecked(header.name, header.value)
         }
@@ -320,8 +325,9 @@ package struct ObjectResponse: Sendable {
             !stored.contains(where: { $0.name == "cache-control" || $0.name == "expires" }),
             !self.overrides.contains(where: { $0.name == "cache-control" })
         else { return }
+        let scope = self.isPublic ? "public" : "private"
         headers.addChecked(
-            "Cache-Control", seconds > 0 ? "private, max-age=\(seconds)" : "private, no-cache")
+            "Cache-Control", seconds > 0 ? "\(scope), max-age=\(seconds)" : "private, no-cache")
     }
 
     private static let defaultContentType = "binary/octet-stream"

@@ -14,6 +14,8 @@ import Primitives
 /// descendants.
 extension WebUI {
     private static let childrenPerPage = 1_000
+    /// After this long without a signature for a redirect, the edge sends the file itself.
+    private static let signingTimeout: Duration = .seconds(1)
 
     func respond(toLink exchange: APIExchange) async throws {
         let request = ShareLinkRequest(exchange.head)
@@ -110,9 +112,15 @@ extension WebUI {
     ) async throws {
         let (drive, subject) = (opened.link.item.drive, opened.subject)
         guard let sums = found.item.sums else {
+            if await self.redirectToCache(found.item, opened.link, request, exchange) { return }
+            let maxAge = self.urls.publicMaxAge(of: opened.link, until: opened.link.expires)
+            if maxAge != nil, request.action == nil {
+                // A browser gets a page from the same URL.
+                exchange.extendHeaders { $0.addChecked("Vary", "Accept") }
+            }
             return try await FileResponse.serve(
                 found, in: drive, for: subject, of: self.drives, to: exchange,
-                isDownload: request.action != .show, mayCompress: true)
+                isDownload: request.action != .show, mayCompress: true, publicMaxAge: maxAge)
         }
         guard sums.files > ZipDownload.maxFiles else {
             return try await FolderResponse.serveZip(
@@ -125,6 +133,26 @@ extension WebUI {
         }
         try await FolderResponse.serveTar(
             of: found.located, in: drive, for: subject, self.drives, to: exchange)
+    }
+
+    /// Redirects a download to the visitor's cache node if it may, and returns whether it did. An
+    /// embedded file stays here, because a player would keep its URL for more than an hour.
+    private func redirectToCache(
+        _ item: Item, _ link: ShareLink, _ request: ShareLinkRequest, _ exchange: APIExchange
+    ) async -> Bool {
+        guard link.isPublic, request.action != .show, let version = item.file?.head.version,
+            let origin = exchange.cacheForRedirect(in: self.drives.objects.metadata.cluster)
+        else { return false }
+        var headers = Self.headers(exchange)
+        do {
+            let target = try await self.urls.sign(
+                DriveURLs.path(of: item.number, version, in: link.item.drive), for: link,
+                deadline: exchange.loop.now + Self.signingTimeout)
+            headers.addChecked("Location", "\(origin)\(target)&download=true")
+        } catch { return false }
+        headers.addChecked("Cache-Control", "no-store")
+        await exchange.respond(Status(307), headers)
+        return true
     }
 
     private func sendPage(
@@ -172,7 +200,7 @@ extension WebUI {
     /// link, so that must allow no uploads. It couldn't cache a link with a download limit, and
     /// wouldn't get the cookie for a password.
     private func cacheOrigin(for link: ShareLink, _ exchange: APIExchange) -> String? {
-        guard link.options.role == .viewer, link.password == nil, link.options.maxDownloads == nil,
+        guard link.isPublic,
             let origin = exchange.nearestCache(in: self.drives.objects.metadata.cluster)
         else { return nil }
         // Browsers block mixed content.

@@ -25,6 +25,7 @@ package struct WebUI: EdgeAPI {
     }
 
     let drives: DriveAccess
+    let urls: DriveURLs
 
     /// Returns the origins of the other edges, as seen by a client that used this scheme and host.
     package typealias OtherEdges =
@@ -33,8 +34,9 @@ package struct WebUI: EdgeAPI {
     private let otherEdges: OtherEdges
 
     /// - Parameter otherEdges: The edges that the web app may fail over to.
-    package init(drives: DriveAccess, otherEdges: @escaping OtherEdges) {
+    package init(drives: DriveAccess, urls: DriveURLs, otherEdges: @escaping OtherEdges) {
         self.drives = drives
+        self.urls = urls
         self.otherEdges = otherEdges
     }
 
@@ -63,7 +65,8 @@ package struct WebUI: EdgeAPI {
         let path = exchange.head.path
         if path.starts(with: Self.linkPrefix) {
             let drives = DriveAccess(self.drives, authorization: exchange.authorization)
-            try await Self(drives: drives, otherEdges: self.otherEdges).respond(toLink: exchange)
+            try await Self(drives: drives, urls: self.urls, otherEdges: self.otherEdges)
+                .respond(toLink: exchange)
         } else if path.starts(with: Self.appPrefix) {
             try await self.sendFile(at: path.dropFirst(Self.appPrefix.count), exchange)
         } else if path.elementsEqual("/".utf8) || path.elementsEqual("/ui".utf8) {

@@ -33,5 +33,6 @@ extension CacheSite {
         return "\(self.url), networks \(networks.isEmpty ? "none" : networks), "
             + "max staleness \(DurationText.format(self.maxStaleness.components.seconds)), "
             + "forwarding \(self.allowsForwarding ? "on" : "off")"
+            + (self.redirectsLinks ? ", links redirected" : "")
     }
 }

@@ -78,6 +78,9 @@ package struct NodeSettingGroup: Sendable {
             .duration(
                 "link-staleness", 2...60, \.access.boundedAge,
                 "How long links may serve cached objects while metadata is unreachable."),
+            .duration(
+                "max-public-cache", 1...365 * 86_400, \.edge.maxPublicCache,
+                "The longest time for which a share link may allow public caching."),
             .mebibytes(
                 "max-body-mib", 1...4_194_304, \.access.maxBodyBytes,
                 "The maximum size of an object or part that is sent in one request."),

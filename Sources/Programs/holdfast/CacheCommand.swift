@@ -24,6 +24,8 @@ enum CacheCommand {
                                     from the cluster, which delays revocations (default 5s)
               --forwarding on|off   set: pass all other requests to the cluster. The node
                                     then sees passwords and sessions (default off)
+              --redirect on|off     set: all its clients can reach it, so redirect their
+                                    downloads from share links to it (default off)
               --node URL            warm: the cache node. After holdfast login, the
                                     default is the one for this machine's network
 
@@ -41,7 +43,8 @@ enum CacheCommand {
             help: "empty the caches of these nodes. Run it on their machine", run: Self.purge),
         Verb(
             "set", "ID [--dir DIR] [OPTIONS]",
-            also: "[--url URL] [--networks LIST] [--max-staleness TIME] [--forwarding on|off]",
+            also: "[--url URL] [--networks LIST] [--max-staleness TIME] [--forwarding on|off] "
+                + "[--redirect on|off]",
             help: "change a cache node that holdfast node add --roles cache has created",
             run: Self.set),
         Verb(
@@ -94,11 +97,13 @@ enum CacheCommand {
         let (url, networks) = (try call.options.cacheURL(), try self.networks(call.options))
         let seconds = try call.settings.seconds("max-staleness", in: CacheSite.stalenessSeconds)
         let forwarding = try call.settings.isOn("forwarding")
+        let redirects = try call.settings.isOn("redirect")
         let site = try await call.cluster().changeCacheSite(of: node) { site in
             if let url { site.url = url.description }
             if let networks { site.networks = networks }
             if let seconds { site.maxStaleness = .seconds(seconds) }
             if let forwarding { site.allowsForwarding = forwarding }
+            if let redirects { site.redirectsLinks = redirects }
         }
         OutputLine.write("node \(node): \(site.summary)")
     }

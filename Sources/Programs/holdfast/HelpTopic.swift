@@ -82,6 +82,7 @@ struct HelpTopic: Sendable {
               --password-file FILE  require the password in the first line of FILE
               --label TEXT          a description to show in the list
               --downloads N         limit the number of downloads, 1 to 1000
+              --public-cache TIME   let browsers and proxies keep downloads, or off
               --upload              let visitors upload to the folder without seeing it
               --title TEXT          the heading of the upload page
 

@@ -7,11 +7,11 @@ import Settings
 struct ShareLinkCommand {
     /// The options that links to buckets don't have.
     static let ownOptions = [
-        "password-file", "label", "title", "copy", "revoke", "change", "downloads",
+        "password-file", "label", "title", "copy", "revoke", "change", "downloads", "public-cache",
     ]
     static let ownFlags = ["upload"]
     private static let termOptions = [
-        "expires", "password-file", "label", "title", "upload", "downloads",
+        "expires", "password-file", "label", "title", "upload", "downloads", "public-cache",
     ]
 
     private enum Action {
@@ -112,6 +112,9 @@ struct ShareLinkCommand {
             "expires", in: ShareLinkSettings.expiresRange)
         wanted.maxDownloads = try sources.number(
             "downloads", in: ShareLinkSettings.downloadsRange)
+        wanted.publicCacheSeconds =
+            options.value("public-cache") == "off"
+            ? 0 : try sources.seconds("public-cache", in: ShareLinkSettings.expiresRange)
         wanted.password = try await ClientCommand.firstLine(
             ofFile: "password-file", options, environment)
         wanted.label = options.value("label")
@@ -133,7 +136,7 @@ struct ShareLinkCommand {
             "id": link.id, "label": link.label, "created": link.createdAt,
             "createdBy": link.createdBy, "expires": link.expiresAt, "hasPassword": link.password,
             "role": link.role, "downloads": link.downloads, "maxDownloads": link.maxDownloads,
-            "problem": listed.detail,
+            "publicCacheSeconds": link.publicCacheSeconds, "problem": listed.detail,
         ]
     }
 
@@ -149,6 +152,9 @@ struct ShareLinkCommand {
 
     private static func use(of link: ShareLinkSettingsDocument) -> String {
         guard link.role != ShareRole.uploader.rawValue else { return "upload only" }
+        if let seconds = link.publicCacheSeconds {
+            return "public caching \(DurationText.format(Int64(seconds)))"
+        }
         guard let limit = link.maxDownloads else { return "" }
         return "\(link.downloads) of \(limit) downloads"
     }

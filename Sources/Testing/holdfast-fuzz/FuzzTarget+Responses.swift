@@ -62,7 +62,7 @@ extension FuzzTarget {
     private static let linkList = """
         {"links":[{"id":"k","label":"","title":"","created_by":"ada","created_at":"t",\
         "expires_at":null,"password":false,"role":"viewer","max_downloads":2,"status":"active",\
-        "downloads":1,"detail":null}]}
+        "downloads":1,"public_cache_seconds":null,"detail":null}]}
         """
     private static let rewind = """
         {"changes":[{"action":"move","id":"d:2","path":"a","past_path":"b"}],"total":1,\

@@ -76,6 +76,16 @@ struct URLCreator {
         #expect(try SignedURLPolicy(decoding: policy.encoded()) == policy)
     }
 
+    @Test func `a policy with a share link appends it in version 3`() throws {
+        var policy = URLCreator.policy()
+        policy.user = SignedURLUser(name: "ada")
+        let (start, link) = (Array(policy.encoded().dropFirst()), [UInt8](repeating: 7, count: 32))
+        policy.user?.link = link
+        let expected: [UInt8] = [3] + start + link
+        #expect(policy.encoded() == expected)
+        #expect(try SignedURLPolicy(decoding: expected) == policy)
+    }
+
     @Test func `the query of a signed URL is stable`() throws {
         let creator = try URLCreator()
         let link = try #require(creator.signer.url(for: URLCreator.policy()))

@@ -120,6 +120,9 @@ def test_a_link_is_created_listed_copied_changed_and_revoked(ada, plan):
     assert link["label"] == "for Eve" and link["expires"] and not link["hasPassword"]
     assert "for Eve" in ada.run("link", plan, "--list")
     assert ada.run("link", plan, "--copy", link["id"]).strip().partition("/s/")[2] == url.partition("/s/")[2]
+    for time, control in [("1h", "public, max-age=3600"), ("off", "private, no-cache")]:
+        ada.run("link", plan, "--change", link["id"], "--public-cache", time)
+        assert fetch(url).headers["Cache-Control"] == control
     assert "unchanged" in ada.run("link", plan, "--change", link["id"], "--label", "for all", "--downloads", "9")
     assert ada.json("link", plan, "--list") == [link | {"label": "for all", "maxDownloads": 9}]
 

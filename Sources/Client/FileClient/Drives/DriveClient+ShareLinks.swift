@@ -14,6 +14,8 @@ package struct ShareLinkSettings: Sendable {
     package var collectsFiles = false
     /// The download limit, or `nil` if there is none.
     package var maxDownloads: Int?
+    /// How long any cache may keep a download. Zero turns that off.
+    package var publicCacheSeconds: Int64?
 
     /// The allowed lifetimes in seconds: up to ten years.
     package static let expiresRange: ClosedRange<Int64> = 1...(10 * 365 * 86_400)
@@ -28,8 +30,11 @@ package struct ShareLinkSettings: Sendable {
             .init("title", self.title.json), .init("max_downloads", self.maxDownloads.json),
             .init("role", self.collectsFiles ? .text(ShareRole.uploader.rawValue) : .null),
         ]
+        let caching = self.publicCacheSeconds.map {
+            [JSONValue.Member("public_cache_seconds", ($0 > 0 ? Int($0) : nil).json)]
+        }
         // A null would reset the setting.
-        return .object(members.filter { $0.value != .null })
+        return .object(members.filter { $0.value != .null } + (caching ?? []))
     }
 }
 

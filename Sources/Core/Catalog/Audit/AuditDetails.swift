@@ -36,6 +36,8 @@ import Wire
         case omitted = 16
         /// See `FileDetails.sender`.
         case sender = 30
+        /// The seconds for which a link allows public caching, or `none`.
+        case publicCache = 31
 
         package static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
     }
@@ -80,6 +82,9 @@ extension AuditDetails {
         }
         if link.options.maxDownloads != before?.options.maxDownloads {
             self[.maxDownloads] = Self.text(link.options.maxDownloads)
+        }
+        if link.options.publicCacheSeconds != before?.options.publicCacheSeconds {
+            self[.publicCache] = Self.text(link.options.publicCacheSeconds)
         }
     }
 }

@@ -46,6 +46,7 @@ import Wire
     package var password: NewSetting<PasswordRecord>?
     package var maxDownloads: NewSetting<UInt32>?
     @Limit(CatalogLimits.userLabelBytes) package var title: String?
+    package var publicCacheSeconds: NewSetting<UInt32>?
 }
 
 /// The new value of an optional setting. `none` clears the setting.
@@ -98,6 +99,8 @@ extension ShareLink {
         }
         if let password = changes.password { self.password = password.value }
         if let limit = changes.maxDownloads { self.options.maxDownloads = limit.value }
+        if let time = changes.publicCacheSeconds { self.options.publicCacheSeconds = time.value }
+        if !self.isPublic { self.options.publicCacheSeconds = nil }
         // Downloads are only tracked while there is a limit.
         if self.options.maxDownloads == nil { self.downloads = [] }
     }

@@ -40,6 +40,9 @@ import Wire
         return subject
     }
 
+    /// Whether caches may serve the link's downloads.
+    package var isPublic: Bool { self.options.isPublic(hasPassword: self.password != nil) }
+
     /// What the fingerprints of resumable uploads through this link begin with.
     package var uploadPrefix: [UInt8] { Array(self.token.sha256.suffix(Self.uploadPrefixBytes)) }
 }
@@ -49,6 +52,13 @@ import Wire
     package var role: DriveRole = .viewer
     /// The download limit, at most `CatalogLimits.downloadsPerLink`, or `nil` for unlimited.
     package var maxDownloads: UInt32?
+    /// How long any cache may keep a download, or `nil` if none may. It requires `isPublic`.
+    package var publicCacheSeconds: UInt32?
+
+    /// Returns whether a link's URL alone allows unlimited downloads, and nothing else.
+    package func isPublic(hasPassword: Bool) -> Bool {
+        self.role == .viewer && self.maxDownloads == nil && !hasPassword
+    }
 }
 
 extension ShareLink {

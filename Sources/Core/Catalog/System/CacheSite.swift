@@ -20,6 +20,8 @@ import Wire
     package var maxStaleness: Duration = Self.defaultStaleness
     /// Whether the node may pass on any request, including its clients' credentials.
     package var allowsForwarding = false
+    /// Whether all clients in `networks` can reach the node, so edges may redirect downloads to it.
+    package var redirectsLinks = false
 
     /// Returns the length of the longest prefix that contains an address, or `nil` if none does.
     package func matchingBits(of address: IPAddress) -> Int? {

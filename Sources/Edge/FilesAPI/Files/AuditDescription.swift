@@ -75,11 +75,14 @@ struct AuditDescription {
     }
 
     private var linkSettings: String {
-        let settings = [
+        let settings: [String] = [
             self.details[.label].map { "“\($0)”" }, self.details[.role],
             self.details[.password].map { $0 == "none" ? "no password" : "password set" },
             self.details[.expires].map { $0 == "none" ? "no expiry" : "expires \($0)" },
             self.details[.maxDownloads].map { "download limit \($0)" },
+            self.details[.publicCache].map {
+                "public caching " + ($0 == "none" ? "off" : "\($0)s")
+            },
         ].compactMap { $0 }
         return settings.isEmpty ? "" : " (\(settings.joined(separator: ", ")))"
     }

@@ -30,7 +30,8 @@ enum ContentOperations {
         let isDownload = try request.flag("download")
         try await FileResponse.serve(
             found, in: file.drive, for: subject, of: request.drives, to: request.exchange,
-            isDownload: isDownload, mayCompress: true)
+            isDownload: isDownload, mayCompress: true, publicMaxAge: request.signedURL?.publicMaxAge
+        )
     }
 
     static func put(_ request: FilesRequest) async throws {

@@ -70,10 +70,6 @@ enum DownloadURLOperations {
         await request.respond(.ok, DownloadURLsDocument(files: files))
     }
 
-    static func path(of item: ItemNumber, _ version: VersionID, in drive: BucketName) -> String {
-        "/f/\(FileDocument.id(item, in: drive))/\(version)"
-    }
-
     /// Returns the origin of the client's cache node, or else that of this edge.
     static func nearestOrigin(_ request: FilesRequest) -> String {
         request.exchange.nearestCache(in: request.drives.objects.metadata.cluster)
@@ -140,7 +136,7 @@ enum DownloadURLOperations {
         func hash(_ bytes: [UInt8]?) -> String? {
             wanted.thumbnail != nil ? nil : bytes.map { Hex.encode($0) }
         }
-        let path = self.path(of: found.item.number, head.version, in: drive)
+        let path = DriveURLs.path(of: found.item.number, head.version, in: drive)
         return Found(
             path: wanted.thumbnail.map { "\(path)/thumbnail/\($0.name)" } ?? path,
             content: .init(

@@ -11,6 +11,7 @@ enum ShareLinkOperations {
     private static let maxLifetimeSeconds: UInt64 = 10 * 365 * 86_400
     private static let settings = [
         "label", "title", "password", "lifetime_seconds", "role", "max_downloads",
+        "public_cache_seconds",
     ]
 
     static func list(_ request: FilesRequest) async throws {
@@ -56,7 +57,8 @@ enum ShareLinkOperations {
             createdAt: ISOTime.text(link.created), expiresAt: link.expires.map(ISOTime.text),
             password: link.password != nil, role: "\(link.options.role)",
             downloads: Int(link.downloads.count),
-            maxDownloads: link.options.maxDownloads.map { Int($0) })
+            maxDownloads: link.options.maxDownloads.map { Int($0) },
+            publicCacheSeconds: link.options.publicCacheSeconds.map { Int($0) })
     }
 
     /// Returns a machine-readable status, and for an inactive link the reason for users.
@@ -87,6 +89,8 @@ enum ShareLinkOperations {
         link.lifetimeSeconds = try self.lifetimeSeconds(document)
         link.options.role = try self.role(document) ?? link.options.role
         link.options.maxDownloads = try self.maxDownloads(document)
+        link.options.publicCacheSeconds = try self.publicCacheSeconds(
+            document, isPublic: link.options.isPublic(hasPassword: link.password != nil), request)
         let secret = try await request.perform(as: .manager, on: file) {
             try await request.drive(file.drive).createLink(link, to: file.path)
         }
@@ -125,8 +129,17 @@ enum ShareLinkOperations {
             changes.maxDownloads = NewSetting(try self.maxDownloads(document))
         }
         let password = try self.password(document)
-        let (wanted, newPassword) = (changes, document.has("password") ? NewSetting(password) : nil)
+        let newPassword = document.has("password") ? NewSetting(password) : nil
         let link = try await self.find(request, of: file).link
+        if document.has("public_cache_seconds") {
+            let isPublic = ShareLinkOptions(
+                role: changes.role ?? link.options.role,
+                maxDownloads: (changes.maxDownloads ?? NewSetting(link.options.maxDownloads)).value
+            ).isPublic(hasPassword: newPassword == nil ? link.password != nil : password != nil)
+            changes.publicCacheSeconds = NewSetting(
+                try self.publicCacheSeconds(document, isPublic: isPublic, request))
+        }
+        let wanted = changes
         try await request.perform(as: .manager, on: file) {
             try await request.drive(link.item.drive).change(link, wanted, password: newPassword)
         }
@@ -191,6 +204,22 @@ enum ShareLinkOperations {
             throw Refusal.invalid("role", "A link's role must be viewer, uploader or editor")
         }
         return role
+    }
+
+    private static func publicCacheSeconds(
+        _ document: JSONBody, isPublic: Bool, _ request: FilesRequest
+    ) throws -> UInt32? {
+        let (name, limit) = ("public_cache_seconds", request.urls.maxPublicCacheSeconds)
+        guard let seconds = try document.number(name) else { return nil }
+        guard isPublic else {
+            throw Refusal.invalid(
+                name, "Public caching needs a view-only link without a password or download limit")
+        }
+        guard seconds >= 1, seconds <= limit else {
+            throw Refusal.invalid(
+                name, "This server allows public caching for 1 to \(limit) seconds")
+        }
+        return UInt32(seconds)
     }
 
     private static func maxDownloads(_ document: JSONBody) throws -> UInt32? {

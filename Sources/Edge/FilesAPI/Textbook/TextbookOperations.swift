@@ -262,7 +262,7 @@ enum TextbookOperations {
         let file = try request.file
         let located = try await request.findPresent(file)
         guard let head = located.item.file?.head else { throw Refusal(of: DriveRefusal.wrongKind) }
-        let path = DownloadURLOperations.path(of: located.item.number, head.version, in: file.drive)
+        let path = DriveURLs.path(of: located.item.number, head.version, in: file.drive)
         let expiry = request.drives.environment.wallClock.seconds + self.downloadSeconds
         let target = try await request.sign(
             [DriveURLs.Target(path)], DriveURLs.Options(.read, expirySeconds: expiry))[0]

@@ -125,6 +125,7 @@ package final class LeaseTable: Sendable {
                 return false
             }
         }
+        if exchange.cacheForRedirect(in: self.access.metadata.cluster) != nil { return false }
         // An API may refuse a second credential, and caching must not change that answer.
         let headers = exchange.head.headers
         return !headers.contains("authorization")

@@ -134,6 +134,7 @@ package final class ReadyResponse: Sendable {
             ObjectHeader(name: header.name, value: header.value).encode(into: &writer)
         }
         writer.writeOptional(settings.defaultMaxAge) { $0.write($1) }
+        writer.write(settings.isPublic)
         writer.write(settings.includesVersion)
         writer.write(settings.includesChecksums)
         writer.write(settings.mayCompress)
@@ -153,6 +154,7 @@ package final class ReadyResponse: Sendable {
             ($0.name, $0.value)
         }
         settings.defaultMaxAge = try reader.readBool() ? try reader.read(Int64.self) : nil
+        settings.isPublic = try reader.readBool()
         settings.includesVersion = try reader.readBool()
         settings.includesChecksums = try reader.readBool()
         settings.mayCompress = try reader.readBool()

@@ -1,5 +1,6 @@
 import Catalog
 import ClusterClient
+import DriveAccess
 import HTTPSyntax
 import IORuntime
 import Primitives
@@ -9,7 +10,8 @@ import Signing
 /// session token.
 ///
 /// Such a URL acts as its user, whose permissions are checked when it is used. It is suspended and
-/// revoked with its session, or without one, like the user's access keys.
+/// revoked with its session, or without one, like the user's access keys. The URL to which a share
+/// link redirects acts as that link instead, and ends with it.
 package struct DriveURLs: Sendable {
     /// What the URLs of one batch have in common.
     @Memberwise package struct Options: Sendable {
@@ -35,14 +37,33 @@ package struct DriveURLs: Sendable {
         package let subject: Subject
         /// When the URL or its session expires.
         package let expires: Timestamp
+        /// See `DriveURLs.publicMaxAge`.
+        package var publicMaxAge: Int64?
     }
 
+    private static let linkURLSeconds: Int64 = 3_600
+    /// A link's visitors get the same URL for this long, so that they share its lease.
+    private static let linkWindowSeconds: Int64 = 300
+
+    /// The longest time for which a share link may allow public caching.
+    package let maxPublicCacheSeconds: Int64
     private let urls: SignedURLAuthenticator
     private let users: UserAuthenticator
+    private let drives: DriveAccess
 
-    package init(urls: SignedURLAuthenticator, users: UserAuthenticator) {
-        self.urls = urls
-        self.users = users
+    package init(
+        _ urls: SignedURLAuthenticator, _ users: UserAuthenticator, _ drives: DriveAccess,
+        maxPublicCache: Duration
+    ) {
+        (self.urls, self.users, self.drives) = (urls, users, drives)
+        self.maxPublicCacheSeconds = maxPublicCache.components.seconds
+    }
+
+    /// Returns the path of a version's download URL.
+    package static func path(of item: ItemNumber, _ version: VersionID, in drive: BucketName)
+        -> String
+    {
+        "/f/\(drive):\(item)/\(version)"
     }
 
     /// Returns the path and query of a URL for each target.
@@ -82,6 +103,9 @@ package struct DriveURLs: Sendable {
             throw self.urls.refused(.wrongPath)
         }
         try self.urls.check(signedURL, allows: exchange.head.path.dropFirst(), exchange)
+        if let link = holder.link.flatMap({ TokenHash(sha256: $0) }) {
+            return try await self.authenticate(exchange, signedURL, of: link)
+        }
         let token = holder.session.flatMap { TokenHash(sha256: $0) }
         guard let current = try await self.current(signedURL, name, token, exchange.deadline) else {
             throw self.urls.refused(.revoked)
@@ -90,8 +114,7 @@ package struct DriveURLs: Sendable {
         var subject = Subject(name)
         subject.teams = current.user.teams
         subject.origin = RequestOrigin(address: exchange.clientAddress, label: "signed URL")
-        var expires = Timestamp(
-            milliseconds: min(signedURL.policy.expirySeconds, .max / 1_000) * 1_000)
+        var expires = signedURL.policy.expires
         if let signedIn = current.signedIn {
             expires = min(expires, signedIn.session.expires)
             subject.scope = signedIn.session.fileScope
@@ -128,5 +151,60 @@ package struct DriveURLs: Sendable {
 
     private static func epochs(of user: User) -> URLEpochs {
         URLEpochs(bucket: Epoch(0), creator: Epoch(UInt64(user.keyEpoch)))
+    }
+
+    // MARK: Share links
+
+    /// Returns the path and query of a URL that reads `path` through a public link for an hour.
+    package func sign(_ path: String, for link: ShareLink, deadline: Instant) async throws -> String
+    {
+        let start =
+            self.drives.clusterTime.seconds / Self.linkWindowSeconds * Self.linkWindowSeconds
+        var policy = SignedURLPolicy(
+            id: SignedURLID(0), keyID: URLKeyID(0), methods: .read,
+            path: .exact(Array(path.utf8.dropFirst())), notBeforeSeconds: 0,
+            expirySeconds: start + Self.linkURLSeconds,
+            epochs: URLEpochs(bucket: Epoch(0), creator: Epoch(0)))
+        policy.user = SignedURLUser(name: link.creator.text, link: link.token.sha256)
+        return "\(path)?\(try await self.urls.sign([policy], deadline: deadline)[0])"
+    }
+
+    /// Returns for how many seconds any cache may keep a link's download, or `nil` if none may.
+    package func publicMaxAge(of link: ShareLink, until expires: Timestamp?) -> Int64? {
+        guard link.isPublic, let seconds = link.options.publicCacheSeconds else { return nil }
+        let left = expires.map { ($0 - self.drives.clusterTime).components.seconds }
+        return min(Int64(seconds), self.maxPublicCacheSeconds, left ?? .max)
+    }
+
+    private func authenticate(
+        _ exchange: APIExchange, _ url: SignedURL, of token: TokenHash
+    ) async throws -> Verified {
+        let name = url.policy.path.bytes.dropFirst("f/".count).prefix { $0 != UInt8(ascii: ":") }
+        let address = exchange.auditAddress(exchange.clientAddress)
+        @Sendable func open(_ deadline: Instant) async throws -> DriveAccess.OpenedShareLink? {
+            guard let slot = BucketName(String(decoding: name, as: UTF8.self))?.slot,
+                try await self.urls.hasKey(of: url, deadline: deadline)
+            else { return nil }
+            let opened = try await self.drives.link(
+                token, in: slot, address: address, deadline: deadline)
+            return opened?.link.isPublic == true ? opened : nil
+        }
+        guard let opened = try await open(exchange.deadline) else {
+            throw self.urls.refused(.revoked)
+        }
+        exchange.requireCredential { try await open($0) != nil }
+        exchange.identify(
+            visitorOf: opened.link.creator.text, link: Hex.encode(token.sha256.prefix(6)))
+        self.urls.allowed()
+        let expires = min(url.policy.expires, opened.link.expires ?? url.policy.expires)
+        return Verified(
+            policy: url.policy, subject: opened.subject, expires: expires,
+            publicMaxAge: self.publicMaxAge(of: opened.link, until: expires))
+    }
+}
+
+extension SignedURLPolicy {
+    fileprivate var expires: Timestamp {
+        Timestamp(milliseconds: min(self.expirySeconds, .max / 1_000) * 1_000)
     }
 }

@@ -19,7 +19,7 @@ export function linksTo(file) {
     return send("GET", `files/${file.id}/links`).then(response => response.links);
 }
 
-/** @param options any of `label`, `role`, `lifetime_seconds`, `password` and `max_downloads` */
+/** @param options any of `label`, `role`, `lifetime_seconds`, `password`, `max_downloads`, `public_cache_seconds` */
 export function createLink(file, options) {
     return send("POST", `files/${file.id}/links`, {body: options});
 }

@@ -91,6 +91,9 @@ export class LinksSection {
         const roles = link?.role === "editor" ? [...linkRoles, {key: "editor", title: "Can edit"}] : linkRoles;
         const title = field("Title", "title", {maxlength: 80, value: link?.title ?? "",
             hint: "Optional. Tells visitors what to send"});
+        const caching = field("Public caching (seconds)", "cacheSeconds", {type: "number", min: 1,
+            value: link?.public_cache_seconds ?? "",
+            hint: "Optional. Browsers and proxies may keep files this long, even if you delete the link"});
         const showFields = () => {
             downloads.hidden = roleSelect.value === "uploader";
             title.hidden = !downloads.hidden;
@@ -106,12 +109,21 @@ export class LinksSection {
                 expiryField(link),
                 passwordField(link),
                 downloads,
+                caching,
             ],
             action: link ? "Save" : "Create",
             buttons: [button("Cancel", () => this.#close(link))],
             send: values => link ? this.#change(link, values) : this.#create(optionsOf(values)),
         });
         form.classList.add("link-form");
+        const showCaching = () => {
+            const {password, removePassword, downloadLimit, cacheSeconds} = form.elements;
+            caching.hidden = roleSelect.value !== "viewer";
+            cacheSeconds.disabled = caching.hidden
+                || Boolean(password.value || downloadLimit.value || removePassword?.checked === false);
+        };
+        for (const type of ["input", "change"]) form.addEventListener(type, showCaching);
+        showCaching();
         return form;
     }
 
@@ -162,6 +174,7 @@ export class LinksSection {
             link.password && "password protected",
             {viewer: "can view", uploader: "file request", editor: "can edit"}[link.role],
             link.max_downloads && `${link.downloads} of ${format.count(link.max_downloads, "download")}`,
+            link.public_cache_seconds && "public caching",
             link.detail && `inactive: ${link.detail}`,
         ];
         return element("li", {"data-id": link.id}, icon("link"),
@@ -221,11 +234,12 @@ function passwordField(link) {
 }
 
 /** Converts form values to the API's options, in which null clears a setting. */
-function optionsOf({label, title, role = "viewer", expiryDate, password, downloadLimit}) {
+function optionsOf({label, title, role = "viewer", expiryDate, password, downloadLimit, cacheSeconds}) {
     return {
         label: label.trim() || null, title: role === "uploader" && title.trim() || null, role,
         password: password || null,
         max_downloads: role !== "uploader" && downloadLimit ? Number(downloadLimit) : null,
+        public_cache_seconds: Number(cacheSeconds) || null,
         lifetime_seconds: expiryDate ? secondsUntilEndOf(expiryDate) : null,
     };
 }
