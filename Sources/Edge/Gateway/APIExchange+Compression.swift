@@ -4,6 +4,7 @@ import DriveAccess
 import HTTPSyntax
 import ObjectAccess
 import Primitives
+import Wire
 
 extension APIExchange {
     /// The amount of a streamed body that is compressed at a time.
@@ -52,10 +53,12 @@ extension APIExchange {
     /// Streams a body like `stream(_:_:lengthBytes:_:)`, compressed unless `coding` is `nil`. A
     /// response to HEAD gets only the headers.
     ///
-    /// - Parameter lengthBytes: The length of the uncompressed body, or `nil` if it is unknown.
+    /// - Parameters:
+    ///   - lengthBytes: The length of the uncompressed body, or `nil` if it is unknown.
+    ///   - object: The object that is the whole body, if its compressed form may be cached.
     package func stream(
         _ status: Status, _ headers: HeaderBlock, lengthBytes: UInt64?, as coding: ContentCoding?,
-        _ next: () async throws -> ArraySlice<UInt8>?
+        caching object: ObjectHead? = nil, _ next: () async throws -> ArraySlice<UInt8>?
     ) async throws {
         var headers = headers
         let chosen = coding.map { Self.compressor(for: $0, &headers) }
@@ -63,10 +66,10 @@ extension APIExchange {
             return await self.respondToHead(
                 status, headers, length: coding == nil ? lengthBytes : nil)
         }
-        guard var compressor = chosen else {
+        guard let coding, var compressor = chosen else {
             return try await self.stream(status, headers, lengthBytes: lengthBytes, next)
         }
-        var isAtEnd = false
+        var (offset, isAtEnd) = (0, false)
         try await self.stream(status, headers, lengthBytes: nil) {
             guard !isAtEnd else { return nil }
             var piece: ArraySlice<UInt8> = []
@@ -77,7 +80,16 @@ extension APIExchange {
                 case let bytes?: piece += bytes
                 }
             }
-            let output = await self.compression.compress(piece, isLast: isAtEnd, with: &compressor)
+            let output: [UInt8]
+            if let object {
+                let key = CompressionBudget.PieceKey(
+                    object: object.encoded, coding: coding, range: offset..<offset + piece.count,
+                    isLast: isAtEnd)
+                output = await self.compression.compress(piece, for: key, with: &compressor)
+            } else {
+                output = await self.compression.compress(piece, isLast: isAtEnd, with: &compressor)
+            }
+            offset += piece.count
             // The bandwidth limit counts uncompressed bytes, and writing counts the rest.
             await self.moved(max(piece.count - output.count, 0))
             return output[...]

@@ -123,7 +123,10 @@ package struct ObjectResponse: Sendable {
         var headers = pending.headers
         headers.add(etag: etag.with(coding))
         headers.add(use, from: reader.tier)
-        try await exchange.stream(.ok, headers, lengthBytes: pending.lengthBytes, as: coding) {
+        try await exchange.stream(
+            .ok, headers, lengthBytes: pending.lengthBytes, as: coding,
+            caching: use != nil && reader.mayStore ? reader.head : nil
+        ) {
             if let first = first.take() { return first }
             return try await reader.next()
         }

@@ -158,6 +158,35 @@ import Testing
 
     // MARK: Downloads
 
+    @Test(arguments: [false, true])
+    func `a hot text is compressed once for each coding and version`(atCacheNode: Bool) throws {
+        try APIClient.run { _, ben in
+            let cache = try await ben.testbed.addCache()
+            let visitor = atCacheNode ? ben.anonymous.through(cache) : ben.anonymous.at(0)
+            let machine = atCacheNode ? cache.machine : ben.testbed[0]
+            let link = try await ben.link(ben.create("ben/a.txt")).string("path")
+            func get(_ accepted: String) async throws -> APIResponse {
+                try await visitor.expect(200, "GET \(link)", headers: ["Accept-Encoding": accepted])
+            }
+            // Both versions have the same size, and two pieces.
+            let long = Array(repeatElement(Self.text, count: 32).joined())
+            for text in [long, Array(long.reversed())] {
+                try await ben.expect(200, "PUT content/ben/a.txt", body: text)
+                try await ben.wait(.seconds(1))
+                // Blocks that are still arriving may be cut into other pieces.
+                #expect(try await get("gzip ; q=0").body == text)
+                let (zstd, gzip) = (try await get("zstd"), try await get("gzip"))
+                #expect(try Self.decoded(zstd) == text && gzip.body.starts(with: [0x1f, 0x8b]))
+                machine.durations.lanes[.compute] = .seconds(5)
+                let began = ben.testbed.simulator.now
+                #expect(try await get("gzip, deflate, br, zstd").body == zstd.body)
+                #expect(try await get("zstd;q=0, GZIP").body == gzip.body)
+                #expect(ben.testbed.simulator.now - began < .seconds(5))
+                machine.durations.lanes[.compute] = nil
+            }
+        }
+    }
+
     @Test func `a download is compressed by Accept-Encoding, type, size and sample`() throws {
         try APIClient.run { _, ben in
             try await ben.expect(201, "PUT content/ben/a.txt", body: Self.text)
