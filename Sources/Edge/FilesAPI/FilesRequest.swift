@@ -9,6 +9,7 @@ import HTTPTransport
 import IORuntime
 import ObjectAccess
 import Primitives
+import Signing
 
 typealias Member = JSONValue.Member
 
@@ -44,7 +45,10 @@ struct FilesRequest: DriveRequest {
         self.signedURL = signedURL
         self.captures = captures
         self.memory = RequestMemory(drives.objects, on: exchange.loop)
-        self.query = try Self.parameters(exchange.head.query)
+        self.query = try Self.parameters(exchange.head.query).filter {
+            !SignedURL.isDriveFile(exchange.head.path)
+                || ReuseKey.signedParameters.contains(ArraySlice($0.name.utf8))
+        }
     }
 
     /// Authenticates a long-running request again, since its session may be revoked and its teams

@@ -41,7 +41,9 @@ struct ShareLinkRequest {
                 .flatMap { ItemName($0) }
         }
         self.names = names.count == segments.dropFirst().count ? names : nil
-        self.parameters = QueryParameter.split(head.query ?? [])
+        self.parameters = QueryParameter.split(head.query ?? []).filter {
+            ReuseKey.linkParameters.contains($0.name)
+        }
         self.client = Self.client(of: head)
     }
 
@@ -54,7 +56,7 @@ struct ShareLinkRequest {
         return isKnown ? .downloader : .unknown
     }
 
-    /// Returns a query parameter without decoding it. It is empty if it has no value.
+    /// Returns one of `ReuseKey.linkParameters`, not decoded. It is empty if it has no value.
     subscript(name: String) -> String? {
         self.parameters.first { $0.name.elementsEqual(name.utf8) }
             .map { String(decoding: $0.value ?? [], as: UTF8.self) }

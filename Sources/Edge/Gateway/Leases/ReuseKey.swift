@@ -1,35 +1,98 @@
 import HTTPSyntax
+import Primitives
+import Signing
 
 /// All that a reusable lease may depend on in a request. It is the cache key of edges and cache
 /// nodes.
+///
+/// The APIs see only the query parameters that are listed here, so no other can poison a cache.
 package struct ReuseKey: Hashable, Sendable {
+    /// The parameters of a signed URL below `/f/`.
+    package static let signedParameters = Self.names(
+        SignedURL.policyParameter, SignedURL.signatureParameter, "download")
+    /// The parameters of a share link.
+    package static let linkParameters =
+        Self.linkActions + Self.names("size", "after", "ticket", "upload", "chunk")
+    /// Those that get every client the content instead of a page, whatever their values.
+    private static let linkActions = Self.names("thumbnail", "download", "archive", "show")
+    private static let policyPrefix = Array("\(SignedURL.policyParameter)=".utf8)
+    private static let signaturePrefix = Array("&\(SignedURL.signatureParameter)=".utf8)
+    /// The length of an Ed25519 signature in Base64.
+    private static let signatureBytes = 86
+
     private var host: ArraySlice<UInt8>
-    private var target: ArraySlice<UInt8>
-    private let wantsPage: Bool
+    private var path: ArraySlice<UInt8>
+    private var query: ArraySlice<UInt8>
+    private var wantsPage = false
 
     /// Creates a key for a lookup. It shares the memory of the request head.
     package init(_ head: RequestHead) {
         self.host = head.host ?? []
-        self.target = head.target
-        self.wantsPage =
-            head.acceptsHTML
-            || head.query == nil && head.path.starts(with: "/s/".utf8) && head.isRobot
+        self.path = head.path
+        self.query = head.query ?? []
+        if self.path.starts(with: "/s/".utf8) {
+            let parameters = QueryParameter.split(self.query)
+            self.wantsPage =
+                !parameters.contains { Self.linkActions.contains($0.name) }
+                && (head.acceptsHTML || head.isRobot)
+            self.keep(Self.linkParameters, of: parameters, flags: Self.linkActions)
+        } else if self.path.starts(with: "/f/".utf8), !self.isAsSigned {
+            self.keep(Self.signedParameters, of: QueryParameter.split(self.query), flags: [])
+        }
+    }
+
+    private static func names(_ names: String...) -> [ArraySlice<UInt8>] {
+        names.map { ArraySlice($0.utf8) }
+    }
+
+    /// Whether nothing was added before or after a signed URL's query, so that it needs no parsing.
+    private var isAsSigned: Bool {
+        self.query.starts(with: Self.policyPrefix)
+            && self.query.suffix(Self.signaturePrefix.count + Self.signatureBytes)
+                .starts(with: Self.signaturePrefix)
+    }
+
+    /// Reduces the query to `names`, in that order, and drops the values of `flags`.
+    ///
+    /// A query stays as it is if an API might refuse it or read it differently. So does one that
+    /// CloudFront's signature covers, which may have any path if the host names a bucket.
+    private mutating func keep(
+        _ names: [ArraySlice<UInt8>], of parameters: [QueryParameter], flags: [ArraySlice<UInt8>]
+    ) {
+        guard !parameters.isEmpty else { return }
+        let present = Set(parameters.map(\.name))
+        guard present.count == parameters.count, !present.contains(ArraySlice("Key-Pair-Id".utf8)),
+            !present.contains(where: { $0.contains(UInt8(ascii: "%")) }),
+            let decoded = PercentCoding.decode(self.query),
+            String(validating: decoded, as: UTF8.self) != nil
+        else { return }
+        self.query = []
+        for name in names {
+            guard let parameter = parameters.first(where: { $0.name == name }) else { continue }
+            if !self.query.isEmpty { self.query.append(UInt8(ascii: "&")) }
+            self.query += name
+            guard let value = parameter.value, !flags.contains(name) else { continue }
+            self.query.append(UInt8(ascii: "="))
+            self.query += value
+        }
     }
 
     /// A copy to store, which doesn't retain the rest of the request head.
     package var detached: ReuseKey {
         var copy = self
         copy.host = Array(self.host)[...]
-        copy.target = Array(self.target)[...]
+        copy.path = Array(self.path)[...]
+        copy.query = Array(self.query)[...]
         return copy
     }
 
-    package var sizeBytes: Int { self.host.count + self.target.count }
+    package var sizeBytes: Int { self.host.count + self.path.count + self.query.count }
 
     /// Hashes all bytes in one call, whereas an array hashes them one by one.
     package func hash(into hasher: inout Hasher) {
         self.host.withUnsafeBytes { hasher.combine(bytes: $0) }
-        self.target.withUnsafeBytes { hasher.combine(bytes: $0) }
+        self.path.withUnsafeBytes { hasher.combine(bytes: $0) }
+        self.query.withUnsafeBytes { hasher.combine(bytes: $0) }
     }
 }
 
