@@ -12,6 +12,8 @@ package protocol SimulatedWorkload: Sendable {
     /// The names of its users, teams and buckets. Only their slots are assigned to groups, and
     /// moved. If there are none, all slots are assigned, which is slow.
     static var buckets: [String] { get }
+    /// Whether every run with it has a cache node.
+    static var needsCacheNode: Bool { get }
 
     /// - Parameters:
     ///   - span: How long `run` will last.
@@ -39,4 +41,5 @@ package protocol SimulatedWorkload: Sendable {
 
 extension SimulatedWorkload {
     package static var buckets: [String] { [] }
+    package static var needsCacheNode: Bool { false }
 }

@@ -44,10 +44,11 @@ package struct SimulationPlan: Sendable {
         var generator = SeededGenerator(seed: StableHash.mix(seed))
         let drawnCount = generator.pick([1, 3, 3, 3, 5, 5, 5, 5, 5, 7]) ?? 5
         let nodeCount = settings.nodeCount ?? drawnCount
-        self.cacheCount = generator.pick([0, 0, 1, 2]) ?? 0
+        let cacheCount = generator.pick([0, 0, 1, 2]) ?? 0
         let certain = generator.below(settings.workloads.count)
         self.workloads = settings.workloads.enumerated()
             .filter { generator.chance(0.3) || $0.offset == certain }.map(\.element)
+        self.cacheCount = max(cacheCount, self.workloads.contains { $0.needsCacheNode } ? 1 : 0)
         self.movesSlots = generator.chance(0.5)
         self.powerCut =
             generator.chance(0.5) ? generator.duration(in: .zero...(settings.span * 0.9)) : nil

@@ -1,4 +1,5 @@
 import APITesting
+import HTTPSyntax
 import IORuntime
 import Primitives
 import SimulatedRuntime
@@ -50,8 +51,17 @@ final class AccessChecker: @unchecked Sendable {
         _ request: Request, through machine: SimulatedNode,
         isRight: (APIResponse, PermissionModel) -> Bool = { _, _ in true }
     ) async -> APIResponse? {
-        let model = self.model(for: request, through: machine)
+        let began = self.now
+        var model = self.model(for: request, through: machine)
         guard let response = await self.send(request, through: machine) else { return nil }
+        // `Age` states the actual staleness, rounded down. It is far below a cache node's bound
+        // unless the node is cut off.
+        if let age = response.headers.text("age").flatMap({ Int($0) }) {
+            let confirmed = began - (.seconds(age + 1) + Self.edgeStaleness)
+            model = PermissionModel(
+                owner: self.owner, since: max(model.since, confirmed),
+                accountsSince: model.accountsSince)
+        }
         self.check(response, to: request, model, machine)
         guard response.isSuccess else { return nil }
         if !isRight(response, model) { self.fail("wrong content", response, request, machine) }

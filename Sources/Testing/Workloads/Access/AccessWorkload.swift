@@ -29,6 +29,7 @@ package final class AccessWorkload: SimulatedWorkload, @unchecked Sendable {
 
     package static let name = "access"
     package static let buckets = ["acl-admin"] + guests + teams
+    package static let needsCacheNode = true
     static let guests = ["acl-bob", "acl-cat"]
     static let teams = ["acl-crew", "acl-band"]
 
@@ -133,7 +134,8 @@ package final class AccessWorkload: SimulatedWorkload, @unchecked Sendable {
                 await self.describe(item, as: session, through: self.pick(machines))
             }
         }
-        for link in self.links { await self.follow(link, through: self.pick(machines)) }
+        let nodes = machines + self.cluster.caches.map(\.machine)
+        for link in self.links { await self.follow(link, through: self.pick(nodes)) }
     }
 
     func pause(_ span: Duration) async throws {
