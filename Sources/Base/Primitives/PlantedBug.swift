@@ -38,6 +38,8 @@ package enum PlantedBug: UInt32, CaseIterable, Sendable {
     case waitForSilentLeader
     /// Shared resources are first come, first served.
     case ignoreTenants
+    /// The leases of a file outlast its overwrite, move or deletion.
+    case keepChangedFile
 
     /// Whether the bug is switched on. Always `false` outside the simulator.
     package var isPlanted: Bool { holdfast_hook_is_on(self.rawValue) }

@@ -34,8 +34,11 @@ extension NameHash {
             self.init(key: key.utf8, in: NameHash(bucket: bucket.text.utf8))
         case .bucket(let bucket): self.init(bucket: bucket.text.utf8)
         case .drive(let drive): self.init(changesOf: drive)
-        // No object has this key, which is not UTF-8, and no bucket has the empty name.
+        // No object has these keys, which are not UTF-8, and no bucket has the empty name.
         case .access(let name): self.init(key: [0xff], in: NameHash(bucket: name.text.utf8))
+        case .allFiles(let name): self.init(key: [0xfe], in: NameHash(bucket: name.text.utf8))
+        case .file(let file):
+            self.init(key: [0xfd] + file.number.encoded, in: NameHash(bucket: file.drive.text.utf8))
         case .urlKeys: self.init(bucket: [])
         case .slots: self = .everything
         }

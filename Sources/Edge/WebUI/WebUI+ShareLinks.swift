@@ -85,13 +85,11 @@ extension WebUI {
             return await Self.redirect(to: path, exchange)
         }
         guard found.located.isPresent else { throw Self.linkNotFound }
-        // The cache key says whether the client is a robot only for a URL without a query.
-        if link.password == nil, link.hasPreviews,
-            request.action != nil || exchange.head.query == nil
-        {
+        if link.password == nil, link.hasPreviews {
+            let item = DriveItem(found.item.number, in: link.item.drive)
+            let tag: LeaseTag = found.item.isFolder ? .drive(item.drive) : .file(item)
             exchange.allowReuse(
-                until: link.expires, tags: [.drive(link.item.drive), .user(link.creator)],
-                age: .current)
+                until: link.expires, tags: [tag, .user(link.creator)], age: .current)
         }
         switch request.action {
         case .thumbnail where !found.item.isFolder:

@@ -62,6 +62,7 @@ extension PlantedBug {
         case .readWithoutQuorum, .commitOldTerm: (["--raft"], 300)
         case .skipPermissionCheck, .keepRevokedGrant:
             (["--workload", "access", "--nodes", "1"], 30)
+        case .keepChangedFile: (["--workload", "access", "--nodes", "1"], 300)
         case .ignoreLock: (["--workload", "files", "--nodes", "1"], 30)
         case .unsyncedChunk: (["--workload", "files", "--nodes", "1"], 100)
         case .unsyncedLog, .ignoreInvalidation: (["--workload", "objects"], 30)

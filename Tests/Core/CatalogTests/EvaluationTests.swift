@@ -93,7 +93,7 @@ import Wire
             time: Timestamp(milliseconds: 7), batch: batch,
             invalidations: [
                 .object(name, key("k")), .bucket(name), .drive(name), .access(name), .urlKeys,
-                .slots(slots),
+                .slots(slots), .file(DriveItem(.root, in: name)), .allFiles(name),
             ])
         #expect(try RowEntry(decoding: entry.encoded) == entry)
     }

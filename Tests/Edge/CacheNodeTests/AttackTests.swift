@@ -246,7 +246,7 @@ import Wire
             let start = try await post(
                 CachePath.feed, FeedRequest(position: FeedPosition()).encoded
             ).body
-            try await branch.ben.expect(201, "PUT content/ben/other", body: [1])
+            try await branch.ben.expect(200, "PUT content/ben/private", body: [1])
             let poll = FeedRequest(position: try FeedResponse(decoding: start).position)
             let feed = try await post(CachePath.feed, poll.encoded).body
             #expect(try FeedResponse(decoding: feed).dropped.contains(victim.id))

@@ -7,6 +7,9 @@ import Wire
 /// Each change writes the item, and updates the sums and the change number of all its ancestors. A
 /// folder's change number therefore shows whether any descendant has changed.
 package final class DriveTree {
+    /// An entry that changes more files invalidates all of them, to keep the streams short.
+    private static let maxStaleFiles = 1_024
+
     unowned let entry: OpenEntry
     let name: BucketName
     let owner: OwnerID
@@ -16,6 +19,8 @@ package final class DriveTree {
     private var isDriveChanged = false
     /// Whether any item or grant has changed.
     private var isChanged = false
+    /// The files whose cached answers are stale, or `nil` for all.
+    private var staleFiles: Set<ItemNumber>? = []
     /// A change number that this entry has given to an item. See `Tables.changeTimes`.
     private var newChange: VersionID?
     private let folders: ChangedFolders
@@ -98,6 +103,7 @@ package final class DriveTree {
             name: self.title(of: item),
             isFolder: item.isFolder, sharedBy: user, change: self.entry.version)
         self.isChanged = true
+        self.invalidate()
         self.grants.forget(item.number)
         self.entry.put(notice.key, notice)
     }
@@ -152,9 +158,21 @@ package final class DriveTree {
         }
         if self.isChanged { self.entry.invalidate(.drive(self.name)) }
         self.isChanged = false
+        let stale = exchange(&self.staleFiles, with: [])?.sorted()
+        if stale == nil { self.entry.invalidate(.allFiles(self.name)) }
+        for file in stale ?? [] { self.entry.invalidate(.file(DriveItem(file, in: self.name))) }
         guard self.isDriveChanged else { return }
         self.isDriveChanged = false
         self.entry.put(Tables.drives[self.name], self.drive)
+    }
+
+    /// Drops the cached answers about one file, or by default about all files.
+    func invalidate(only file: ItemNumber? = nil) {
+        if let file, self.staleFiles?.count != Self.maxStaleFiles {
+            if !PlantedBug.keepChangedFile.isPlanted { self.staleFiles?.insert(file) }
+        } else {
+            self.staleFiles = nil
+        }
     }
 
     func writeFolders() {
@@ -183,6 +201,8 @@ package final class DriveTree {
     }
 
     private func replace(_ before: Item?, with item: Item) {
+        // A new item takes a free name, and no cache remembers that a name is free.
+        if let before { self.invalidate(only: before.isFolder ? nil : before.number) }
         let written = before.map {
             self.folders.forget(at: Tables.items[self.name, $0.location]) ?? $0
         }

@@ -83,9 +83,9 @@ struct HistoryAllowance {
         self.recharge(from: version.chargedBytes, to: 0, items: -Int64(version.weight))
         try entry.manifests.releaseManifest(of: head, in: self.tree.name)
         try entry.set(key, to: nil)
-        entry.invalidateAccess(to: self.tree.name)
-        guard !head.isInline else { return }
         let (drive, file, id) = try key.fields(in: Tables.fileVersions)
+        self.tree.invalidate(only: file)
+        guard !head.isInline else { return }
         let rest = Tables.fileVersions.prefix(drive, file).after((drive, file, id))
         guard let row = try entry.view.scan(rest).next() else { return }
         var older = try row.value()

@@ -19,15 +19,19 @@ import Wire
     @Tag(1) case object(BucketName, ObjectKey)
     /// The bucket was created or deleted.
     @Tag(2) case bucket(BucketName)
-    /// The drive's contents changed.
+    /// Anything in the drive changed, or its clients must be woken.
     @Tag(3) case drive(BucketName)
     /// Something that was readable in a bucket or drive, or by the user who has that name, may no
-    /// longer be: a link, session, old version, CORS rule or account has changed.
+    /// longer be: a link, session, CORS rule or account has changed.
     @Tag(4) case access(BucketName)
     /// A key that verifies signed URLs was removed.
     @Tag(5) case urlKeys
     /// The group gained or lost these slots, so its cached answers about them must be dropped.
     @Tag(6) case slots(SlotRange)
+    /// A file's content, versions, metadata or location changed.
+    @Tag(8) case file(DriveItem)
+    /// Something changed that may concern any file in the drive, such as a folder or a grant.
+    @Tag(9) case allFiles(BucketName)
 }
 
 /// The encoding: version, time, changes and invalidations. A change starts with one byte that holds

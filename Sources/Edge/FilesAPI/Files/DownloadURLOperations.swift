@@ -163,9 +163,10 @@ enum DownloadURLOperations {
     private static func open(_ request: FilesRequest) throws -> (FileReference, VersionID) {
         guard let url = request.signedURL else { throw Refusal.notSignedIn }
         let file = try request.file
+        let item = DriveItem(file.path.start, in: file.drive)
         request.exchange.allowReuse(
             until: url.expires, network: url.policy.network,
-            tags: [.signingKeys, .drive(file.drive), .user(url.subject.user)])
+            tags: [.signingKeys, .file(item), .user(url.subject.user)])
         return (file, try VersionOperations.id(request.captures[1]))
     }
 }

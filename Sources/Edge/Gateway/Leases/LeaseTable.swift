@@ -202,7 +202,7 @@ package final class LeaseTable: Sendable {
         let access = groups.map(Self.hash) + reuse.tags.flatMap(\.access)
         return IssuedLease.Options(
             reuse: reuse, lifetime: lifetime, staleIfError: stale, groups: groups,
-            hashes: access + reuse.tags.compactMap(\.content), accessHashes: access)
+            hashes: access + reuse.tags.flatMap(\.content), accessHashes: access)
     }
 
     private func groups(of tags: [LeaseTag]) -> [GroupID]? {

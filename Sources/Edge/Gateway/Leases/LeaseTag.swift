@@ -5,8 +5,10 @@ import Primitives
 
 /// Something that a reusable lease depends on. Any change to it drops the lease.
 package enum LeaseTag: Sendable {
-    /// A drive's items, versions, grants and share links.
+    /// All of a drive's items, grants and share links, as for an answer about a folder.
     case drive(BucketName)
+    /// A file with its versions and its path, and its drive's folders, grants and share links.
+    case file(DriveItem)
     /// An object's current version, and its bucket's owner, revoked URLs and CORS rules.
     case object(BucketName, ObjectKey)
     /// A user's account, teams and sessions.
@@ -18,17 +20,19 @@ package enum LeaseTag: Sendable {
     var slot: Slot? {
         switch self {
         case .drive(let name), .object(let name, _): name.slot
+        case .file(let file): file.drive.slot
         case .user(let name): name.slot
         case .signingKeys: nil
         }
     }
 
-    /// The invalidation of what a request always looks up consistently with the streams.
-    var content: NameHash? {
+    /// The invalidations of what a request always looks up consistently with the streams.
+    var content: [NameHash] {
         switch self {
-        case .drive(let name): NameHash(.drive(name))
-        case .object(let bucket, let key): NameHash(.object(bucket, key))
-        case .user, .signingKeys: nil
+        case .drive(let name): [NameHash(.drive(name))]
+        case .file(let file): [NameHash(.file(file)), NameHash(.allFiles(file.drive))]
+        case .object(let bucket, let key): [NameHash(.object(bucket, key))]
+        case .user, .signingKeys: []
         }
     }
 
@@ -37,6 +41,7 @@ package enum LeaseTag: Sendable {
         switch self {
         case .drive(let name), .object(let name, _):
             [NameHash(.access(name)), NameHash(.bucket(name))]
+        case .file(let file): Self.drive(file.drive).access
         case .user(let name): [NameHash(.access(name.drive))]
         case .signingKeys: [NameHash(.urlKeys)]
         }
