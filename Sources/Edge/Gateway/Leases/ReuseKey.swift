@@ -45,10 +45,13 @@ package struct ReuseKey: Hashable, Sendable {
         names.map { ArraySlice($0.utf8) }
     }
 
-    /// Whether nothing was added before or after a signed URL's query, so that it needs no parsing.
+    /// Whether the query begins and ends as the cluster writes it, so that it needs no parsing.
     private var isAsSigned: Bool {
-        self.query.starts(with: Self.policyPrefix)
-            && self.query.suffix(Self.signaturePrefix.count + Self.signatureBytes)
+        let download = "&download=true".utf8
+        let isDownload = self.query.suffix(download.count).elementsEqual(download)
+        let signed = self.query.dropLast(isDownload ? download.count : 0)
+        return signed.starts(with: Self.policyPrefix)
+            && signed.suffix(Self.signaturePrefix.count + Self.signatureBytes)
                 .starts(with: Self.signaturePrefix)
     }
 
