@@ -24,6 +24,7 @@ class DistantNetwork:
         self.delay_seconds, self.bytes_per_second = round_trip_seconds / 2, bytes_per_second
         self.sent_bytes = {"up": 0, "down": 0}
         self.busy_until = {"up": 0, "down": 0}
+        self.connection_count = 0
         self.is_cut = False
 
     def __enter__(self):
@@ -42,7 +43,7 @@ class DistantNetwork:
     def to(self, target):
         """Returns an address that leads to `target`. Both are `host:port`."""
         self.servers.append(self.call(asyncio.start_server(
-            lambda *client: self.serve(*client, target), "127.0.0.1", 0, limit=self.READ_BYTES)))
+            lambda *client: self.serve(*client, target), "127.0.0.1", 0, limit=self.READ_BYTES, backlog=1_024)))
         return "127.0.0.1:%d" % self.servers[-1].sockets[0].getsockname()[1]
 
     @contextlib.contextmanager
@@ -65,6 +66,7 @@ class DistantNetwork:
         await asyncio.gather(*tasks, return_exceptions=True)
 
     async def serve(self, client_reader, client_writer, target):
+        self.connection_count += 1
         with contextlib.closing(client_writer), contextlib.suppress(OSError, asyncio.CancelledError):
             await asyncio.sleep(2 * self.delay_seconds)
             reader, writer = await asyncio.open_connection(*target.split(":"), limit=self.READ_BYTES)
