@@ -45,6 +45,7 @@ final class CacheResponder: HTTPResponder {
     private let environment: any Environment
     let client: LeaseClient
     private let warming: WarmingBudget
+    private let hot: HotPath
     private let meter: any UsageMeter
     private let accessLog: AccessLog
     private let commonHeaders: HeaderBlock
@@ -62,6 +63,7 @@ final class CacheResponder: HTTPResponder {
         self.environment = environment
         self.client = client
         self.warming = warming
+        self.hot = HotPath(blocks: client.blocks, meter: meter, registry: registry)
         self.meter = meter
         self.accessLog = accessLog
         self.commonHeaders = APIExchange.commonHeaders(of: client.origin.node)
@@ -94,13 +96,21 @@ final class CacheResponder: HTTPResponder {
         let id = RequestID(
             process: self.process, count: self.requestCount.add(1, ordering: .relaxed).newValue,
             node: self.client.origin.node)
+        let hit = self.findNow(request, at: transport.loop.now)
+        if let hit, self.respondNow(to: request, id, from: hit.found, transport) { return }
         let exchange = APIExchange(
             request, transport, id: id, callTimeout: Self.publicTimeout,
             commonHeaders: self.commonHeaders, bucket: nil, publicURL: nil,
             compression: self.compression)
         var outcome = Outcome.refused
         await exchange.serve(meter: self.meter) {
-            do { outcome = try await self.route(exchange, transport) } catch {
+            do {
+                if let hit {
+                    outcome = try await self.reuse(hit.found, hit.site, exchange, transport)
+                } else {
+                    outcome = try await self.route(exchange, transport)
+                }
+            } catch {
                 await Self.refuse(error, exchange)
             }
             if let refusal = exchange.replacement { await Self.refuse(refusal, exchange) }
@@ -108,6 +118,46 @@ final class CacheResponder: HTTPResponder {
         self.counters[outcome.rawValue].add()
         self.accessLog.record(
             exchange, in: transport.loop.now - exchange.began, cache: "\(outcome)")
+    }
+
+    /// Returns the lease of a plain GET, and notes the hit.
+    private func findNow(
+        _ request: HTTPRequest, at now: Instant
+    ) -> (found: LeaseCache<ContentLease>.Found, site: CacheSite)? {
+        guard HotPath.accepts(request), request.head.isPublic, let site = self.client.origin.site,
+            !self.filter.isGuessing(request),
+            case .found(let found) = self.client.follower.find(
+                ReuseKey(request.head), client: request.clientAddress, at: now,
+                maxStaleness: site.maxStaleness, coalesces: false)
+        else { return nil }
+        return (found, site)
+    }
+
+    /// Tries the hot path, and returns whether that has completed the response.
+    private func respondNow(
+        to request: HTTPRequest, _ id: RequestID, from found: LeaseCache<ContentLease>.Found,
+        _ transport: HTTPExchange
+    ) -> Bool {
+        let (lease, now) = (found.value, transport.loop.now)
+        let use = LeaseUse(.reused, age: now - found.requested, staleness: now - found.confirmed)
+        let body: [UInt8]? =
+            switch lease.content {
+            case .inline(let bytes): bytes
+            case .chunks(let run, _): self.hot.blocks.hotBytes(of: run)
+            }
+        guard let body,
+            let head = self.hot.head(
+                of: lease.response, body: body, for: request.head, as: use, id: id,
+                commonHeaders: self.commonHeaders),
+            self.hot.send(
+                head, body, of: lease.response,
+                for: Tenant(path: lease.tenant).at(request.clientAddress), to: transport)
+        else { return false }
+        self.counters[Outcome.reused.rawValue].add()
+        self.accessLog.record(
+            hot: request, id: id, sentBytes: UInt64(body.count), in: transport.loop.now - now,
+            cache: "reused")
+        return true
     }
 
     private func route(_ exchange: APIExchange, _ transport: HTTPExchange) async throws -> Outcome {
@@ -120,7 +170,8 @@ final class CacheResponder: HTTPResponder {
             }
             throw Refusal(.unavailable, "This cache node was removed from the cluster")
         }
-        guard head.isPublic || site.allowsForwarding, !self.filter.isGuessing(exchange) else {
+        guard head.isPublic || site.allowsForwarding, !self.filter.isGuessing(exchange.request)
+        else {
             try await self.redirect(exchange)
             return .refused
         }

@@ -76,10 +76,10 @@ final class RequestFilter: Sendable {
     }
 
     /// Returns whether a request is for a share link, and its client has presented many wrong ones.
-    func isGuessing(_ exchange: APIExchange) -> Bool {
-        guard exchange.head.path.starts(with: "/s/".utf8) else { return false }
+    func isGuessing(_ request: HTTPRequest) -> Bool {
+        guard request.head.path.starts(with: "/s/".utf8) else { return false }
         return self.state.withLock {
-            $0.wrongLinks[ClientNetwork(exchange.clientAddress)] ?? 0 >= Self.maxWrongLinks
+            $0.wrongLinks[ClientNetwork(request.clientAddress)] ?? 0 >= Self.maxWrongLinks
                 || $0.wrongLinks.count >= Self.maxClients
         }
     }

@@ -45,14 +45,25 @@ final class ClientLimits: Sendable {
             if exchange.head.path.elementsEqual(CachePath.feed.utf8) { return [] }
             clients.append(salt)
         }
-        let address = SocketAddress(host: exchange.clientAddress, port: 0)
-        if !address.isLoopback {
-            clients.append(StableHash.of(ClientNetwork(address.host).text.utf8) ^ salt)
-        }
+        if let network = Self.network(of: exchange.clientAddress) { clients.append(network ^ salt) }
         if let session = UserAuthenticator.token(of: exchange) {
             clients.append(StableHash.of(session.utf8))
         }
         return clients
+    }
+
+    private static func network(of address: String) -> UInt64? {
+        SocketAddress(host: address, port: 0).isLoopback
+            ? nil : StableHash.of(ClientNetwork(address).text.utf8)
+    }
+
+    /// Counts a request of `HotPath`, or returns `false` without counting if `admit` must decide.
+    func admitHot(_ request: HTTPRequest) -> Bool {
+        let (requests, bytes) = self.state.withLock { ($0.requests != nil, $0.bytes != nil) }
+        guard requests || bytes else { return true }
+        guard !request.head.headers.contains("cookie") else { return false }
+        guard let network = Self.network(of: request.clientAddress) else { return true }
+        return !bytes && self.countRequest(of: [network]) == nil
     }
 
     /// Counts a request. Returns how long the client must wait, or `nil` if the request may be
@@ -61,8 +72,15 @@ final class ClientLimits: Sendable {
         guard self.state.withLock({ $0.requests != nil || $0.bytes != nil }) else { return nil }
         let clients = self.clients(of: exchange)
         guard !clients.isEmpty else { return nil }
+        if self.state.withLock({ $0.bytes != nil }) {
+            exchange.rateLimit = { [weak self] count in self?.moved(count, by: clients) }
+        }
+        return self.countRequest(of: clients)
+    }
+
+    private func countRequest(of clients: [UInt64]) -> Duration? {
         let now = self.environment.now
-        let (wait, mustStartReporting, limitsBytes) = self.state.withLock { state in
+        let (wait, mustStartReporting) = self.state.withLock { state in
             let waits = clients.map { client -> Duration? in
                 // Rejected requests don't count. Otherwise a client that retries too early would
                 // never be served.
@@ -70,12 +88,9 @@ final class ClientLimits: Sendable {
                 return state.requests?.add(1, to: client, at: now)
             }
             defer { state.isReporting = true }
-            return (waits.compactMap { $0 }.max(), !state.isReporting, state.bytes != nil)
+            return (waits.compactMap { $0 }.max(), !state.isReporting)
         }
         if mustStartReporting { self.cluster.loop.spawn { await self.sendReports() } }
-        if limitsBytes {
-            exchange.rateLimit = { [weak self] count in self?.moved(count, by: clients) }
-        }
         return wait
     }
 

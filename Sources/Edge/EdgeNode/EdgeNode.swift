@@ -101,6 +101,7 @@ package final class EdgeNode: Sendable {
             web: web, crossOrigin: CrossOriginGate(buckets: access.buckets), limits: self.limits,
             leases: LeaseTable(
                 access, urls: urls, capacityBytes: settings.leaseCacheBytes, registry: registry),
+            hot: HotPath(blocks: access.blocks, meter: meter, registry: registry),
             metrics: EdgeMetrics(registry), meter: meter, logger: logger, settings: settings)
         let isLowOnMemory = { @Sendable in access.blocks.isLowOnMemory }
         self.plain = HTTPServer(

@@ -4,6 +4,7 @@ import Gateway
 import HTTPSyntax
 import HTTPTransport
 import IORuntime
+import ObjectAccess
 import Primitives
 import S3API
 import SignedURLs
@@ -26,12 +27,15 @@ final class EdgeRouter: HTTPResponder {
     private let crossOrigin: CrossOriginGate
     private let limits: ClientLimits
     private let leases: LeaseTable
+    private let hot: HotPath
     private let metrics: EdgeMetrics
     private let meter: any UsageMeter
     private let logger: Logger
     private let accessLog: AccessLog
     private let callTimeout: Duration
     private let commonHeaders: HeaderBlock
+    /// `commonHeaders` with `Strict-Transport-Security`.
+    private let strictHeaders: HeaderBlock
     private let compression: CompressionBudget
     /// See `RequestID`.
     private let process: UInt64
@@ -42,7 +46,8 @@ final class EdgeRouter: HTTPResponder {
         hosts: EdgeHosts,
         apis: [any EdgeAPI], s3: S3API, web: WebUI, crossOrigin: CrossOriginGate,
         limits: ClientLimits,
-        leases: LeaseTable, metrics: EdgeMetrics, meter: any UsageMeter, logger: Logger,
+        leases: LeaseTable, hot: HotPath, metrics: EdgeMetrics, meter: any UsageMeter,
+        logger: Logger,
         settings: EdgeSettings
     ) {
         self.environment = environment
@@ -56,6 +61,7 @@ final class EdgeRouter: HTTPResponder {
         self.crossOrigin = crossOrigin
         self.limits = limits
         self.leases = leases
+        self.hot = hot
         self.metrics = metrics
         self.meter = meter
         self.logger = logger
@@ -63,6 +69,9 @@ final class EdgeRouter: HTTPResponder {
         self.callTimeout = settings.callTimeout
         self.compression = CompressionBudget(environment)
         self.commonHeaders = APIExchange.commonHeaders(of: cluster.node)
+        var headers = self.commonHeaders
+        headers.addChecked("Strict-Transport-Security", "max-age=31536000")
+        self.strictHeaders = headers
     }
 
     func respond(to request: HTTPRequest, _ transport: HTTPExchange) async {
@@ -79,20 +88,45 @@ final class EdgeRouter: HTTPResponder {
             self.health.drain.noteBalancer(at: began)
             return await self.health.respond(to: request.head, transport)
         }
+        let url = bucket == nil ? site ?? self.hosts.publicURL : nil
+        let isStrict = request.usesHTTPS(at: url) && EdgeHosts.allowsHSTS(request.host(at: url))
+        let headers = isStrict ? self.strictHeaders : self.commonHeaders
+        let hit = bucket == nil ? self.respondNow(to: request, id, headers, began, transport) : nil
+        if hit != nil, transport.writtenBytes == nil { return }
         let exchange = APIExchange(
-            request, transport, id: id, callTimeout: self.callTimeout,
-            commonHeaders: self.commonHeaders, bucket: bucket,
-            publicURL: site ?? self.hosts.publicURL,
-            compression: self.compression)
-        if exchange.isSecure, EdgeHosts.allowsHSTS(exchange.host) {
-            exchange.extendHeaders {
-                $0.addChecked("Strict-Transport-Security", "max-age=31536000")
-            }
-        }
+            request, transport, id: id, callTimeout: self.callTimeout, commonHeaders: headers,
+            bucket: bucket, publicURL: url, compression: self.compression)
         await exchange.serve(meter: self.meter) {
-            await self.route(exchange, host, isStarting: !self.cluster.isStarted)
+            guard let hit else {
+                return await self.route(exchange, host, isStarting: !self.cluster.isStarted)
+            }
+            do { try await self.leases.serve(hit, to: exchange) } catch { transport.abort() }
         }
         if !exchange.isHeld { self.record(exchange, began) }
+    }
+
+    /// Tries the hot path, and returns the lease if that has begun or completed the response.
+    private func respondNow(
+        to request: HTTPRequest, _ id: RequestID, _ headers: HeaderBlock, _ began: Instant,
+        _ transport: HTTPExchange
+    ) -> LeaseTable.Hit? {
+        // CORS rules and share links may need a call to a group.
+        guard HotPath.accepts(request), !request.head.headers.contains("origin"),
+            request.head.path.starts(with: "/f/".utf8) || CloudFrontAPI.handles(request.head),
+            let hit = self.leases.find(for: request, at: began), !hit.needsReadIndex,
+            let body = self.hot.blocks.hotBytes(of: hit.content),
+            let head = self.hot.head(
+                of: hit.response, body: body, for: request.head, as: hit.use, id: id,
+                commonHeaders: headers),
+            self.limits.admitHot(request)
+        else { return nil }
+        self.leases.record(hit, client: request.clientAddress, on: transport.loop)
+        if self.hot.send(head, body, of: hit.response, for: hit.tenant, to: transport) {
+            let (span, count) = (self.environment.now - began, UInt64(body.count))
+            self.metrics.record(.get, .ok, in: span, receivedBytes: 0, sentBytes: count)
+            self.accessLog.record(hot: request, id: id, sentBytes: count, in: span)
+        }
+        return hit
     }
 
     /// Returns a cache node's URL, which stands in for the public URL if the request names it.

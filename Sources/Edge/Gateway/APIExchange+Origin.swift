@@ -19,10 +19,10 @@ extension APIExchange {
     package var hasPublicURL: Bool { self.publicURL != nil }
 
     /// Whether users reach this origin over HTTPS.
-    package var isSecure: Bool { self.publicURL?.isSecure ?? self.request.isSecure }
+    package var isSecure: Bool { self.request.usesHTTPS(at: self.publicURL) }
 
     /// The host and port at which users reach this origin.
-    package var host: ArraySlice<UInt8>? { self.publicURL?.host ?? self.head.host }
+    package var host: ArraySlice<UInt8>? { self.request.host(at: self.publicURL) }
 
     /// The scheme and `host`, such as `https://files.example.com`.
     package var origin: String {
@@ -65,4 +65,10 @@ extension APIExchange {
                 || authority + defaultPort == own
         }
     }
+}
+
+/// `APIExchange.isSecure` and `host`, before there is an exchange.
+extension HTTPRequest {
+    package func usesHTTPS(at url: PublicURL?) -> Bool { url?.isSecure ?? self.isSecure }
+    package func host(at url: PublicURL?) -> ArraySlice<UInt8>? { url?.host ?? self.head.host }
 }

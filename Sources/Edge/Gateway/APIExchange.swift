@@ -280,6 +280,13 @@ package final class APIExchange {
         await self.respond(refusal.status, headers, body: document())
     }
 
+    /// Takes over a response that `HotPath` has begun, if any, and returns the bytes it has sent.
+    func resumeResponse() -> UInt64? {
+        guard let count = self.exchange.writtenBytes else { return nil }
+        (self.status, self.sentBytes) = (.ok, count)
+        return count
+    }
+
     /// Streams ranges of an object. An error after the response has started aborts the connection,
     /// so that the client can't mistake a truncated body for a complete one.
     ///
@@ -300,14 +307,15 @@ package final class APIExchange {
             parts = ranges.parts
             suffix = ranges.suffix
         }
-        for (position, part) in parts.enumerated() {
+        for part in parts {
+            let hasStarted = self.exchange.writtenBytes != nil
             reader.restrict(to: part.range)
             do { try await reader.fill() } catch {
-                guard position > 0 else { throw error }
+                guard hasStarted else { throw error }
                 return self.cut("\(error)")
             }
             do throws(HTTPExchangeError) {
-                if position == 0 {
+                if !hasStarted {
                     guard await self.mayRespond(status) else { return }
                     self.status = status
                     headers.add(use, from: reader.tier)

@@ -27,21 +27,40 @@ package struct AccessLog: Sendable {
         _ exchange: APIExchange, in span: Duration, cache: @autoclosure () -> String? = nil
     ) {
         guard self.logger.isEnabled(self.level) else { return }
-        let (head, prefix) = (exchange.head, String(decoding: exchange.bucketPrefix, as: UTF8.self))
-        var fields = [
-            ("request", exchange.id.text), ("client", exchange.clientAddress),
-            ("user", exchange.user ?? "-"),
-            ("method", head.method.description.prefix(bytes: Self.maxTextBytes)),
-            ("path", (prefix + head.redactedPath).prefix(bytes: Self.maxPathBytes)),
-            ("status", String((exchange.status ?? .internalError).rawValue)),
-            ("received", String(exchange.receivedBytes)), ("sent", String(exchange.sentBytes)),
-            ("microseconds", String(span.wholeNanoseconds / 1_000)),
-        ]
+        var fields = Self.fields(
+            exchange.request, id: exchange.id, user: exchange.user,
+            prefix: String(decoding: exchange.bucketPrefix, as: UTF8.self),
+            exchange.status ?? .internalError, (exchange.receivedBytes, exchange.sentBytes), span)
         if let cause = exchange.cause {
             fields.append(("cause", cause.prefix(bytes: Self.maxTextBytes)))
         }
         if let peer = exchange.cacheNode { fields.append(("via", peer.node.description)) }
         if let cache = cache() { fields.append(("cache", cache)) }
         self.logger.write(self.level, "request", fields)
+    }
+
+    /// Records a request that `HotPath` has completed.
+    package func record(
+        hot request: HTTPRequest, id: RequestID, sentBytes: UInt64, in span: Duration,
+        cache: String? = nil
+    ) {
+        guard self.logger.isEnabled(self.level) else { return }
+        var fields = Self.fields(request, id: id, user: nil, prefix: "", .ok, (0, sentBytes), span)
+        if let cache { fields.append(("cache", cache)) }
+        self.logger.write(self.level, "request", fields)
+    }
+
+    private static func fields(
+        _ request: HTTPRequest, id: RequestID, user: String?, prefix: String, _ status: Status,
+        _ bytes: (received: UInt64, sent: UInt64), _ span: Duration
+    ) -> [(String, String)] {
+        [
+            ("request", id.text), ("client", request.clientAddress), ("user", user ?? "-"),
+            ("method", request.head.method.description.prefix(bytes: Self.maxTextBytes)),
+            ("path", (prefix + request.head.redactedPath).prefix(bytes: Self.maxPathBytes)),
+            ("status", String(status.rawValue)),
+            ("received", String(bytes.received)), ("sent", String(bytes.sent)),
+            ("microseconds", String(span.wholeNanoseconds / 1_000)),
+        ]
     }
 }

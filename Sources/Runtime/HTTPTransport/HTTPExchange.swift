@@ -203,6 +203,27 @@ package final class HTTPExchange {
         self.phase = .streaming(framing, written: 0)
     }
 
+    /// Starts a response to a GET, and sends as much of a non-empty body as the stream accepts now.
+    ///
+    /// - Returns: The number of bytes sent. Unless that is all, `write` and `finish` must follow.
+    package func respondNow(_ response: OutgoingResponse, body: [UInt8]) -> Int {
+        let framing = OutgoingFraming.length(UInt64(body.count))
+        var count = 0
+        do throws {
+            try self.begin(response, framing)
+            count = try self.messages.sendNow(body[...]).ofBytes
+        } catch {
+            // The next write fails too.
+        }
+        self.phase = count == body.count ? .finished : .streaming(framing, written: UInt64(count))
+        return count
+    }
+
+    /// How much of an unfinished body has been written, or `nil` if there is none.
+    package var writtenBytes: UInt64? {
+        if case .streaming(_, let written) = self.phase { written } else { nil }
+    }
+
     /// Sends body bytes without copying, and waits until the stream has accepted them. For HEAD
     /// they are only counted.
     package func write(_ bytes: ArraySlice<UInt8>) async throws(HTTPExchangeError) {

@@ -25,6 +25,18 @@ package final class LeaseTable: Sendable {
         var contact: (first: Instant, last: Instant)?
     }
 
+    /// A lease that may serve a request of one of the edge's own clients.
+    package struct Hit: Sendable {
+        let lease: IssuedLease
+        package let use: LeaseUse
+        package let tenant: Tenant
+        /// Whether the edge must first catch up with the lease's groups.
+        package let needsReadIndex: Bool
+
+        package var response: ReadyResponse { self.lease.response }
+        package var content: ReadableContent { self.lease.content }
+    }
+
     /// The lifetime of a lease whose URL and object don't limit it.
     private static let maxLifetime: Duration = .seconds(86_400)
     /// The maximum age of a credential in a `TTLCache`, which it reaches during an outage.
@@ -81,12 +93,27 @@ package final class LeaseTable: Sendable {
     /// - Throws: What `ReadyResponse.serve` throws.
     package func reuse(for exchange: APIExchange) async throws -> Bool {
         let method = exchange.head.method
-        guard method == .get || method == .head, exchange.cacheNode == nil else { return false }
-        let key = LeaseIndex.Key.request(ReuseKey(exchange.head))
+        guard method == .get || method == .head, exchange.cacheNode == nil,
+            let hit = self.find(for: exchange.request, at: exchange.loop.now),
+            exchange.cacheForRedirect(in: self.access.metadata.cluster) == nil
+        else { return false }
+        if hit.needsReadIndex {
+            for group in hit.lease.options?.groups ?? [] {
+                guard await self.streams.catchUp(with: group) else { return false }
+            }
+            guard self.state.withLock({ $0.index.isWatched(hit.lease) }) else { return false }
+        }
+        self.record(hit, client: exchange.clientAddress, on: exchange.loop)
+        try await self.serve(hit, to: exchange)
+        return true
+    }
+
+    /// Returns a request's lease, if it is valid now.
+    package func find(for request: HTTPRequest, at now: Instant) -> Hit? {
+        let key = LeaseIndex.Key.request(ReuseKey(request.head))
         guard let lease = self.state.withLock({ $0.index.find(key) }), let options = lease.options,
             let confirmed = self.streams.confirmedTime(of: options.groups)
-        else { return false }
-        let now = exchange.loop.now
+        else { return nil }
         let use = LeaseUse(.reused, age: now - lease.issued, staleness: now - confirmed)
         // Hits let the API's caches go cold, so it would make the URLs of buckets wait in an
         // outage.
@@ -95,39 +122,43 @@ package final class LeaseTable: Sendable {
         }
         guard use.age < options.lifetime, use.staleness < self.streams.boundedAge,
             isInBucket || use.staleness < Self.maxStaleness,
-            self.allows(exchange, options.reuse)
-        else { return false }
-        if options.reuse.age == .current {
-            for group in options.groups {
-                guard await self.streams.catchUp(with: group) else { return false }
-            }
-            guard self.state.withLock({ $0.index.isWatched(lease) }) else { return false }
-        }
+            self.allows(request, options.reuse)
+        else { return nil }
+        return Hit(
+            lease: lease, use: use, tenant: lease.tenant.at(request.clientAddress),
+            needsReadIndex: options.reuse.age == .current)
+    }
+
+    /// Counts a hit that is being served, also in the audit log.
+    package func record(_ hit: Hit, client: String, on loop: any EventLoop) {
         self.hits.add()
-        TenantContext.current.identify(as: lease.tenant.at(exchange.clientAddress))
+        hit.lease.audit?(client, 1, loop)
+    }
+
+    /// Serves a hit under its lease's checks. It throws what `ReadyResponse.serve` throws.
+    package func serve(_ hit: Hit, to exchange: APIExchange) async throws {
+        let lease = hit.lease
+        TenantContext.current.identify(as: hit.tenant)
         exchange.authorization.adoptChecks(of: lease.access)
-        lease.audit?(exchange.clientAddress, 1, exchange.loop)
         let reader = ObjectReader(
             head: lease.response.head, content: lease.content, blocks: self.access.blocks,
             loop: exchange.loop)
-        try await lease.response.serve(reader, to: exchange, as: use)
-        return true
+        try await lease.response.serve(reader, to: exchange, as: hit.use)
     }
 
-    private func allows(_ exchange: APIExchange, _ reuse: LeaseDraft.Reuse) -> Bool {
+    private func allows(_ request: HTTPRequest, _ reuse: LeaseDraft.Reuse) -> Bool {
         if let until = reuse.until {
             guard self.access.metadata.cluster.clock.isSynchronized,
                 self.access.environment.wallClock < until
             else { return false }
         }
         if let network = reuse.network {
-            guard IPAddress(exchange.clientAddress).map(network.contains) == true else {
+            guard IPAddress(request.clientAddress).map(network.contains) == true else {
                 return false
             }
         }
-        if exchange.cacheForRedirect(in: self.access.metadata.cluster) != nil { return false }
         // An API may refuse a second credential, and caching must not change that answer.
-        let headers = exchange.head.headers
+        let headers = request.head.headers
         return !headers.contains("authorization")
             && headers.text("cache-control").map(CacheControl.demandsValidation) != true
     }

@@ -2,6 +2,7 @@ import Catalog
 import HTTPSyntax
 import ObjectAccess
 import Primitives
+import Synchronization
 import Wire
 
 /// Whether a lease was issued or reused, which determines `Age` and `Cache-Status`.
@@ -53,6 +54,8 @@ package final class ReadyResponse: Sendable {
     private let hasLifetime: Bool
     /// The headers of a response to an unconditional GET of the whole, uncompressed content.
     private let wholeHeaders: HeaderBlock
+    /// `wholeHeaders` with the shorter `max-age` that the URL's expiry last required.
+    private let expiringHeaders = Mutex<(maxAge: Int64, headers: HeaderBlock)?>(nil)
     private let isCompressible: Bool
 
     init(
@@ -73,11 +76,11 @@ package final class ReadyResponse: Sendable {
 
     /// The approximate memory footprint.
     package var sizeBytes: Int {
-        1_024 + 3 * self.wholeHeaders.bytes.count + self.apiHeaders.bytes.count
+        1_024 + 4 * self.wholeHeaders.bytes.count + self.apiHeaders.bytes.count
             + self.crossOrigin.reduce(0) { $0 + 256 + 4 * $1.encoded.count }
     }
 
-    /// Responds to a GET or HEAD.
+    /// Responds to a GET or HEAD, or completes the response that `HotPath` has begun.
     ///
     /// - Parameter reader: A new reader of the lease's content.
     /// - Throws: `Refusal` if the content is unreadable, a precondition fails, or the range is
@@ -85,13 +88,53 @@ package final class ReadyResponse: Sendable {
     package func serve(
         _ reader: ObjectReader, to exchange: APIExchange, as use: LeaseUse
     ) async throws {
-        if !self.apiHeaders.isEmpty { exchange.extendHeaders { $0.add(self.apiHeaders) } }
-        if !self.crossOrigin.isEmpty, let request = CrossOriginRequest(exchange.head),
-            let rule = self.crossOrigin.first(where: { $0.allows(request) })
-        {
-            exchange.extendHeaders { rule.addAllowHeaders(for: request, to: &$0) }
+        if let offset = exchange.resumeResponse() {
+            reader.usesCache = true
+            return try await exchange.stream(
+                .ok, HeaderBlock(), .one(offset..<self.head.size), of: reader)
         }
+        exchange.extendHeaders { self.addAPIHeaders(for: exchange.head, to: &$0) }
         try await self.send(reader, to: exchange, as: use)
+    }
+
+    /// Adds the API's and the CORS headers.
+    func addAPIHeaders(for request: RequestHead, to headers: inout HeaderBlock) {
+        headers.add(self.apiHeaders)
+        guard !self.crossOrigin.isEmpty, let request = CrossOriginRequest(request) else { return }
+        self.crossOrigin.first { $0.allows(request) }?.addAllowHeaders(for: request, to: &headers)
+    }
+
+    /// Adds the other headers for `HotPath`, or returns `false` if it can't serve the request.
+    func addHotHeaders(
+        for request: RequestHead, as use: LeaseUse, to headers: inout HeaderBlock
+    ) -> Bool {
+        guard self.mayStore, !(self.isCompressible && request.headers.contains("accept-encoding"))
+        else { return false }
+        headers.add("Age", number: self.ageSeconds(use))
+        headers.add(self.wholeHeaders(as: use))
+        return true
+    }
+
+    private func ageSeconds(_ use: LeaseUse) -> Int64 {
+        max(0, (self.hasLifetime ? use.age : min(use.age, use.staleness)).components.seconds)
+    }
+
+    /// Returns a shorter `max-age`, if browsers would keep the response beyond the URL's expiry.
+    private func shortenedMaxAge(_ use: LeaseUse) -> Int64? {
+        let maxAge = self.validity.map { max(0, ($0 - use.age).components.seconds) } ?? .max
+        return maxAge < self.settings.defaultMaxAge ?? 0 ? maxAge : nil
+    }
+
+    private func wholeHeaders(as use: LeaseUse) -> HeaderBlock {
+        guard let maxAge = self.shortenedMaxAge(use) else { return self.wholeHeaders }
+        return self.expiringHeaders.withLock { last in
+            if let last, last.maxAge == maxAge { return last.headers }
+            var settings = self.settings
+            settings.defaultMaxAge = maxAge
+            let headers = settings.wholeHeaders(of: self.head)
+            last = (maxAge, headers)
+            return headers
+        }
     }
 
     /// Responds to a request that already has the API's and the CORS headers.
@@ -101,18 +144,14 @@ package final class ReadyResponse: Sendable {
         reader.mayStore = self.mayStore
         reader.usesCache = true
         var headers = exchange.makeHeaders()
-        let age = self.hasLifetime ? use.age : min(use.age, use.staleness)
-        headers.add("Age", number: max(0, age.components.seconds))
-        // Browsers must not keep the response beyond the URL's expiry.
-        let maxAge = self.validity.map { max(0, ($0 - use.age).components.seconds) } ?? .max
-        let isExpiring = maxAge < self.settings.defaultMaxAge ?? 0
-        if !isExpiring, self.wantsWhole(exchange.head) {
-            headers.add(self.wholeHeaders)
+        headers.add("Age", number: self.ageSeconds(use))
+        if self.wantsWhole(exchange.head) {
+            headers.add(self.wholeHeaders(as: use))
             return try await exchange.stream(
                 .ok, headers, .one(0..<self.head.size), of: reader, as: use)
         }
         var settings = self.settings
-        if isExpiring { settings.defaultMaxAge = maxAge }
+        if let maxAge = self.shortenedMaxAge(use) { settings.defaultMaxAge = maxAge }
         try await settings.send(self.head, to: exchange, headers: headers, as: use) { reader }
     }
 

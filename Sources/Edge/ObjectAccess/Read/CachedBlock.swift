@@ -18,6 +18,9 @@ package final class CachedBlock: Sendable {
 
     var sizeBytes: Int { self.plain.count + (self.sealed?.sizeBytes ?? 0) }
 
+    /// Whether the block has been read, and doesn't wait for its admission to the disk.
+    var isSettled: Bool { self.sealed == nil && !self.isUnread.load(ordering: .relaxed) }
+
     /// Returns the tier that gets the credit for a read. The first read is no memory hit, even if
     /// the block was prefetched.
     func noteRead() -> CacheTier? {

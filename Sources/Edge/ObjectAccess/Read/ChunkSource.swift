@@ -10,6 +10,9 @@ package enum ReadableContent: Sendable {
 
 /// Where a version's chunks come from: the cluster for an edge, and an edge for a cache node.
 package protocol ChunkSource: Sendable {
+    /// All of the version's chunks, if they are known without a query. By default, `nil`.
+    var onlyRun: ChunkRun? { get }
+
     /// Returns the run that contains the byte at `position`, which must be within the version.
     /// Chunks come one run at a time, because an object may have fifty thousand.
     func run(at position: UInt64, deadline: Instant) async throws -> ChunkRun
@@ -20,11 +23,17 @@ package protocol ChunkSource: Sendable {
     ) async throws -> VerifiedFrames
 }
 
+extension ChunkSource {
+    package var onlyRun: ChunkRun? { nil }
+}
+
 /// The chunks of a version whose manifest lists them directly.
 struct ListedChunks: ChunkSource {
     let run: ChunkRun
     let bucket: BucketName
     let stores: ChunkReader
+
+    var onlyRun: ChunkRun? { self.run }
 
     func run(at position: UInt64, deadline: Instant) -> ChunkRun { self.run }
 
