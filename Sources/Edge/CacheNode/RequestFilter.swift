@@ -116,10 +116,12 @@ final class RequestFilter: Sendable {
         var (keys, isRefreshed) = (self.state.withLock { $0.keys }, true)
         let sent = loop.now
         do {
-            let answer: VerificationKeys = try await origin.send(
-                OriginClient.request(.post, CachePath.keys), body: .bytes([]),
-                deadline: sent + Self.refreshTimeout, on: loop
-            ).message()
+            let deadline = sent + Self.refreshTimeout
+            let response = try await origin.send(
+                OriginClient.request(.post, CachePath.keys), body: .bytes([]), deadline: deadline,
+                on: loop)
+            let answer: VerificationKeys = try await origin.message(
+                in: response, on: loop, by: deadline, { false })
             keys.check.replaceKeys(with: answer.keys)
             keys.fetch = (sent, loop.now, answer.time)
         } catch { isRefreshed = false }
