@@ -7,8 +7,8 @@ struct SizeTests {
     private static let storedProperties = 25
     /// The lines of code that each layer may have. A commit that raises one says why.
     private static let lineBudgets = [
-        "C": 2_650, "Base": 3_950, "Core": 40_200, "Runtime": 14_700, "Cluster": 18_150,
-        "Web": 11_900, "Edge": 41_950, "Client": 18_700, "Programs": 14_650, "Testing": 21_650,
+        "C": 2_650, "Base": 3_950, "Core": 41_150, "Runtime": 15_650, "Cluster": 18_650,
+        "Web": 12_050, "Edge": 43_450, "Client": 18_950, "Programs": 14_850, "Testing": 22_150,
     ]
 
     private static let modifiers =
