@@ -64,7 +64,10 @@ struct AdminAPI: HTTPResponder {
                 try await Self.send(exchange, json: report)
             case "/status/cluster":
                 var status = await self.source.clusterStatus()
-                if !self.isLocal(request) { status.tenants = [] }
+                if !self.isLocal(request) {
+                    status.tenants = []
+                    for index in status.nodes.indices { status.nodes[index].report?.tenants = [] }
+                }
                 try await Self.send(exchange, json: status)
             default:
                 try await exchange.respond(OutgoingResponse(.notFound))
