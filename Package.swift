@@ -385,7 +385,8 @@ let all: [Target] = [
         HTTPTransport IORuntime Node ObjectAccess Primitives Signing SimulatedAPI SimulatedRuntime
         Simulation Telemetry Wire
         """),
-    tests("Tests/Edge/DriveAccessTests", "Catalog DriveAccess IORuntime Primitives SimulatedRuntime"),
+    tests(
+        "Tests/Edge/DriveAccessTests", "Catalog DriveAccess IORuntime Primitives SimulatedRuntime"),
     tests(
         "Tests/Edge/EdgeNodeTests",
         """

@@ -2508,7 +2508,7 @@ components:
         path: {type: string}
     LinkSettings:
       type: object
-      required: [id, label, title, created_by, created_at, expires_at, password, role, downloads, max_downloads]
+      required: [id, label, title, created_by, created_at, expires_at, password, role, downloads, max_downloads, public_cache_seconds]
       properties:
         id: {type: string}
         label: {type: string, description: Visible only to managers}

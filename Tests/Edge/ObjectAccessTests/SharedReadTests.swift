@@ -98,7 +98,8 @@ struct SharedReadTests {
             }
             #expect(blocks.budget.held == 0)
             try await world.read(other, blocks)
-            #expect(other.fetches == [0..<16] && viewers.allSatisfy { !$0.available.isEmpty })
+            for viewer in viewers { #expect(try await !viewer.fill().isEmpty) }
+            #expect(other.fetches == [0..<16] && film.fetches.count == 4)
         }
     }
 

@@ -167,7 +167,8 @@ def test_a_thumbnail_does_not_wait_for_the_slow_files_of_another_user(cluster, u
                 os.kill(process, signal.SIGKILL)
         return all(request.done() for request in requests)
 
-    greedy, pdf = cluster.add_user(), slow_pdf()
+    # Each edge has its own decoders.
+    greedy, user, pdf = cluster.add_user().at(0), user.at(0), slow_pdf()
     slow, image = [upload(greedy, name, pdf) for name in "abc"], upload(user, "image", png(60, 40))
     with concurrent.futures.ThreadPoolExecutor(3) as pool:
         requests = [pool.submit(greedy.send, "GET", url, status=None) for url in slow]
