@@ -12,7 +12,7 @@ import subprocess
 
 import pytest
 
-from support.cluster import PIXEL, PROGRAM, wait_for
+from support.cluster import PIXEL, PROGRAM, Cluster, wait_for
 from support.webdav import png
 
 PDF = (b"%PDF-1.4\n1 0 obj<</Type/Catalog/Pages 2 0 R>>endobj\n2 0 obj<</Type/Pages/Kids[3 0 R]/Count 1>>endobj\n"
@@ -157,7 +157,14 @@ def decoders(pdf):
     return found
 
 
-def test_a_thumbnail_does_not_wait_for_the_slow_files_of_another_user(cluster, user):
+@pytest.fixture
+def node(tmp_path):
+    """A single node, so that all requests contend for the same decoders."""
+    with Cluster(tmp_path, nodes=1) as running:
+        yield running
+
+
+def test_a_thumbnail_does_not_wait_for_the_slow_files_of_another_user(node):
     def upload(owner, name, content):
         return f"files/{owner.send('PUT', f'content/{owner.name}/{name}', content, status=201)['id']}/thumbnail"
 
@@ -167,8 +174,7 @@ def test_a_thumbnail_does_not_wait_for_the_slow_files_of_another_user(cluster, u
                 os.kill(process, signal.SIGKILL)
         return all(request.done() for request in requests)
 
-    # Each edge has its own decoders.
-    greedy, user, pdf = cluster.add_user().at(0), user.at(0), slow_pdf()
+    greedy, user, pdf = node.add_user(), node.add_user(), slow_pdf()
     slow, image = [upload(greedy, name, pdf) for name in "abc"], upload(user, "image", png(60, 40))
     with concurrent.futures.ThreadPoolExecutor(3) as pool:
         requests = [pool.submit(greedy.send, "GET", url, status=None) for url in slow]
