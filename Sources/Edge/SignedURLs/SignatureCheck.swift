@@ -23,7 +23,10 @@ package struct SignatureCheck: Sendable {
     /// - Throws: `SignedURLRefusal`, or `Refusal` unless the request has exactly one signature.
     package func verify(_ exchange: APIExchange, at now: Timestamp) throws {
         let head = exchange.head
-        guard head.path.starts(with: SignedURLAPI.pathPrefix) else {
+        // On a bucket's host, `/f/` is a folder like any other.
+        guard head.path.starts(with: SignedURLAPI.pathPrefix),
+            SignedURL.isPresent(in: head.query) || !CloudFrontAPI.handles(head)
+        else {
             _ = try self.claims.verify(exchange, by: self.signers, at: now)
             return
         }
