@@ -205,6 +205,12 @@ extension LeaseTable {
             if await waiters.wait(for: next, atMost: Self.pollTick, on: loop) { break }
             _ = self.streams.confirmedTime(of: self.allGroups)
         }
+        // The response confirms every transfer that it doesn't revoke, so let their checks finish.
+        while loop.now - began < Self.pollTick,
+            active.contains(where: { $0.lease?.transfers.withLock { $0.isValidating } == true })
+        {
+            do { try await loop.sleep(for: Self.pollTick / 50) } catch { break }
+        }
         // Read the confirmations first, so that the drops are at least as recent.
         let confirmations = self.allGroups.compactMap { group in
             self.streams.confirmedTime(of: [group]).map {
