@@ -2,6 +2,7 @@ import EdgeNode
 import Formats
 import HTTPSyntax
 import Node
+import ObjectAccess
 import Primitives
 import SimulatedAPI
 import SimulatedRuntime
@@ -45,6 +46,14 @@ import Testing
         }
     }
 
+    /// Settings under which a file of 1 MiB is one cached block.
+    private static var wholeBlocks: SimulatedClusterSettings {
+        var settings = SimulatedClusterSettings()
+        settings.access.chunkBytes = 1 << 20
+        settings.access.cacheBytes = 16 << 20
+        return settings
+    }
+
     private static func lines(of headers: Headers) -> [String] {
         (0..<headers.count).map { index in
             let name = String(decoding: headers.name(at: index), as: UTF8.self)
@@ -55,7 +64,7 @@ import Testing
 
     @Test(arguments: [false, true], [100, 30_000, 1 << 20])
     func `a hot response equals an ordinary one`(atCache: Bool, size: Int) throws {
-        try Branch.run { branch in
+        try Branch.run(Self.wholeBlocks) { branch in
             let file = try await HotFile(branch, atCache: atCache, size: size)
             let before = file.hotCount
             let hot = try await file.client.get(file.url)
@@ -79,7 +88,7 @@ import Testing
     func `a stalled client gets the rest unless access has ended`(
         atCache: Bool, isRevoked: Bool
     ) throws {
-        try Branch.run { branch in
+        try Branch.run(Self.wholeBlocks) { branch in
             let file = try await HotFile(branch, atCache: atCache, size: 1 << 20)
             // Its `Host` has no port, so it may need another lease.
             _ = try await OpenRequest(file.client, "GET \(file.url)", at: file.machine).read()

@@ -61,7 +61,9 @@ import Testing
     }
 
     @Test func `only authentic CloudFront URLs and cookies travel`() throws {
-        try Branch.run { branch in
+        var settings = SimulatedClusterSettings()
+        settings.hasAllSlots = true
+        try Branch.run(settings) { branch in
             let link = try await branch.ben.link(branch.publish("a", [1]).id).string("path")
             let key = URLKey(
                 id: "K", algorithm: .ecdsaP256, publicKey: try #require(Hex.decode(Self.signerKey)),
@@ -87,7 +89,9 @@ import Testing
     }
 
     @Test func `an address that guesses share links is sent to an edge for a while`() throws {
-        try Branch.run { branch in
+        var settings = SimulatedClusterSettings()
+        settings.hasAllSlots = true
+        try Branch.run(settings) { branch in
             let (id, url) = try await branch.publish("a", [1])
             let link = try await branch.ben.link(id).string("path")
             for _ in 0..<25 { try await branch.visitor.expect(404, "GET \(link)/missing") }

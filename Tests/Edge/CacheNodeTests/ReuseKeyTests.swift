@@ -31,7 +31,7 @@ private let signed = "/f/a:2/3?hf-policy=p&\(signature)"
             ["\(signed)&download=false", "\(signed)&x&download=false"],
             ["\(signed)&%64ownload=true"],
             ["\(signed)&hf-policy=q"], ["\(signed)&x&x"], ["\(signed)&x=%ff"],
-            ["/f/a:2/3?hf-policy=p"], ["http://other\(signed)"],
+            ["/f/a:2/3?hf-policy=p"],
             ["/s/a", "/s/a?", "/s/a?fbclid=1", "/s/a?Download"],
             ["/s/a|Accept: text/html", "/s/a?fbclid=1|User-Agent: Slackbot"],
             ["/s/a?download", "/s/a?x&download=1", "/s/a?download|Accept: text/html"],

@@ -59,7 +59,9 @@ import Testing
             try await ada.wait(.seconds(1))
             let listed = try await ben.get("mounts").list("hidden").map(\.text)
             expectEqual(listed.count, 100)
-            expectTrue(listed.contains(try await ada.id("ada/7-31")))
+            // A share that arrived later would displace one of these.
+            try await ada.wait(.seconds(30))
+            expectEqual(try await ben.get("mounts").list("hidden").map(\.text), listed)
         }
     }
 

@@ -23,9 +23,12 @@ import Testing
                 if case .wait = probe.shape { continue }
                 let isOwn = [.session, .appPassword, .password, .signedURL].contains(
                     probe.credential)
+                // The open uploads have expired meanwhile, but their URLs still authenticate.
+                let isGone = probe.credential == .signedURL && probe.line.hasPrefix("PUT")
                 // Repeated downloads are served from a lease.
                 for _ in 0..<(probe.isCacheable ? 3 : 1) {
-                    expectEqual(try await probe.finish(probe.begin(ben)), .served, probe.line)
+                    let outcome = try await probe.finish(probe.begin(ben))
+                    expectEqual(outcome, isGone ? .stopped : .served, probe.line)
                     if isOwn { own += 1 } else { anonymous += 1 }
                 }
             }

@@ -107,6 +107,9 @@ final class AccessChecker: @unchecked Sendable {
             body: Array(request.body.utf8), through: machine)
         self.cluster.clientMachine.environment.log(
             "access: \(Self.describe(request, machine)): \(response?.statusCode ?? 0)")
+        // A cache node redirects a client that has presented many revoked links.
+        let isCache = self.cluster.caches.contains { $0.machine === machine }
+        if isCache, response?.statusCode == 307 { return nil }
         return response.flatMap { $0.statusCode < 500 && $0.statusCode != 429 ? $0 : nil }
     }
 
