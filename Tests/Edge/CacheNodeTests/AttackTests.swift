@@ -146,12 +146,12 @@ import Wire
         settings.access.cacheBytes = 16 << 20
         try Branch.run(maxStaleness: .seconds(seconds), settings) { branch in
             let content = bytes(1_500_000)
-            let (id, url) = try await branch.publish("a", content)
+            let url = try await branch.publish("a", content).url
             try await branch.cache(url, content)
             let stalled = try await branch.open("GET \(url)")
             try await branch.settle()
             branch.cutOff()
-            try await branch.ben.call("DELETE", "/v1/files/\(id)")
+            try await branch.ben.call("DELETE", "/v1/sessions/current")
             try await branch.ben.wait(.seconds(seconds - 3))
             try await branch.download(url, content)
             #expect(try await branch.visitor.request("GET /readyz").status == .ok)
@@ -167,7 +167,7 @@ import Wire
             branch.testbed.simulator.network.heal()
             let rest = try await stalled.read(for: .seconds(20))
             #expect(rest.isClosed && rest.bytes.isEmpty)
-            try await branch.visitor.expect(404, "GET \(url)")
+            try await branch.visitor.expect(403, "GET \(url)")
         }
     }
 

@@ -96,7 +96,7 @@ import Testing
             let stalled = try await OpenRequest(file.client, "GET \(file.url)", at: file.machine)
             try await branch.settle()
             expectEqual(file.hotCount, before + 1)
-            if isRevoked { _ = try await branch.ben.request("DELETE files/\(file.id)") }
+            if isRevoked { try await branch.ben.call("DELETE", "/v1/sessions/current") }
             try await branch.ben.wait(.seconds(3))
             let body = try await stalled.read().body
             expectTrue(file.content.starts(with: body))
