@@ -191,6 +191,10 @@ extension LeaseTable {
             guard let lease, lease.options != nil else { continue }
             lease.audit?(exchange.auditAddress(address), hit.count, loop)
         }
+        let isResuming = request.active.contains { token in
+            let lease = self.state.withLock { $0.index.find(.token(token, node)) }
+            return lease?.transfers.withLock { began - $0.lastActive > Self.pollTick * 8 } == true
+        }
         let active = request.active.map { (id: $0.id, lease: self.transfer($0, of: node)) }
         for case (let id, let lease?) in active { self.validate(lease, id, node, on: loop) }
         let (waiters, position) = self.state.withLock { state in
@@ -205,8 +209,8 @@ extension LeaseTable {
             if await waiters.wait(for: next, atMost: Self.pollTick, on: loop) { break }
             _ = self.streams.confirmedTime(of: self.allGroups)
         }
-        // The response confirms every transfer that it doesn't revoke, so let their checks finish.
-        while loop.now - began < Self.pollTick,
+        // The response confirms what it doesn't revoke, and after an outage the last check is old.
+        while isResuming, loop.now - began < Self.pollTick,
             active.contains(where: { $0.lease?.transfers.withLock { $0.isValidating } == true })
         {
             do { try await loop.sleep(for: Self.pollTick / 50) } catch { break }
