@@ -101,7 +101,7 @@ package struct DriveClient: Sendable {
         try await self.get(["me"], about: "your account")
     }
 
-    /// Creates a session for files only. Returns its token, or `nil` if this session has a scope.
+    /// Creates a session for files only. Returns its token, or `nil` if the caller has a scope.
     package func createFileSession(label: String) async throws(FileClientError) -> String? {
         let subject = "creating a session"
         do throws(FileClientError) {

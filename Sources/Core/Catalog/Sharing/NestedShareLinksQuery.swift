@@ -38,7 +38,7 @@ extension DriveView {
     private static let maxRowsPerLinkPage = 512
 
     /// Returns one page of the links to `top` and its descendants.
-    /// For a folder, the pages together examine every link in the drive.
+    /// For a folder, a complete listing examines every link in the drive.
     func links(
         below top: Item, from start: [UInt8]
     ) throws(StoreError) -> Page<ShareLink, KeySuffix> {

@@ -153,7 +153,7 @@ package final class FairBudget: Sendable {
         refuse?(false)
     }
 
-    /// Changes the state, then grants what fits. Waiters are told outside the lock.
+    /// Changes the state, then grants what fits. Waiters are notified outside the lock.
     private func update(_ change: (inout State) -> Void) {
         let verdicts = self.state.withLock { state in
             change(&state)
