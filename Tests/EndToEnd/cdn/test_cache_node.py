@@ -33,7 +33,8 @@ def content():
 
 
 @pytest.fixture
-def file(user, content):
+def file(cluster, user, content):
+    cluster.wait_until_assigned(user)  # An earlier test may have cut off or restarted the cache node.
     return user.send("PUT", f"content/{user.name}/office/report.bin?parents=true", content, status=201)
 
 
@@ -75,7 +76,6 @@ def test_a_cached_file_is_served_without_the_cluster_until_the_staleness_bound(c
         refusal = wait_for("a refusal", lambda: (response := fetch(urls[0])).status != 200 and response)
         assert refusal.status == 503 and refusal.headers["Retry-After"]
     wait_for("the node serves again", lambda: fetch(urls[0]).body == content)
-    cluster.wait_until_assigned(user)
 
 
 def test_overwrites_and_revocations_reach_the_cache(cluster, user, file):
@@ -145,7 +145,6 @@ def test_get_and_sync_download_through_the_cache_and_fall_back(cluster, user, fi
 
 def test_the_web_app_downloads_through_the_cache_without_its_cookie(cluster, user, file, content, browser):
     user.send("PUT", f"content/{user.name}/office/photo.png", png(60, 40), status=201)
-    cluster.wait_until_assigned(user)
     visitor = Visitor(browser, f"{user.url}/ui/")
     with visitor.context:
         visitor.sign_in(user).open("office")

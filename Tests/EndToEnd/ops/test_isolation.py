@@ -7,6 +7,7 @@ import resource
 import select
 import socket
 import ssl
+import struct
 import subprocess
 import time
 import urllib.request
@@ -16,6 +17,8 @@ import pytest
 from support.cluster import PROGRAM, Cluster, wait_for
 
 MAX_FILES = 4_096
+SO_TIMESTAMPNS = 35
+REQUEST = b"GET /readyz HTTP/1.1\r\nHost: localhost\r\n\r\n"
 GREEDY, VICTIM = "127.0.0.2", "127.0.0.3"
 TLS = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 TLS.check_hostname, TLS.verify_mode = False, ssl.CERT_NONE
@@ -47,8 +50,15 @@ def descriptors(node):
 
 def expect_service(stream):
     with stream:
-        stream.sendall(b"GET /readyz HTTP/1.1\r\nHost: localhost\r\n\r\n")
+        stream.sendall(REQUEST)
         assert stream.recv(4096).startswith(b"HTTP/1.1 200 ")
+
+
+def arrival(stream):
+    """Waits for bytes, and returns when the kernel received them, or None if the stream ends instead."""
+    with contextlib.suppress(ConnectionError):
+        for _, _, stamp in stream.recvmsg(1, 64, socket.MSG_PEEK)[1]:
+            return struct.unpack("ll", stamp)
 
 
 def client_hello():
@@ -65,15 +75,21 @@ def test_a_flood_of_handshakes_delays_no_other_network(connect, listener):
     hello, answers = client_hello(), select.poll()
     flood = [connect(listener, GREEDY) for _ in range(200)]
     victim, established = connect(listener, VICTIM), connect("edge", VICTIM)
+    for stream in victim, established, *flood:
+        stream.setsockopt(socket.SOL_SOCKET, SO_TIMESTAMPNS, 1)
     for stream in flood:
         answers.register(stream, select.POLLIN)
         stream.sendall(hello)
-    waiting = len(flood) - len(answers.poll(0))
     victim.sendall(hello)
+    established.sendall(REQUEST)
+    waiting = len(flood) - len(answers.poll(0))
+    served = max(arrival(stream) or divmod(time.time_ns(), 10**9) for stream in (victim, established))
     assert victim.recv(1) == b"\x16"
-    expect_service(established)
-    # Counting the handshakes that were overtaken doesn't depend on the machine's speed.
-    assert len(flood) - len(answers.poll(0)) >= waiting // 2 - 16
+    assert established.recv(4096).startswith(b"HTTP/1.1 200 ")
+    # Counting the handshakes that were overtaken depends neither on the machine's speed nor on when this runs.
+    answered = dict(answers.poll(0))
+    overtaken = sum(stream.fileno() not in answered or (arrival(stream) or served) > served for stream in flood)
+    assert overtaken >= waiting // 2 - 16
 
 
 def test_a_burst_of_handshakes_from_one_address_is_served(connect):

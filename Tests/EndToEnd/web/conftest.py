@@ -1,11 +1,8 @@
 """Fixtures for tests of the web app in headless Chromium."""
 
 import pytest
-from playwright.sync_api import expect
 
 from web.visitor import TRIP, Visitor
-
-expect.set_options(timeout=20_000)
 
 
 @pytest.fixture

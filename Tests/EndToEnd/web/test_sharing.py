@@ -7,7 +7,7 @@ import re
 import pytest
 from playwright.sync_api import expect
 
-from support.cluster import unique
+from support.cluster import unique, wait_for
 from web.visitor import PHONE, text_file, write_files
 
 
@@ -326,7 +326,8 @@ def test_a_grant_has_the_role_and_expiry_that_the_dialog_shows(ada, user, trip, 
     role.select_option("manager")
     role.select_option("editor")
     ada.expect_accessible()
-    held[0].continue_()
+    # Playwright runs route handlers only during its own calls.
+    wait_for("the first change is held", lambda: ada.page.wait_for_timeout(0) or held)[0].continue_()
     for title in ("can edit and share", "can edit"):
         expect(ada.text(f"{friend.name}: {title}", exact=True)).to_be_visible()
     (grant,) = user.send("GET", f"{trip}/grants")["grants"]

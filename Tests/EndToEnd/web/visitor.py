@@ -6,6 +6,10 @@ import zlib
 from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import expect
 
+from support.cluster import wait_for
+
+expect.set_options(timeout=20_000)
+
 DESKTOP = {"viewport": {"width": 1280, "height": 800}}
 PHONE = {"viewport": {"width": 360, "height": 740}, "has_touch": True, "is_mobile": True}
 
@@ -129,7 +133,8 @@ class Visitor:
         `redraw` is a script that runs while the pointer is over the list.
         """
         expect(self.page.locator(".view.loading")).to_have_count(0)
-        box = (onto or self.page.get_by_role("grid")).bounding_box()
+        # An element that is redrawn between being found and being measured has no box.
+        box = wait_for("the target has a box", (onto or self.page.get_by_role("grid")).bounding_box)
         point = {"x": box["x"] + box["width"] / 2, "y": box["y"] + box["height"] / 2}
         dragged = {"items": [], "files": [str(path)], "dragOperationsMask": 1}
         devtools = self.context.new_cdp_session(self.page)
