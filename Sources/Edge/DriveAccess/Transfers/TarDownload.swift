@@ -15,6 +15,8 @@ package final class TarDownload {
     private let loop: any EventLoop
     private var walk: DriveWalk
     private var small: SmallFiles
+    /// The rest of the listed page, whose small files have not been read yet.
+    private var listed: ArraySlice<DriveWalk.Entry> = []
     private var entries: ArraySlice<(entry: DriveWalk.Entry, content: [UInt8]?)> = []
     /// The large file being sent, and the padding for its last block.
     private var open: (reader: ObjectReader, padding: [UInt8])?
@@ -52,7 +54,12 @@ package final class TarDownload {
                 try await self.append(entry, content)
                 continue
             }
-            let entries = try await self.walk.next(deadline: self.loop.now + Self.stepTimeout)
+            if self.listed.isEmpty {
+                let page = try await self.walk.next(deadline: self.loop.now + Self.stepTimeout)
+                self.listed = page[...]
+            }
+            let entries = Array(self.listed.prefix(SmallFiles.maxConcurrency))
+            self.listed.removeFirst(entries.count)
             if entries.isEmpty {
                 self.piece += TarWriter.end
                 self.isOver = true

@@ -124,6 +124,8 @@ package final class ZipDownload {
     ///
     /// - Throws: If a file can't be read.
     package func next() async throws -> ArraySlice<UInt8>? {
+        // A reader is charged for its last bytes, so it must last until they have been sent.
+        if self.open?.remainingBytes == 0 { self.open = nil }
         while !self.range.isEmpty {
             let start = self.range.lowerBound
             guard start < self.layout.directoryStart else {
@@ -176,7 +178,6 @@ package final class ZipDownload {
             throw AccessError.broken("a file is shorter than its recorded size")
         }
         self.range = (self.range.lowerBound + UInt64(bytes.count))..<self.range.upperBound
-        if self.range.lowerBound == content.upperBound { self.open = nil }
         return bytes
     }
 
