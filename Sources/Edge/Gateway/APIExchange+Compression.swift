@@ -2,6 +2,7 @@ import Catalog
 import Compression
 import DriveAccess
 import HTTPSyntax
+import IORuntime
 import ObjectAccess
 import Primitives
 import Wire
@@ -9,6 +10,8 @@ import Wire
 extension APIExchange {
     /// The amount of a streamed body that is compressed at a time.
     private static let compressedPieceBytes = 1 << 20
+    /// The size of a piece if the tenant has too many compressed responses.
+    private static let smallPieceBytes = 32 << 10
 
     /// The largest window of a compressed body. A shorter body uses only its own length of it.
     private static let windowBytes = 8 << 20
@@ -69,16 +72,22 @@ extension APIExchange {
         guard let coding, var compressor = chosen else {
             return try await self.stream(status, headers, lengthBytes: lengthBytes, next)
         }
+        let ticket = self.compression.largeOutputs.takeNow(1)
+        defer { if let ticket { self.compression.largeOutputs.release(ticket) } }
+        let pieceBytes = ticket == nil ? Self.smallPieceBytes : Self.compressedPieceBytes
         var (offset, isAtEnd) = (0, false)
+        var rest: ArraySlice<UInt8> = []
         try await self.stream(status, headers, lengthBytes: nil) {
             guard !isAtEnd else { return nil }
             var piece: ArraySlice<UInt8> = []
-            while !isAtEnd, piece.count < Self.compressedPieceBytes {
-                switch try await next() {
-                case nil: isAtEnd = true
-                case let bytes? where piece.isEmpty: piece = bytes
-                case let bytes?: piece += bytes
+            while !isAtEnd, piece.count < pieceBytes {
+                if rest.isEmpty {
+                    if let bytes = try await next() { rest = bytes } else { isAtEnd = true }
                 }
+                // A slice retains its whole block, which is charged only until the next call.
+                let part = rest.prefix(pieceBytes - piece.count)
+                if part.count == pieceBytes { piece = part } else { piece += part }
+                rest = part.count < rest.count ? rest.dropFirst(part.count) : []
             }
             let output: [UInt8]
             if let object {
