@@ -324,12 +324,15 @@ package final class APIExchange {
                 }
                 try await self.write(part.prefix[...])
                 while reader.remainingBytes > 0 {
+                    let count: Int?
                     do {
-                        try await reader.fill()
-                        try await self.authorization.validate()
+                        count = try await reader.whileFilled {
+                            try await self.authorization.validate()
+                            return try self.writeNow(from: reader)
+                        }
                     } catch { return self.cut("\(error)") }
-                    // No bytes are held during a wait, so a slow client's can be taken back.
-                    guard let count = try self.writeNow(from: reader) else {
+                    // No bytes are held during this wait, so a slow client's can be taken back.
+                    guard let count else {
                         try await self.exchange.writable()
                         continue
                     }

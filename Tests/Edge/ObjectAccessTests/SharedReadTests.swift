@@ -129,6 +129,40 @@ struct SharedReadTests {
         }
     }
 
+    @Test func `stalled callers of next keep an eighth of the memory`() throws {
+        let film = try RemoteFile(someBytes(1_600_000), chunkBytes: 100_000)
+        let other = try RemoteFile(number: 2)
+        Self.run(budgetBytes: 2 << 20) { world, blocks in
+            let stranger = Tenant.anonymous(of: "ben", link: "1", cacheNode: nil, address: "a")
+            for number in 0..<16 {
+                world.loop.spawn(for: TenantContext(stranger)) {
+                    let reader = world.reader(film, blocks)
+                    reader.restrict(to: (UInt64(number * 100_000)..<1_600_000).prefix(100_000))
+                    do { _ = try await reader.next() } catch { Issue.record(error) }
+                    try? await world.loop.sleep(for: .seconds(30))
+                    withExtendedLifetime(reader) {}
+                }
+                try await world.settle()
+            }
+            try await world.loop.sleep(for: .seconds(11))
+            #expect(blocks.budget.held == 200_000)
+            #expect(try await world.read(other, blocks).count == 1, "others need no copies")
+            try await world.loop.sleep(for: .seconds(30))
+        }
+    }
+
+    @Test func `bytes outlast a slow access check, even if memory is low`() throws {
+        let file = try RemoteFile()
+        Self.run(budgetBytes: 160_000) { world, blocks in
+            let reader = world.reader(file, blocks)
+            try await reader.whileFilled {
+                try await world.loop.sleep(for: .seconds(2))
+                #expect(blocks.isLowOnMemory && reader.available.count == 100_000)
+            }
+            #expect(blocks.budget.held == 0 && reader.remainingBytes == 100_000)
+        }
+    }
+
     @Test func `a paused client continues at the same byte, with one frame`() throws {
         let file = try RemoteFile(someBytes(4 << 20))
         Self.run { world, blocks in

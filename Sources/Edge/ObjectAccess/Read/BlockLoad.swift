@@ -15,6 +15,7 @@ final class BlockLoad: Sendable {
 
     private struct State {
         var ticket: FairBudget.Ticket?
+        var loan: (budget: FairBudget, ticket: FairBudget.Ticket)?
         var starter: UInt64?
         var task: SpawnedTask?
         var outcome: Outcome?
@@ -29,8 +30,9 @@ final class BlockLoad: Sendable {
 
     deinit {
         self.cache.forget(self.key, ObjectIdentifier(self))
-        let (task, ticket) = self.state.withLock { ($0.task, $0.ticket) }
+        let (task, ticket, loan) = self.state.withLock { ($0.task, $0.ticket, $0.loan) }
         task?.cancel()
+        if let loan { loan.budget.release(loan.ticket) }
         if let ticket { self.cache.budget.release(ticket) }
     }
 
@@ -47,6 +49,14 @@ final class BlockLoad: Sendable {
         guard isFirst else { return self.cache.budget.release(ticket) }
         let task = fetch()
         self.state.withLock { $0.task = task }
+    }
+
+    /// Counts the load as lent for the rest of its life, or returns `false` if too much is.
+    func lend(_ sizeBytes: Int, from loans: FairBudget) -> Bool {
+        self.state.withLock { state in
+            if state.loan == nil { state.loan = loans.takeNow(sizeBytes).map { (loans, $0) } }
+            return state.loan != nil
+        }
     }
 
     /// An error goes to all waiters at once. If each retried in turn, the last would wait through
@@ -81,6 +91,10 @@ final class HeldLoads: Sendable {
     private let state = Mutex<(loads: Loads, timer: SpawnedTask?)>(([], nil))
 
     deinit { self.take() }
+
+    func load(endingAt end: UInt64?) -> BlockLoad? {
+        self.state.withLock { state in state.loads.first { $0.end == end }?.load }
+    }
 
     @discardableResult
     func take() -> Loads {

@@ -21,6 +21,11 @@ package final class BlockReader: Sendable {
 
     /// The memory for what readers have fetched but not yet sent.
     package let budget: FairBudget
+    /// The memory for the listings and small files of the archives being sent.
+    package let archives = FairBudget(.readMemory, capacity: 192 << 20, reserve: 64 << 20)
+    /// The part of `budget` that can't be taken back from slow clients. It is well below
+    /// `lowMemoryBytes`, or they could keep everybody else's downloads short of memory.
+    let loans: FairBudget
     private let lowMemoryBytes: Int
     let environment: any Environment
     let counters: ReadCounters
@@ -40,6 +45,7 @@ package final class BlockReader: Sendable {
         let quarter = settings.readBudgetBytes / 4
         self.budget = FairBudget(.readMemory, capacity: 3 * quarter, reserve: quarter)
         self.lowMemoryBytes = 2 * quarter
+        self.loans = FairBudget(capacity: quarter / 2, reserve: quarter / 2)
         self.memory = BlockCache(capacityBytes: settings.cacheBytes, budget: self.budget)
         self.disk = DiskCache(
             settings.diskCache, environment: environment, registry: registry, logger: logger)

@@ -83,6 +83,7 @@ package final class ObjectReader {
             let frames = fetch.location.frames(covering: range)
             let load = self.blocks.memory.load(frames, of: fetch.location)
             if !self.blocks.isLowOnMemory, load.hasStarted || fetch.cachedBlock != nil,
+                load.lend(fetch.location.bytes(of: load.key.frames).count, from: self.blocks.loans),
                 fetch.startNow(load)
             {
                 self.lent = load
@@ -137,6 +138,15 @@ package final class ObjectReader {
         self.held.keep(loads, of: self.blocks, on: self.loop)
         (self.block, self.part) = (block, (range, fetch))
         return withExtendedLifetime(block) { self.available }
+    }
+
+    /// Like `fill`, but the bytes stay `available` until `body` returns, however low memory is. So
+    /// `body` may wait for the cluster, but not for a client.
+    package func whileFilled<Value>(_ body: () async throws -> Value) async throws -> Value {
+        try await self.fill()
+        let kept = (self.block, self.held.load(endingAt: self.part?.range.upperBound))
+        defer { withExtendedLifetime(kept) {} }
+        return try await body()
     }
 
     /// Puts the blocks of the rest of the range on the disk tier, instead of returning them.
