@@ -83,7 +83,7 @@ package enum FolderResponse {
         var headers = self.headers("application/x-tar", "\(name).tar", exchange)
         headers.addChecked("Vary", "Accept-Encoding")
         guard exchange.head.method != .head else { return await exchange.respond(.ok, headers) }
-        let archive = TarDownload(
+        let archive = try TarDownload(
             of: folder, named: name, in: drive, for: subject, drives, on: exchange.loop)
         try await exchange.stream(.ok, headers, lengthBytes: nil, as: exchange.generatedCoding) {
             try await archive.next()

@@ -18,6 +18,35 @@ import Testing
         }
     }
 
+    /// One zip fewer fits, because its listing counts too.
+    @Test(arguments: zip(["tar", "zip", "fetch"], [48, 47, 32]))
+    func `stalled downloads of many files use up only their own user's memory`(
+        format: String, count: Int
+    ) throws {
+        try APIClient.run { ada, ben in
+            try await ada.create("ada/a")
+            try await ben.expect(201, "PUT content/ben/a", body: .large(1_000_000))
+            let ids = ["ada": try await ada.id("ada/a"), "ben": try await ben.id("ben/a")]
+            func open(_ user: APIClient, _ name: String) async throws -> OpenRequest {
+                guard format == "fetch", let id = ids[name] else {
+                    return try await OpenRequest(user, "GET archive/\(name)?format=\(format)")
+                }
+                let body = (["files": [["id": .text(id)]]] as JSONValue).bytes
+                let headers = ["Content-Type: application/json", "Content-Length: \(body.count)"]
+                return try await OpenRequest(
+                    user, "POST fetch", headers: headers + ["Connection: close"], body: body)
+            }
+            var stalled: [OpenRequest] = []
+            for _ in 0..<count { stalled.append(try await open(ben, "ben")) }
+            try await ben.wait(.seconds(1))
+            expectEqual(try await open(ben, "ben").read().status, 429)
+            expectEqual(try await open(ada, "ada").read().status, 200)
+            for request in stalled { try await request.close() }
+            try await ben.wait(.seconds(1))
+            expectEqual(try await open(ben, "ben").read().status, 200)
+        }
+    }
+
     @Test func `a zip download resumes at another edge, unless the folder has changed`() throws {
         try APIClient.run { _, ben in
             try await ben.create((0..<40).map { "in/\($0)" }, in: "ben/d")

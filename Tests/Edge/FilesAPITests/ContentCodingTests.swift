@@ -158,6 +158,25 @@ import Testing
 
     // MARK: Downloads
 
+    @Test func `beside many stalled responses, another is compressed in small pieces`() throws {
+        try APIClient.run { _, ben in
+            try await ben.expect(201, "PUT content/ben/noise", body: bytes(600_000))
+            let text = Self.text + Self.text + Self.text
+            try await ben.expect(201, "PUT content/ben/a.txt", body: text)
+            let before = try await ben.expect(200, "GET content/ben/a.txt", headers: Self.accept)
+            var stalled: [OpenRequest] = []
+            for _ in 0..<32 {
+                stalled.append(
+                    try await OpenRequest(
+                        ben, "GET archive/ben?format=tar", headers: ["Accept-Encoding: zstd"]))
+                try await ben.wait(.milliseconds(100))
+            }
+            let after = try await ben.expect(200, "GET content/ben/a.txt", headers: Self.accept)
+            expectTrue(try Self.decoded(after) == text && after.body.count > before.body.count)
+            for request in stalled { try await request.close() }
+        }
+    }
+
     @Test(arguments: [false, true])
     func `a hot text is compressed once for each coding and version`(atCacheNode: Bool) throws {
         try APIClient.run { _, ben in

@@ -13,6 +13,7 @@ package final class TarDownload {
     private let drives: DriveAccess
     private let drive: BucketName
     private let loop: any EventLoop
+    private let memory: ArchiveMemory
     private var walk: DriveWalk
     private var small: SmallFiles
     /// The rest of the listed page, whose small files have not been read yet.
@@ -26,7 +27,8 @@ package final class TarDownload {
     package init(
         of folder: LocatedItem, named name: String, in drive: BucketName, for subject: Subject,
         _ drives: DriveAccess, on loop: any EventLoop
-    ) {
+    ) throws {
+        self.memory = try ArchiveMemory(drives)
         self.drives = drives
         self.drive = drive
         self.loop = loop
@@ -43,7 +45,7 @@ package final class TarDownload {
         while true {
             if let open = self.open {
                 if !self.piece.isEmpty { return self.takePiece() }
-                if let bytes = try await self.read(open.reader) { return bytes }
+                if let bytes = try await open.reader.next() { return bytes }
                 self.piece = open.padding
                 self.open = nil
             }
@@ -90,10 +92,6 @@ package final class TarDownload {
         } else if let object = entry.object {
             self.open = (try await self.small.open(object), padding)
         }
-    }
-
-    private func read(_ reader: ObjectReader) async throws -> ArraySlice<UInt8>? {
-        try await reader.next()
     }
 }
 

@@ -3,14 +3,17 @@ import Formats
 import IORuntime
 import ObjectAccess
 import Primitives
+import Wire
 
 /// Generates a zip archive of a folder. The layout is computed before any file is sent, so an
 /// interrupted download can resume at any edge.
 package final class ZipDownload {
     /// The maximum number of files, since their list is kept in memory.
     package static let maxFiles = 200_000
-    /// The maximum total length of all paths.
-    private static let maxPathBytes = 32 << 20
+    /// The most memory for a listing, which must fit `BlockReader.archives`.
+    private static let maxListingBytes = 176 << 20
+    /// Roughly what an entry takes besides its path and manifest, also in the central directory.
+    private static let entryBytes = 448
     private static let stepTimeout: Duration = .seconds(30)
     /// How often the listing starts again because a folder disappeared during it.
     private static let maxRestarts = 3
@@ -19,6 +22,7 @@ package final class ZipDownload {
     /// The files' sources, in layout order.
     private let sources: [Source]
     private let files: SmallFiles
+    private let memory: ArchiveMemory
     /// The range that remains to be sent.
     private var range: Range<UInt64> = 0..<0
     private var open: ObjectReader?
@@ -47,19 +51,22 @@ package final class ZipDownload {
         }
     }
 
-    private init(_ layout: ZipLayout, _ sources: [Source], _ files: SmallFiles) {
+    private init(
+        _ layout: ZipLayout, _ sources: [Source], _ files: SmallFiles, _ memory: ArchiveMemory
+    ) {
         self.layout = layout
         self.sources = sources
         self.files = files
+        self.memory = memory
     }
 
     package var sizeBytes: UInt64 { self.layout.sizeBytes }
 
     /// Lists the folder recursively and computes the layout.
     ///
-    /// - Returns: `nil` if there are more than `maxFiles` entries, or their paths exceed
-    ///   `maxPathBytes`.
-    /// - Throws: If a folder can't be listed.
+    /// - Returns: `nil` if there are more than `maxFiles` entries, or they need more than
+    ///   `maxListingBytes`.
+    /// - Throws: If a folder can't be listed, or the tenant's archives hold too much memory.
     package static func prepare(
         _ folder: LocatedItem, named name: String, in drive: BucketName, for subject: Subject,
         _ drives: DriveAccess, on loop: any EventLoop
@@ -78,17 +85,21 @@ package final class ZipDownload {
     ) async throws -> ZipDownload? {
         var layout = ZipLayout()
         var sources: [Source] = []
-        var pathBytes = 0
+        var listingBytes = 0
+        let memory = try ArchiveMemory(drives)
         let subject = LiveSubject(subject, drives)
         let files = SmallFiles(drives, drive, loop, for: subject)
         var walk = DriveWalk(
             folder.item.number, with: folder.item, named: name, in: drive, for: subject, drives)
         while true {
             let entries = try await walk.next(deadline: loop.now + Self.stepTimeout)
-            if entries.isEmpty { return ZipDownload(layout, sources, files) }
-            pathBytes += entries.reduce(0) { $0 + $1.path.utf8.count }
-            guard sources.count + entries.count <= Self.maxFiles, pathBytes <= Self.maxPathBytes
+            if entries.isEmpty { return ZipDownload(layout, sources, files, memory) }
+            let pageBytes = entries.reduce(0) { $0 + Self.memoryBytes(of: $1) }
+            listingBytes += pageBytes
+            guard sources.count + entries.count <= Self.maxFiles,
+                listingBytes <= Self.maxListingBytes
             else { return nil }
+            try memory.grow(by: pageBytes)
             for entry in entries {
                 var header = ArchiveEntry(of: entry)
                 if entry.item.file?.details.isSymbolicLink == true {
@@ -100,6 +111,12 @@ package final class ZipDownload {
                 sources.append(Source(entry))
             }
         }
+    }
+
+    private static func memoryBytes(of entry: DriveWalk.Entry) -> Int {
+        let bytes = Self.entryBytes + 2 * entry.path.utf8.count
+        guard case .object(let object) = Source(entry) else { return bytes }
+        return bytes + object.encoded.count
     }
 
     /// Returns the stored CRC-32, or reads the file if it has none.
