@@ -1,4 +1,4 @@
-"""One network floods a node with connections or TLS handshakes, and another is still served."""
+"""One network floods a node with connections, streams or TLS handshakes, and another is still served."""
 
 import concurrent.futures
 import contextlib
@@ -20,6 +20,9 @@ MAX_FILES = 4_096
 SO_TIMESTAMPNS = 35
 REQUEST = b"GET /readyz HTTP/1.1\r\nHost: localhost\r\n\r\n"
 GREEDY, VICTIM = "127.0.0.2", "127.0.0.3"
+MIB = 1 << 20
+DATA, HEADERS, SETTINGS = 0, 1, 4
+END_STREAM, END_HEADERS, INITIAL_WINDOW_SIZE, STATUS_206 = 1, 4, 4, 0x8a
 TLS = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 TLS.check_hostname, TLS.verify_mode = False, ssl.CERT_NONE
 
@@ -118,6 +121,50 @@ def test_connections_leave_descriptors_for_disks_and_other_clients(node, connect
     expect_service(TLS.wrap_socket(connect("https", VICTIM)))
     assert descriptors(node) < MAX_FILES // 2
     node.add_user()
+
+
+def frame(kind, flags, stream, payload):
+    return len(payload).to_bytes(3, "big") + struct.pack(">BBI", kind, flags, stream) + payload
+
+
+def request_without_window(address, source, path, offsets):
+    """Returns an HTTP/2 connection with a download from each offset, whose window stays at zero."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    context.set_alpn_protocols(["h2"])
+    output = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(SETTINGS, 0, 0, struct.pack(">HI", INITIAL_WINDOW_SIZE, 0))
+    for number, offset in enumerate(offsets):
+        fields = {":method": "GET", ":scheme": "https", ":authority": address, ":path": path,
+                  "range": f"bytes={offset}-{offset + MIB - 1}"}
+        literals = "".join(f"\0{len(name):c}{name}{len(value):c}{value}" for name, value in fields.items())
+        output += frame(HEADERS, END_STREAM | END_HEADERS, 2 * number + 1, literals.encode("ascii"))
+    with context.wrap_socket(socket.create_connection(address.split(":"), 60, (source, 0))) as stream:
+        stream.sendall(output)
+        return stream.makefile("rb")
+
+
+def next_headers(connection):
+    while True:
+        head = connection.read(9)
+        payload = connection.read(int.from_bytes(head[:3], "big"))
+        assert head and head[3] != DATA
+        if head[3] == HEADERS:
+            return payload
+
+
+def test_1920_streams_that_never_open_their_windows_stop_no_other_download(tmp_path):
+    with Cluster(tmp_path / "run", nodes=1, node_options=["--memory", "256M"]) as node, contextlib.ExitStack() as stack:
+        owner, victim, content = node.add_user(), node.add_user(), os.urandom(3 * MIB)
+        victim.send("PUT", f"content/{victim.name}/file", content, status=201)
+        # The film exceeds the memory for downloads, so sharing its blocks isn't enough.
+        film = owner.send("PUT", f"content/{owner.name}/film", os.urandom(MIB) * 60, status=201)
+        path = owner.send("POST", f"files/{film['id']}/links", {}, status=201)["path"]
+        offsets = [number % 60 * MIB for number in range(120)]
+        flood = [stack.enter_context(request_without_window(node.setting(1, "https"), source, path, offsets))
+                 for source in [GREEDY, "127.0.0.4"] * 8]
+        assert victim.send("GET", f"content/{victim.name}/file") == content
+        assert {next_headers(connection)[0] for connection in flood for _ in offsets} == {STATUS_206}
+        assert victim.send("GET", f"content/{victim.name}/file") == content
 
 
 def test_the_admin_port_names_users_only_to_local_programs(node):
