@@ -105,7 +105,9 @@ final class LeaseTransfer: ChunkSource {
             return nil
         case .lease(let lease, _):
             let (old, new) = (self.lease.response.head, lease.response.head)
-            guard old.manifest == new.manifest, old.etag == new.etag else {
+            // In a drive, the ETag of a version changes when its file is renamed or saved again.
+            guard old.manifest == new.manifest, old.version == new.version || old.etag == new.etag
+            else {
                 throw AccessError.forbidden
             }
             self.state.withLock { ($0.lease, $0.confirmed) = (lease, requested) }

@@ -42,7 +42,7 @@ import Testing
         }
     }
 
-    enum Recovery: CaseIterable { case sameEdge, otherEdge, restartedEdge, overwritten }
+    enum Recovery: CaseIterable { case sameEdge, otherEdge, restartedEdge, overwritten, renamed }
 
     @Test(arguments: Recovery.allCases)
     func `a cold download pauses, and continues with its own version`(recovery: Recovery) throws {
@@ -60,6 +60,9 @@ import Testing
             branch.cutOff()
             if recovery == .overwritten {
                 try await branch.ben.expect(200, "PUT content/ben/a", body: bytes(5 << 20, 2))
+            }
+            if recovery == .renamed {
+                try await branch.ben.expect(200, "PATCH files/\(id)", ["name": "b"])
             }
             if recovery == .restartedEdge {
                 edge.crash()

@@ -85,6 +85,9 @@ import Testing
             try await branch.visitor.expect(403, "GET /bens/a?Expires=1&\(query)")
             try await branch.visitor.expect(
                 403, "GET /bens/a?Expires=4102444800&Signature=AAAA&Key-Pair-Id=K")
+            // On a bucket's host, `/f/` is a folder, so only the edge can refuse the second.
+            try await branch.visitor.expect(403, "GET /f/other?\(query)")
+            try await branch.visitor.expect(503, "GET /f/ben?\(query)")
         }
     }
 
@@ -105,6 +108,19 @@ import Testing
             expectEqual(other?.status, .ok)
             try await branch.ben.wait(.seconds(62))
             try await branch.download(link, [1])
+        }
+    }
+
+    @Test func `an edge's wrong clock doesn't make valid URLs expire`() throws {
+        try Branch.run { branch in
+            let url = try await branch.publish("a", [1]).url
+            for machine in branch.testbed.cluster.machines where machine !== branch.cache.edge {
+                branch.testbed.simulator.network.partition([branch.cache.machine], from: [machine])
+            }
+            try #require(branch.cache.edge).jumpWallClock(by: .seconds(30 * 86_400))
+            try await branch.ben.wait(.seconds(10))
+            branch.cutOff()
+            try await branch.visitor.expect(503, "GET \(url)")
         }
     }
 }

@@ -54,6 +54,8 @@ extension LeaseTable {
             case CachePath.keys:
                 let cluster = self.access.metadata.cluster
                 let keys = try await cluster.urlKeys(deadline: exchange.deadline).map(\.anonymized)
+                // With a wrong time, the node would refuse valid URLs as expired.
+                try cluster.clock.requireSynchronized()
                 body = VerificationKeys(keys: keys, time: cluster.clock.time).encoded
             default: throw Refusal(.noSuchKey)
             }
