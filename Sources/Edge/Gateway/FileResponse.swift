@@ -61,6 +61,10 @@ package enum FileResponse {
         if let publicMaxAge, own?.mayStore != false {
             response.defaultMaxAge = min(publicMaxAge, own?.lifetime?.components.seconds ?? .max)
             response.isPublic = true
+        } else if subject.link != nil, let own {
+            // Only the link may allow caching, because that delays its expiry and its revocation.
+            let control = own.mayStore ? "private, no-cache" : "no-store"
+            response.overrides.append(("cache-control", control))
         } else if exchange.leaseDraft?.reuse == nil, own?.mayStore == true {
             // A file's own lifetime mustn't let shared caches keep what needs a credential.
             response.overrides.append(("cache-control", "private, no-cache"))

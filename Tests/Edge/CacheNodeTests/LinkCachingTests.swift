@@ -101,6 +101,36 @@ import Testing
             expectEqual(file.requiredHeader("cache-control"), "private, no-cache")
         }
     }
+
+    @Test(arguments: [
+        ["Cache-Control": "public, max-age=31536000"], ["Expires": "Fri, 01 Jan 2100 00:00:00 GMT"],
+    ])
+    func `a file's own lifetime extends neither a link's max-age nor its Age`(own: [String: String])
+        throws
+    {
+        try Branch.run(maxStaleness: .seconds(60)) { branch in
+            let ben = branch.ben
+            try await ben.expect(200, "PUT /ben/a", body: [1], headers: own)
+            let id = try await ben.get("files?path=ben/a").string("id")
+            let plain = try await ben.link(id).string("path")
+            let cached = try await ben.link(id, ["public_cache_seconds": 5]).string("path")
+            for _ in 0..<2 {
+                try await ben.wait(.seconds(7))
+                for client in [branch.visitor, ben.anonymous] {
+                    let (first, second) = (
+                        try await client.get(plain), try await client.get(cached)
+                    )
+                    expectEqual(first.requiredHeader("cache-control"), "private, no-cache")
+                    expectEqual(second.requiredHeader("cache-control"), "public, max-age=5")
+                    #expect(["0", "1"].contains(second.requiredHeader("age")))
+                }
+            }
+            branch.cutOff()
+            try await ben.wait(.seconds(7))
+            let stale = try await branch.visitor.get(cached)
+            expectEqual(stale.requiredHeader("cache-control"), "private, no-cache")
+        }
+    }
 }
 
 extension Branch {

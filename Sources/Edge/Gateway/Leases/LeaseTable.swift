@@ -176,11 +176,13 @@ package final class LeaseTable: Sendable {
         if !exchange.bucketPrefix.isEmpty { settings.policy = .unrestricted }
         let rules = exchange.cacheNode == nil ? [] : await self.rules(at: draft.bucketPath)
         let now = self.access.environment.wallClock
+        let own = settings.isPublic ? reader.head.cacheControl(at: now)?.lifetime : nil
+        let validity = [draft.reuse?.until.map { $0 - now }, own].compactMap { $0 }.min()
         let response = ReadyResponse(
             reader.head, settings,
             apiHeaders: HeaderBlock(
                 lines: exchange.commonHeaders.bytes[draft.commonHeaderBytes...]),
-            crossOrigin: rules, validity: draft.reuse?.until.map { $0 - now })
+            crossOrigin: rules, validity: validity)
         let options = draft.reuse.flatMap { self.options($0, of: reader.head, at: now) }
         guard let node = exchange.cacheNode?.node else {
             if options != nil {

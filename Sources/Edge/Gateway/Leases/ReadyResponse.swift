@@ -48,9 +48,9 @@ package final class ReadyResponse: Sendable {
     private let apiHeaders: HeaderBlock
     /// The bucket's CORS rules. At an edge there are none, since its router applies them.
     private let crossOrigin: [CrossOriginRule]
-    /// The time from the lease's issue until the URL expires, or `nil` if it doesn't.
+    /// The time from the lease's issue after which no copy may be fresh, if there is one.
     private let validity: Duration?
-    /// Whether the object states for how long it may be cached.
+    /// Whether the response has the object's own lifetime, which is also that of the lease.
     private let hasLifetime: Bool
     /// The headers of a response to an unconditional GET of the whole, uncompressed content.
     private let wholeHeaders: HeaderBlock
@@ -69,7 +69,7 @@ package final class ReadyResponse: Sendable {
         self.validity = validity
         let control = head.cacheControl(at: head.modified)
         self.mayStore = control?.mayStore ?? true
-        self.hasLifetime = control?.lifetime != nil
+        self.hasLifetime = control?.lifetime != nil && !settings.isPublic
         self.wholeHeaders = settings.wholeHeaders(of: head)
         self.isCompressible = settings.isCompressible(head)
     }
@@ -120,9 +120,12 @@ package final class ReadyResponse: Sendable {
     }
 
     /// Returns a shorter `max-age`, if browsers would keep the response beyond the URL's expiry.
+    /// It is 0 if `Age` has used it up.
     private func shortenedMaxAge(_ use: LeaseUse) -> Int64? {
-        let maxAge = self.validity.map { max(0, ($0 - use.age).components.seconds) } ?? .max
-        return maxAge < self.settings.defaultMaxAge ?? 0 ? maxAge : nil
+        guard let full = self.settings.defaultMaxAge, full > 0 else { return nil }
+        let maxAge = min(full, self.validity.map { ($0 - use.age).components.seconds } ?? full)
+        if maxAge <= self.ageSeconds(use) { return 0 }
+        return maxAge < full ? maxAge : nil
     }
 
     private func wholeHeaders(as use: LeaseUse) -> HeaderBlock {
