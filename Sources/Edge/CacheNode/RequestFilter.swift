@@ -1,4 +1,5 @@
 import Catalog
+import Cryptography
 import Gateway
 import HTTPSyntax
 import HTTPTransport
@@ -21,7 +22,8 @@ final class RequestFilter: Sendable {
         var keys = Keys()
         /// Requests with an unknown key. They learn whether the next refresh has succeeded.
         var waiters: [OneShot<Bool>] = []
-        var wrongLinks: [ClientNetwork: Int] = [:]
+        /// The hashes of the secrets that the edge has refused.
+        var wrongLinks: [ClientNetwork: Set<UInt32>] = [:]
         var isStopped = false
     }
 
@@ -30,7 +32,7 @@ final class RequestFilter: Sendable {
     private static let refreshTimeout: Duration = .seconds(4)
     /// How soon a corrected clock is noticed, or a new key that has the ID of a removed one.
     private static let maxKeyAge: Duration = .seconds(4)
-    /// The wrong share links that one client may present within `wrongLinkPeriod`.
+    /// The different wrong share links that one client may present within `wrongLinkPeriod`.
     private static let maxWrongLinks = 20
     private static let wrongLinkPeriod: Duration = .seconds(60)
     /// Once this many clients have presented wrong links, all are redirected for the period.
@@ -79,7 +81,7 @@ final class RequestFilter: Sendable {
     func isGuessing(_ request: HTTPRequest) -> Bool {
         guard request.head.path.starts(with: "/s/".utf8) else { return false }
         return self.state.withLock {
-            $0.wrongLinks[ClientNetwork(request.clientAddress)] ?? 0 >= Self.maxWrongLinks
+            $0.wrongLinks[ClientNetwork(request.clientAddress)]?.count ?? 0 >= Self.maxWrongLinks
                 || $0.wrongLinks.count >= Self.maxClients
         }
     }
@@ -87,8 +89,10 @@ final class RequestFilter: Sendable {
     /// Counts the edge's response if it refuses a share link.
     func note(_ response: HTTPClientResponse, to exchange: APIExchange) {
         guard response.head.headers.first(named: CacheHeader.wrongLink) != nil else { return }
+        let secret = exchange.head.path.split(separator: UInt8(ascii: "/")).dropFirst().first ?? []
+        let hash = SHA256.hash(Array(secret)).prefix(4).reduce(0) { $0 << 8 | UInt32($1) }
         self.state.withLock {
-            $0.wrongLinks[ClientNetwork(exchange.clientAddress), default: 0] += 1
+            _ = $0.wrongLinks[ClientNetwork(exchange.clientAddress), default: []].insert(hash)
         }
     }
 

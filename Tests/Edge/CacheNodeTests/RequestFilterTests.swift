@@ -123,4 +123,16 @@ import Testing
             try await branch.visitor.expect(503, "GET \(url)")
         }
     }
+
+    @Test func `many requests for one revoked link are one guess`() throws {
+        try Branch.run { branch in
+            let id = try await branch.publish("a", [1]).id
+            let (old, new) = (try await branch.ben.link(id), try await branch.ben.link(id))
+            try await branch.ben.call("DELETE", "/v1/files/\(id)/links/\(old.string("id"))")
+            for number in 0..<30 {
+                try await branch.visitor.expect(404, "GET \(old.string("path"))/\(number)")
+            }
+            try await branch.download(new.string("path"), [1])
+        }
+    }
 }
