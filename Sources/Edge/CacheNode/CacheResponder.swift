@@ -27,6 +27,12 @@ final class CacheResponder: HTTPResponder {
         case refused
     }
 
+    private enum MissResult {
+        case answer(LeaseClient.Answer)
+        /// An equal request has brought a lease.
+        case shared(LeaseCache<ContentLease>.Found)
+    }
+
     /// How long a signed URL or a link waits for the edge, which itself gives up after 30 seconds.
     private static let publicTimeout: Duration = .seconds(35)
     /// How long it waits if `stale-if-error` lets an expired lease serve it instead.
@@ -185,37 +191,39 @@ final class CacheResponder: HTTPResponder {
         let isRead = isPublic && (head.method == .get || head.method == .head)
         let isReload =
             isRead && head.headers.text("cache-control").map(CacheControl.demandsValidation) == true
-        var isRequesting = false
         var timeout = isPublic ? Self.publicTimeout : Self.forwardingTimeout
         if isRead, !isReload {
-            switch await self.find(exchange, site) {
-            case .found(let found): return try await self.reuse(found, site, exchange, transport)
-            case .mustRequest: isRequesting = true
-            case .requested, .missing: break
+            if case .found(let found) = self.find(exchange, site) {
+                return try await self.reuse(found, site, exchange, transport)
             }
             let hasFallback = self.client.follower.hasFallback(
                 ReuseKey(head), client: exchange.clientAddress, at: exchange.loop.now, site)
             if hasFallback { timeout = Self.staleTimeout }
         }
         let requested = exchange.loop.now
-        let answer: LeaseClient.Answer
+        let result: MissResult
         do {
-            defer { if isRequesting { self.client.follower.endRequest(for: ReuseKey(head)) } }
             if isRead { try await self.filter.checkSignature(of: exchange, at: site) }
-            answer = try await self.present(exchange, transport, timeout: timeout)
+            // A body would let one client make the others wait.
+            if isRead, !isReload, head.method == .get, head.framing == .none {
+                result = try await self.presentOnce(exchange, transport, site, timeout: timeout)
+            } else {
+                result = .answer(try await self.present(exchange, transport, timeout: timeout))
+            }
         } catch {
             guard isRead, Refusal(of: error).status.isTransient,
                 let found = self.fallback(for: exchange)
             else { throw error }
             return try await self.reuse(found, site, exchange, transport)
         }
-        switch answer {
-        case .lease(let lease, let source):
+        switch result {
+        case .shared(let found): return try await self.reuse(found, site, exchange, transport)
+        case .answer(.lease(let lease, let source)):
             let age = exchange.loop.now - requested
             let use = LeaseUse(source, age: age, staleness: age)
             try await self.serve(lease, as: use, site, exchange, transport)
             return .leased
-        case .response(let response):
+        case .answer(.response(let response)):
             if isRead, response.head.status.isTransient, let found = self.fallback(for: exchange) {
                 await response.discard()
                 return try await self.reuse(found, site, exchange, transport)
@@ -227,21 +235,35 @@ final class CacheResponder: HTTPResponder {
         }
     }
 
-    /// Looks for a lease, and waits for one that a concurrent GET may bring. Anything else that the
-    /// edge answers to that GET is for its own client only.
-    private func find(_ exchange: APIExchange, _ site: CacheSite) async -> LeaseFollower.Lookup {
-        let key = ReuseKey(exchange.head)
-        func lookup(coalesces: Bool) -> LeaseFollower.Lookup {
-            self.client.follower.find(
-                key, client: exchange.clientAddress, at: exchange.loop.now,
-                maxStaleness: site.maxStaleness, coalesces: coalesces)
+    private func find(
+        _ exchange: APIExchange, _ site: CacheSite, coalesces: Bool = false
+    ) -> LeaseFollower.Lookup {
+        self.client.follower.find(
+            ReuseKey(exchange.head), client: exchange.clientAddress, at: exchange.loop.now,
+            maxStaleness: site.maxStaleness, coalesces: coalesces)
+    }
+
+    /// Presents a GET, unless an equal one brings a lease. Any other answer is for one client only.
+    /// The first to get its turn asks the edge, so that nobody waits in another tenant's queue.
+    private func presentOnce(
+        _ exchange: APIExchange, _ transport: HTTPExchange, _ site: CacheSite, timeout: Duration
+    ) async throws -> MissResult {
+        let (queue, deadline) = (self.client.origin.missQueue, exchange.began + timeout)
+        let turn = try await self.client.awaitTurn(on: exchange.loop, by: deadline)
+        defer { queue.release(turn) }
+        var lookup = self.find(exchange, site, coalesces: true)
+        if case .mustRequest = lookup {
+            defer { self.client.follower.endRequest(for: ReuseKey(exchange.head)) }
+            return .answer(
+                try await self.present(exchange, transport, turn: turn, timeout: timeout))
         }
-        // A body would let one client make the others wait.
-        let first = lookup(
-            coalesces: exchange.head.method == .get && exchange.head.framing == .none)
-        guard case .requested(let answered) = first else { return first }
-        _ = await answered.receive(on: exchange.loop, by: exchange.deadline)
-        return lookup(coalesces: false)
+        queue.release(turn)
+        if case .requested(let answered) = lookup {
+            _ = await answered.receive(on: exchange.loop, by: deadline)
+            lookup = self.find(exchange, site)
+        }
+        if case .found(let found) = lookup { return .shared(found) }
+        return .answer(try await self.present(exchange, transport, timeout: timeout))
     }
 
     /// Returns the lease that serves a request which the cluster has failed to answer.
@@ -255,13 +277,14 @@ final class CacheResponder: HTTPResponder {
     }
 
     private func present(
-        _ exchange: APIExchange, _ transport: HTTPExchange, timeout: Duration
+        _ exchange: APIExchange, _ transport: HTTPExchange, turn: FairBudget.Ticket? = nil,
+        timeout: Duration
     ) async throws -> LeaseClient.Answer {
         let (loop, began, isRead) = (exchange.loop, exchange.loop.now, exchange.head.method == .get)
         let (hasClientClosed, isPublic) = (transport.hasClientClosed, exchange.head.isPublic)
         // The time spent waiting for an identical request counts too.
         return try await self.client.present(
-            exchange.request, body: transport.relayedBody(of: exchange.head), on: loop,
+            exchange.request, body: transport.relayedBody(of: exchange.head), turn: turn, on: loop,
             deadline: exchange.began + timeout
         ) {
             // Other requests may be waiting for the answer to a public one.

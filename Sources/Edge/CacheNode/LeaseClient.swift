@@ -50,18 +50,23 @@ final class LeaseClient: Sendable {
     /// Sends a client's request to the edge. If the answer is a lease, it is cached with the bytes
     /// that came with it, as far as its conditions allow.
     ///
-    /// - Parameter isAbandoned: Polled during the wait, which also ends if the node is cut off.
+    /// - Parameters:
+    ///   - turn: The result of `awaitTurn`, if the caller has already waited.
+    ///   - isAbandoned: Polled during the wait, which also ends if the node is cut off.
     /// - Throws: 503 if no answer arrives, 429 if its turn doesn't come, or 400 if the request
     ///   can't be passed on.
     func present(
-        _ received: HTTPRequest, body: RequestBody = .none, on loop: any EventLoop,
-        deadline: Instant, isAbandoned: @escaping () -> Bool = { false }
+        _ received: HTTPRequest, body: RequestBody = .none, turn: FairBudget.Ticket? = nil,
+        on loop: any EventLoop, deadline: Instant, isAbandoned: @escaping () -> Bool = { false }
     ) async throws -> Answer {
         guard !self.follower.isCutOff else { throw Refusal.cutOff("no edge is reachable") }
         let head = received.head
         let label = head.method == .get ? Self.label(of: head) : nil
         let isShared = label != nil && head.isPublic && !head.headers.contains("authorization")
-        let ticket = head.isShortRead ? try await self.awaitTurn(on: loop, by: deadline) : nil
+        var ticket = turn
+        if turn == nil, head.isShortRead {
+            ticket = try await self.awaitTurn(on: loop, by: deadline)
+        }
         // A response that is passed on lasts as long as its client likes, so it holds no ticket.
         defer { if let ticket { self.origin.missQueue.release(ticket) } }
         let isFirst = ticket != nil && label.map(self.beginArrival) == true
@@ -110,7 +115,11 @@ final class LeaseClient: Sendable {
         let context = TenantContext(
             own.tenant, meter: own.meter, isAbandoned: { follower.isCutOff })
         guard loop.now < deadline, !follower.isCutOff else { throw Refusal.cutOff("no answer") }
-        let ticket = await self.origin.missQueue.take(1, for: context, on: loop, by: deadline)
+        let queue = self.origin.missQueue
+        let ticket =
+            if let shared = SharedTurn.current {
+                await shared.take(from: queue, for: context, on: loop, by: deadline)
+            } else { await queue.take(1, for: context, on: loop, by: deadline) }
         if let ticket { return ticket }
         throw follower.isCutOff ? Refusal.cutOff("no edge is reachable") : Refusal(.overloaded)
     }

@@ -70,7 +70,8 @@ package final class OriginClient: Sendable {
 
     let node: NodeID
     /// The misses that are at the edge. At 80 ms, this allows 300 small files or blocks a second.
-    let missQueue = FairBudget(.originConnections, capacity: 24, reserve: 8, maxWaiting: 16_384)
+    package let missQueue = FairBudget(
+        .originConnections, capacity: 24, reserve: 8, maxWaiting: 16_384)
     private let loop: any EventLoop
     private let clients: [(loop: any EventLoop, pools: [Pool: HTTPClient])]
     private let delegate: Delegate

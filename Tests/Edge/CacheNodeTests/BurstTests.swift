@@ -1,5 +1,10 @@
+import CacheNode
 import Formats
+import Gateway
+import HTTPSyntax
+import HTTPTransport
 import IORuntime
+import Node
 import Primitives
 import SimulatedAPI
 import SimulatedRuntime
@@ -96,6 +101,53 @@ import Testing
             let result = try await Self.burst([url], branch)
             #expect(result.responses[0].body == [1] && result.roundTrips < 4)
             for request in held { try await request.close() }
+        }
+    }
+
+    @Test func `a request doesn't wait for an equal one in a greedy client's queue`() throws {
+        try Branch.run { branch in
+            let url = try await branch.publish("a", [1]).url
+            let queue = try #require(branch.cache.process).origin.missQueue
+            let greedy = TenantContext(.unauthenticated(from: "10.0.1.1"))
+            while queue.takeNow(1, for: greedy) != nil {}
+            let (testbed, cache) = (branch.testbed, branch.cache.machine)
+            testbed.simulator.loop.spawn {
+                _ = await testbed.send(.get, url, [], token: "", at: cache)
+            }
+            try await testbed.wait("the first request is queued") { _ in queue.hasWaiters }
+            let other = await testbed.send(.get, url, [], token: "", at: cache, from: testbed[0])
+            #expect(other?.body == [1] && queue.hasWaiters)
+            try await branch.ben.wait(.seconds(36))
+        }
+    }
+
+    @Test func `a reader doesn't wait for a block in a greedy tenant's queue`() throws {
+        try Branch.run { branch in
+            let content = bytes(2 << 20)
+            let (id, url) = try await branch.publish("a", content)
+            let link = try await branch.ben.link(id).string("path")
+            try await branch.settle()
+            func open(_ target: String, frame: Int) async throws -> OpenRequest {
+                let range = "Range: bytes=\(frame << 16)-\(frame << 16)"
+                return try await branch.open(
+                    "GET \(target)", headers: [range, "Connection: close"])
+            }
+            _ = try await open(url, frame: 0).read()
+            _ = try await open(link, frame: 1).read()
+            // One connection remains.
+            let queue = try #require(branch.cache.process).origin.missQueue
+            for number in 0..<31 { _ = queue.takeNow(1, for: TenantContext(.user("\(number)"))) }
+            let (network, cache) = (branch.testbed.simulator.network, branch.cache.machine)
+            network.clog(from: cache, to: try #require(branch.cache.edge), for: .seconds(2))
+            var greedy: [OpenRequest] = []
+            for frame in 2...30 { greedy.append(try await open(url, frame: frame)) }
+            try await branch.settle()
+            let victim = try await open(link, frame: 30)
+            network.setDelay(.milliseconds(40), at: cache)
+            network.heal()
+            expectEqual(try await victim.read(for: .seconds(1)).body, [content[30 << 16]])
+            for request in greedy { expectEqual(try await request.read().status, 206) }
+            expectEqual(queue.held, 31)
         }
     }
 }

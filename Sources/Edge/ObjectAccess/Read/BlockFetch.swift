@@ -31,6 +31,7 @@ struct BlockFetch: Sendable {
     /// starts it, so that nobody waits in another tenant's queue.
     func block(of load: BlockLoad) async throws -> CachedBlock {
         let waiter = load.addWaiter()
+        load.turn.join(TenantContext.current.tenant)
         var claim: SpawnedTask?
         defer { claim?.cancel() }
         if !load.hasStarted {
@@ -55,8 +56,8 @@ struct BlockFetch: Sendable {
                 load.finish(.success(block))
                 return nil
             }
-            return self.loop.spawn(for: .current.detached) { [weak load] in
-                let outcome = await self.read(range)
+            return self.loop.spawn(for: .current.detached) { [weak load, turn = load.turn] in
+                let outcome = await SharedTurn.$current.withValue(turn) { await self.read(range) }
                 load?.finish(outcome)
             }
         }

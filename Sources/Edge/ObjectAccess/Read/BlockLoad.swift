@@ -23,6 +23,7 @@ final class BlockLoad: Sendable {
     }
 
     let key: Key
+    let turn = SharedTurn()
     private let cache: BlockCache
     private let state = Mutex(State())
 
