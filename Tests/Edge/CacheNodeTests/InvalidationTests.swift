@@ -12,7 +12,6 @@ import Testing
             let targets = [url, try await ben.link(id).string("path")]
             try await branch.settle()
             for target in targets { try await branch.download(target, content) }
-            let coldBytes = branch.missBytes
             for number in 0..<10 {
                 try await ben.expect(200, "PUT content/ben/other", body: bytes(number + 2))
                 try await ben.expect(200, "PUT /ben/new-\(number)/file", body: [1])
@@ -27,7 +26,7 @@ import Testing
             try await ben.wait(.seconds(30))
             for target in targets { try await branch.download(target, content) }
             expectEqual([branch.requests("leased"), branch.requests("reused")], [2, 22])
-            expectEqual(branch.missBytes, coldBytes)
+            expectEqual(branch.missBytes, 70_000)
         }
     }
 

@@ -1,3 +1,4 @@
+import CachePolicy
 import Catalog
 import ClusterClient
 import HTTPSyntax
@@ -97,11 +98,27 @@ extension LeaseTable {
             .limited(from: 0, maxChunks: Self.maxChunks)
         guard head.size <= Self.maxAttachedBytes, plan != .notModified,
             let request = run.wholeRequest,
-            !["*", "\(request.chunk.name)"].contains(headers.text("holdfast-have"))
+            self.lacks(request.chunk.name, of: head, exchange)
         else { return .chunks(run, frames: nil) }
         let frames = try await self.access.blocks.sealedFrames(
             request, from: source, on: exchange.loop)
         return .chunks(run, frames: frames)
+    }
+
+    /// Guesses whether a cache node needs a small file's chunk. The node can tell only for a path
+    /// that it has seen. If it lacks the chunk after all, it fetches it.
+    private func lacks(_ chunk: ChunkName, of head: ObjectHead, _ exchange: APIExchange) -> Bool {
+        let have = exchange.head.headers.text("holdfast-have")
+        guard have != "*", let node = exchange.cacheNode?.node else { return false }
+        guard head.cacheControl(at: head.modified)?.mayStore != false else { return true }
+        let key = StableHash.of(Array("\(node) \(chunk)".utf8))
+        let path = StableHash.of(exchange.head.path)
+        let firstPath = self.state.withLock { state in
+            if let known = state.attached.value(for: key) { return known }
+            state.attached.insert(path, for: key, sizeBytes: 1)
+            return path
+        }
+        return firstPath == path && have != "\(chunk)"
     }
 
     private func frames(

@@ -23,6 +23,9 @@ package final class LeaseTable: Sendable {
         var polls: [NodeID: IndexWaiters] = [:]
         /// When a cache node was last heard from, and since when there has been no long pause.
         var contact: (first: Instant, last: Instant)?
+        /// The path for which a cache node got a small file's chunk, by node and chunk. Both are
+        /// hashes, and each entry has size 1.
+        var attached = SieveCache<UInt64, UInt64>(capacityBytes: 1 << 16)
     }
 
     /// A lease that may serve a request of one of the edge's own clients.
