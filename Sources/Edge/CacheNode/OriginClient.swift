@@ -66,6 +66,8 @@ package final class OriginClient: Sendable {
     private static let warmConnections = 4
     /// How long the others stay open. NAT gateways forget an idle connection after four minutes.
     private static let idleTimeout: Duration = .seconds(200)
+    /// The limit of each pool, for all loops together.
+    private static let maxIdleConnections = 32
     private static let maxAssignmentBytes = 1 << 20
 
     let node: NodeID
@@ -90,7 +92,7 @@ package final class OriginClient: Sendable {
         settings.connectionsPerEndpoint = maxConnections
         settings.connectTimeout = Self.checkTimeout
         settings.idleTimeout = Self.idleTimeout
-        settings.idleConnections /= 2
+        settings.idleConnections = Self.maxIdleConnections
         self.node = node
         self.loop = environment.loops[0]
         self.clients = environment.loops.map { loop in
@@ -190,6 +192,7 @@ package final class OriginClient: Sendable {
                 if isDue || current.isReady != last?.isReady {
                     if self.recheck() { last = current }
                 }
+                for pool in [Pool.misses, .others] { self.trim(pool) }
                 do { try await self.loop.sleep(for: Self.retryPeriod) } catch { return }
             }
         }
@@ -293,12 +296,24 @@ package final class OriginClient: Sendable {
         }
     }
 
+    /// Closes excess idle connections on the loops that have the most. With a fixed share, a busy
+    /// loop would keep reconnecting.
+    private func trim(_ pool: Pool) {
+        let counts = self.clients.map { $0.pools[pool]?.unusedCount ?? 0 }
+        var limit = Self.maxIdleConnections
+        while counts.reduce(0, { $0 + min($1, limit) }) > Self.maxIdleConnections { limit -= 1 }
+        for ((loop, pools), count) in zip(self.clients, counts) where count > limit {
+            loop.spawn { [limit] in pools[pool]?.closeUnused(keeping: limit) }
+        }
+    }
+
     /// Sends concurrent pings, so that a miss finds an open connection and costs one round trip.
     private func warm(_ endpoint: HTTPEndpoint) {
         guard self.missQueue.held == 0 else { return }
+        let count = min(Self.warmConnections, Self.maxIdleConnections / self.clients.count)
         for (loop, _) in self.clients {
             let client = self.client(.misses, on: loop)
-            for _ in 0..<Self.warmConnections {
+            for _ in 0..<count {
                 loop.spawn {
                     do throws(HTTPClientError) {
                         _ = try await client.send(

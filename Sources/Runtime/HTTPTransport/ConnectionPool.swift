@@ -123,11 +123,13 @@ final class ConnectionPool: Sendable {
         }
     }
 
-    /// Closes all idle connections.
-    func closeUnused() {
+    var unusedCount: Int { self.state.withLock { $0.unused.count } }
+
+    /// Closes the idle connections, except for the newest `count`.
+    func closeUnused(keeping count: Int) {
         let unused = self.state.withLock { state in
-            defer { state.unused = [] }
-            return state.unused
+            defer { state.unused = state.unused.suffix(count) }
+            return Array(state.unused.dropLast(count))
         }
         for entry in unused { entry.stream.close() }
     }

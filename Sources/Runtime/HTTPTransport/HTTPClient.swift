@@ -98,8 +98,11 @@ package final class HTTPClient: Sendable {
         return response.switchToWebSocket(self.environment)
     }
 
-    /// Closes the idle connections.
-    package func closeUnused() { self.pool.closeUnused() }
+    /// The number of idle connections. Any loop may ask.
+    package var unusedCount: Int { self.pool.unusedCount }
+
+    /// Closes the idle connections, except for the newest `count`.
+    package func closeUnused(keeping count: Int = 0) { self.pool.closeUnused(keeping: count) }
 
     private func response(
         _ exchange: ClientExchange, _ endpoint: HTTPEndpoint, by deadline: Instant

@@ -150,4 +150,24 @@ import Testing
             expectEqual(queue.held, 31)
         }
     }
+
+    @Test func `all loops together keep 32 idle connections`() throws {
+        try Branch.run { branch in
+            let (origin, cache) = (try #require(branch.cache.process).origin, branch.cache.machine)
+            let ping = try OutgoingRequest(.get, target: CachePath.ping, host: "edge")
+            for loop in cache.environment.loops {
+                for _ in 0..<28 {
+                    loop.spawn {
+                        _ = try? await origin.send(
+                            ping, in: .misses, deadline: loop.now + .seconds(1), on: loop)
+                    }
+                }
+                try await branch.ben.wait(.seconds(2))
+            }
+            let count = branch.testbed.simulator.network.connectionCount(
+                between: cache, and: try #require(branch.cache.edge))
+            // The feed, the reports and the keys have their own.
+            #expect((32...36).contains(count))
+        }
+    }
 }
