@@ -45,7 +45,7 @@ final class LeaseFollower: Sendable {
 
     /// An allowance for the indexes, and for each chunk of a lease with its key.
     private static let overheadBytes = 256
-    /// The edge holds a poll for at most a second. The rest covers a new connection's handshakes.
+    /// The edge holds a poll for half a second. The rest covers a new connection's handshakes.
     private static let pollTimeout: Duration = .seconds(4)
     private static let retryPause: Duration = .milliseconds(200)
     /// How long the feed may be silent before requests fail without waiting for the edge.

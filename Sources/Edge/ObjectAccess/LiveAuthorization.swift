@@ -101,12 +101,11 @@ package final class LiveAuthorization: Sendable {
 
     /// Runs the checks again if they are due.
     ///
-    /// - Parameter slack: How long before that they run already, for a caller that polls.
     /// - Throws: `.forbidden` once any check has failed, even if access is granted again;
     ///   `.unavailable` if metadata hasn't responded within the grace period and the stall timeout.
-    package func validate(slack: Duration = .zero) async throws {
+    package func validate() async throws {
         let now = self.loop.now
-        let due = self.state.withLock { $0.isRevoked || now + slack >= $0.nextCheck ? $0 : nil }
+        let due = self.state.withLock { $0.isRevoked || now >= $0.nextCheck ? $0 : nil }
         guard let due else { return }
         guard !due.isRevoked else { throw AccessError.forbidden }
         let mayContinue = now + MetadataOutage.timeout < due.confirmed + due.gracePeriod

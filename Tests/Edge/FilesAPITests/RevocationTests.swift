@@ -83,6 +83,26 @@ import Testing
         }
     }
 
+    @Test(arguments: [Revocation.disableUser, .revokeCredentials])
+    func `a cache node's transfers stop with time to spare`(revocation: Revocation) throws {
+        try Self.run { testbed, ada in
+            let (cache, ben) = (try await testbed.addCache(), try await APIClient(testbed, "ben"))
+            let account = try await Self.account(of: ben, for: revocation, by: ada)
+            try await ada.wait(.seconds(6))
+            var transfers: [(RevocationProbe, OpenRequest)] = []
+            for probe in account.probes where probe.isCacheable {
+                #expect(try await probe.finish(probe.begin(ben, at: cache.machine)) == .served)
+                transfers.append((probe, try await probe.begin(ben, at: cache.machine)))
+            }
+            try await Self.carryOut(revocation, account, by: ada)
+            try await ada.wait(.milliseconds(850))
+            testbed.simulator.network.partition([cache.machine], from: testbed.cluster.machines)
+            for (probe, request) in transfers {
+                #expect(try await probe.finish(request) == .stopped, "\(probe.credential)")
+            }
+        }
+    }
+
     private static func run(
         _ test: @escaping @Sendable (Testbed, _ ada: APIClient) async throws -> Void
     ) throws {

@@ -25,6 +25,8 @@ final class IssuedLease: Sendable {
     /// The state of a cache node's transfers.
     struct Transfers: Sendable {
         var lastActive: Instant
+        /// Whether a task repeats the checks, and whether it is in the middle of them.
+        var isMonitored = false
         var isValidating = false
         var isRevoked = false
         /// The chunks that were asked for last. Loading others may take a query.

@@ -215,14 +215,14 @@ extension LeaseTable {
             return lease?.transfers.withLock { began - $0.lastActive > Self.pollTick * 8 } == true
         }
         let active = request.active.map { (id: $0.id, lease: self.transfer($0, of: node)) }
-        for case (let id, let lease?) in active { self.validate(lease, id, node, on: loop) }
+        for case (let id, let lease?) in active { self.monitor(lease, id, node, on: loop) }
         let (waiters, position) = self.state.withLock { state in
             let waiters = state.polls[node] ?? IndexWaiters()
             state.polls[node] = waiters
             return (waiters, state.index.position(of: node))
         }
-        // Transfers are checked as often as at an edge.
-        let ticks = position != request.position ? 0 : active.isEmpty ? 4 : 2
+        // A transfer that begins meanwhile is checked only from the next poll on.
+        let ticks = position == request.position ? 2 : 0
         for _ in 0..<ticks {
             let next = LogIndex(position.sequence).next
             if await waiters.wait(for: next, atMost: Self.pollTick, on: loop) { break }
@@ -249,24 +249,40 @@ extension LeaseTable {
     }
 
     /// Repeats a transfer's checks in the background, unless invalidations still cover its lease.
-    private func validate(
+    ///
+    /// A check may use a credential that is half a second old, so P2 leaves no time to wait for
+    /// the next poll.
+    private func monitor(
         _ lease: IssuedLease, _ id: LeaseID, _ node: NodeID, on loop: any EventLoop
     ) {
         guard !self.state.withLock({ $0.index.isWatched(lease) }) else { return }
         let mustStart = lease.transfers.withLock { transfers in
-            guard !transfers.isValidating, !transfers.isRevoked else { return false }
-            transfers.isValidating = true
+            guard !transfers.isMonitored, !transfers.isRevoked else { return false }
+            (transfers.isMonitored, transfers.isValidating) = (true, true)
             return true
         }
         guard mustStart else { return }
         loop.spawn {
-            defer { lease.transfers.withLock { $0.isValidating = false } }
-            do {
-                try await lease.access.validate(slack: Self.pollTick)
-            } catch {
-                lease.transfers.withLock { $0.isRevoked = true }
-                self.update { $0.announce(id, to: node) }
+            var isActive = true
+            while isActive {
+                let isGranted = await Self.isGranted(lease.access, at: loop.now)
+                lease.transfers.withLock { ($0.isValidating, $0.isRevoked) = (false, !isGranted) }
+                guard isGranted else { return self.update { $0.announce(id, to: node) } }
+                do { try await loop.sleep(for: Self.pollTick) } catch { return }
+                isActive = lease.transfers.withLock { transfers in
+                    transfers.isMonitored = loop.now - transfers.lastActive < Self.pollTick * 4
+                    transfers.isValidating = transfers.isMonitored
+                    return transfers.isMonitored
+                }
             }
         }
+    }
+
+    private static func isGranted(_ access: LiveAuthorization, at now: Instant) async -> Bool {
+        do { try await access.recheck(by: now + MetadataOutage.timeout) } catch {
+            // Only an outage has a grace period.
+            do { try await access.validate() } catch { return false }
+        }
+        return true
     }
 }
