@@ -62,7 +62,7 @@ import Testing
 
     @Test func `only authentic CloudFront URLs and cookies travel`() throws {
         var settings = SimulatedClusterSettings()
-        settings.hasAllSlots = true
+        settings.buckets += ["bens"].compactMap { BucketName($0) }
         try Branch.run(settings) { branch in
             let link = try await branch.ben.link(branch.publish("a", [1]).id).string("path")
             let key = URLKey(
@@ -92,14 +92,13 @@ import Testing
     }
 
     @Test func `an address that guesses share links is sent to an edge for a while`() throws {
-        var settings = SimulatedClusterSettings()
-        settings.hasAllSlots = true
-        try Branch.run(settings) { branch in
+        try Branch.run { branch in
             let (id, url) = try await branch.publish("a", [1])
             let link = try await branch.ben.link(id).string("path")
             for _ in 0..<25 { try await branch.visitor.expect(404, "GET \(link)/missing") }
+            let slotPrefix = link.prefix("/s/hl_0000_".count)
             for guess in 0..<30 {
-                try await branch.visitor.expect(guess < 20 ? 404 : 307, "GET /s/hl_0000_\(guess)")
+                try await branch.visitor.expect(guess < 20 ? 404 : 307, "GET \(slotPrefix)\(guess)")
             }
             expectEqual(branch.requests("relayed"), 45)
             try await branch.download(url, [1])

@@ -46,7 +46,8 @@ import Testing
     ) throws {
         let names = BucketNames.inOneGroup(3, "user")
         var settings = SimulatedClusterSettings()
-        settings.nodeCount = 3
+        // The other resources belong to one edge or one drive, so replicas would only cost time.
+        settings.nodeCount = [.commands, .queries, .searches].contains(row) ? 3 : 1
         settings.buckets += (names + ["ada"]).compactMap { BucketName($0) }
         // The simulator's frequent flushes and sweeps would be a load of their own.
         (settings.log, settings.sweep) = (MetaLogSettings(), SweepSettings())
@@ -73,7 +74,7 @@ import Testing
         machine.disk.conditions.accessTime = .microseconds(1)...(.microseconds(2))
         machine.disk.conditions.bytesPerSecond = 100_000_000_000
         switch row {
-        case .commands: machine.durations.lanes[.metadata] = .milliseconds(20)
+        case .commands: machine.durations.lanes[.metadata] = .milliseconds(60)
         case .queries: machine.durations.lanes[.scan] = .milliseconds(20)
         case .searches: machine.durations.lanes[.search] = .milliseconds(20)
         case .passwords: machine.durations.lanes[.compute] = .milliseconds(100)
@@ -86,7 +87,7 @@ import Testing
     private static func contention(_ row: Row, _ users: Users) async throws -> Contention {
         let (upload, victim) = ("PUT content/\(users.greedy.name)/stalled", users.victim)
         switch row {
-        case .commands: return try await users.refusedMoves(locks: 2, batches: 40, of: 64)
+        case .commands: return try await users.refusedMoves(locks: 2, batches: 28, of: 64)
         case .queries: return try await users.catchingUp(changes: 10, devices: 56)
         case .searches: return try await users.searches(24, files: 10)
         case .thumbnails:
