@@ -33,6 +33,12 @@ struct FairEvaluationTests {
         #expect(order.arrange([(eve, false), (eve, true), (ada, false)], at: now) == [2, 1, 0])
     }
 
+    @Test func `entries are short only while a group is shared`() {
+        var order = ProposalOrder()
+        for tenant in [eve, ada] { order.received(from: tenant, at: now) }
+        #expect([now, now + .seconds(5)].map(order.entryRows) == [2_048, 8_192])
+    }
+
     @Test(arguments: [false, true])
     func `a tenant rests after a long command, unless it is alone`(isShared: Bool) {
         var order = ProposalOrder()

@@ -214,6 +214,7 @@ final class Evaluator {
             position: position, since: meta.environment.now, proposals: proposals)
         let (state, unapplied) = (driver.state, driver.replica.unappliedEntries)
         let (requests, overlay) = (proposals.map(\.request), self.overlay)
+        let maxRows = self.order.entryRows(at: meta.environment.now)
         let history = meta.environment.randomNumber()
         meta.loop.spawn {
             do throws(StoreError) {
@@ -224,7 +225,7 @@ final class Evaluator {
                     let evaluation = try state.catalog.evaluate(
                         requests.map { $0.commands.map { CatalogCommand(reading: $0[...]) } },
                         at: position.index, clock: clock, history: history,
-                        maxRows: CatalogLimits.rowsPerEntry, reading: reader)
+                        maxRows: maxRows, reading: reader)
                     return Outcome(evaluation: evaluation, overlay: overlay)
                 }
                 meta.post(.evaluated(state.group, outcome))

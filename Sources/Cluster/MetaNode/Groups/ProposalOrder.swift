@@ -37,6 +37,12 @@ package struct ProposalOrder {
 
     func isShared(at now: Instant) -> Bool { self.sharedUntil.map { now < $0 } ?? false }
 
+    /// Returns the rows after which an entry ends. A tenant waits for the entry in progress, and
+    /// then for the rest of its own, so those of a shared group are short.
+    package func entryRows(at now: Instant) -> Int {
+        CatalogLimits.rowsPerEntry / (self.isShared(at: now) ? 4 : 1)
+    }
+
     package func mustRest(_ tenant: Tenant, isUrgent: Bool, at now: Instant) -> Bool {
         now < self.restingUntil[tenant.name] ?? now && !(isUrgent && self.mayOvertake(tenant, now))
     }

@@ -89,7 +89,7 @@ package struct Catalog: Sendable {
             let other = try replay.performRemaining(commands[..<abort.index])
             invariant(other == nil, "a command that had succeeded aborted on replay")
             try replay.perform(commands[abort.index], rejectedWith: abort.result)
-            replay.charge(rows: attempt.rowsUsed)
+            replay.charge(rows: attempt.rowsUsed + CatalogLimits.rowsPerRollback)
             savepoint = try replay.save()
         }
     }

@@ -11,6 +11,8 @@ package enum CatalogLimits {
     package static let rowsPerCommand = 250_000
     /// An entry takes no further proposal once its commands have read and written this many rows.
     package static let rowsPerEntry = 8_192
+    /// What a rollback costs besides its rows: it rebuilds the entry twice, and drops its caches.
+    static let rowsPerRollback = 48
     /// The number of rows at which a tenant's query fails.
     package static let rowsPerQuery = 500_000
     /// The number of rows after which deletion and expiry defer the rest to a later command.
