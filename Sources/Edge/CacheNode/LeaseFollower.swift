@@ -37,8 +37,7 @@ final class LeaseFollower: Sendable {
         var requests: [ReuseKey: [OneShot<Bool>]] = [:]
         var transfers: [UInt64: Watched] = [:]
         var transferCount: UInt64 = 0
-        var hits: [HitKey: UInt32] = [:]
-        var hitShares = LeaseFollower.emptyHitShares
+        var hits = UnreportedHits<HitKey>()
         var lastResponse: Instant?
         var isStopped = false
     }
@@ -50,9 +49,6 @@ final class LeaseFollower: Sendable {
     private static let retryPause: Duration = .milliseconds(200)
     /// How long the feed may be silent before requests fail without waiting for the edge.
     private static let maxSilence: Duration = .seconds(5)
-    /// Keeps one tenant's hits from crowding those of others out of a poll.
-    private static let emptyHitShares = FairQueue(
-        capacity: FeedRequest.maxCount * 3 / 4, reserve: FeedRequest.maxCount / 4, maxWaiting: 0)
 
     private let origin: OriginClient
     private let loop: any EventLoop
@@ -93,10 +89,7 @@ final class LeaseFollower: Sendable {
                 key, client: client, at: now, maxStaleness: maxStaleness, afterError: afterError)
             {
                 let hit = HitKey(lease: found.value.token, address: client)
-                if state.hits[hit] != nil || state.hitShares.admit(Tenant(path: found.value.tenant))
-                {
-                    self.add(1, to: hit, in: &state)
-                } else {
+                if !state.hits.add(1, to: hit, of: found.value.tenant) {
                     self.unreportedHits.add()
                 }
                 return .found(found)
@@ -119,13 +112,6 @@ final class LeaseFollower: Sendable {
                 key, client: client, at: now, maxStaleness: site.maxStaleness, afterError: true)
                 != nil
         }
-    }
-
-    private func add(_ count: UInt32, to key: HitKey, in state: inout State) {
-        guard state.hits.count < FeedRequest.maxCount || state.hits[key] != nil else {
-            return self.unreportedHits.add(UInt64(count))
-        }
-        state.hits[key, default: 0] &+= count
     }
 
     /// Wakes the requests that have waited for the edge's answer to another.
@@ -194,7 +180,7 @@ final class LeaseFollower: Sendable {
     func stop() async {
         let hasHits = self.state.withLock { state in
             state.isStopped = true
-            return !state.hits.isEmpty
+            return !state.hits.entries.isEmpty
         }
         if hasHits, !self.isCutOff { _ = await self.poll() }
     }
@@ -202,8 +188,8 @@ final class LeaseFollower: Sendable {
     /// Sends one poll and applies its response. Returns whether there was one.
     private func poll() async -> Bool {
         let (position, watched, hits) = self.state.withLock { state in
-            defer { (state.hits, state.hitShares) = ([:], Self.emptyHitShares) }
-            return (state.cache.position, state.transfers, state.hits)
+            defer { state.hits = UnreportedHits() }
+            return (state.cache.position, state.transfers, state.hits.entries)
         }
         // A transfer that doesn't fit gets no confirmation, and so presents its request again.
         let active = watched.sorted { $0.key < $1.key }.prefix(FeedRequest.maxCount).map {
@@ -212,14 +198,17 @@ final class LeaseFollower: Sendable {
         let request = FeedRequest(
             position: position,
             active: Set(active.map(\.lease.token)).sorted { $0.id.rawValue < $1.id.rawValue },
-            hits: hits.map { .init(lease: $0.key.lease, address: $0.key.address, count: $0.value) }
-                .sorted { ($0.lease.id.rawValue, $0.address) < ($1.lease.id.rawValue, $1.address) })
+            hits: hits.map {
+                .init(lease: $0.key.lease, address: $0.key.address, count: $0.value.count)
+            }
+            .sorted { ($0.lease.id.rawValue, $0.address) < ($1.lease.id.rawValue, $1.address) })
         let sent = self.loop.now
         guard let response = await self.send(request) else {
             self.state.withLock { state in
                 for hit in request.hits {
-                    self.add(
-                        hit.count, to: HitKey(lease: hit.lease, address: hit.address), in: &state)
+                    let key = HitKey(lease: hit.lease, address: hit.address)
+                    if state.hits.add(hit.count, to: key, of: hits[key]?.tenant ?? []) { continue }
+                    self.unreportedHits.add(UInt64(hit.count))
                 }
             }
             return false

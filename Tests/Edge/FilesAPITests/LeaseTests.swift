@@ -176,6 +176,47 @@ extension APIClient {
         }
     }
 
+    @Test func `unread frames of one tenant leave memory for those of another`() throws {
+        var settings = SimulatedClusterSettings()
+        settings.nodeCount = 3
+        settings.buckets += ["ada", "ben"].compactMap { BucketName($0) }
+        (settings.access.chunkBytes, settings.access.intakeBudgetBytes) = (1 << 20, 64 << 20)
+        try Testbed(settings).run { testbed in
+            let ada = try await APIClient(testbed, "ada")
+            let ben = try await APIClient(testbed, "ben")
+            let cache = try await ben.testbed.addCache()
+            func frames(of user: APIClient) async throws -> [UInt8] {
+                let file = try await user.expect(
+                    201, "PUT content/\(user.name)/a", body: bytes(1 << 20))
+                let link = try await user.link(file.string("id"))
+                try await user.wait(.seconds(1))
+                let lease = try await user.send(
+                    as: cache, .get, link.string("path"), headers: [CacheHeader.client: "192.0.2.9"]
+                )
+                let token = ContentLease(decoding: lease.body).token
+                return FramesRequest(0..<16, at: 0, of: token).encoded
+            }
+            let (greedy, victim) = (try await frames(of: ben), try await frames(of: ada))
+            let origin = try #require(cache.process?.origin)
+            let loop = cache.machine.environment.simulatedLoops[0]
+            let request = try OutgoingRequest(
+                .post, target: CachePath.frames, host: "cache", headers: HeaderBlock())
+            let served = await ben.testbed.cluster.run(on: cache.machine) { () -> [Bool] in
+                var unread: [HTTPClientResponse?] = []
+                for body in Array(repeating: greedy, count: 65) + [victim] {
+                    unread.append(
+                        try? await origin.send(
+                            request, body: .bytes(body), deadline: loop.now + .seconds(1), on: loop)
+                    )
+                }
+                let served = unread.map { $0?.head.status == .ok }
+                for response in unread { _ = try? await response?.collect(limit: 2 << 20) }
+                return served
+            }
+            expectEqual(served, Array(repeating: true, count: 64) + [false, true])
+        }
+    }
+
     @Test func `a lease opens only its own chunks, to its own node, while access lasts`() throws {
         try APIClient.run { _, ben in
             let (cache, other) = (
