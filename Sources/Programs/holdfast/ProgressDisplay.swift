@@ -52,6 +52,8 @@ final class ProgressDisplay: Sendable {
         case .failed(let error):
             self.state.withLock { $0.error = $0.error ?? error }
             self.say("error: \(error)")
+        case .skipped(let path, .directory):
+            if !self.isQuiet { self.say("skipped \(path): uploaders cannot add empty folders") }
         case .skipped(let path, let kind):
             let what = kind == .symbolicLink ? "a symbolic link" : "not a regular file"
             if !self.isQuiet { self.say("skipped \(path): \(what)") }

@@ -13,6 +13,7 @@ enum PutCommand {
             into DST if it is a folder; otherwise DST is the name of the copy. SRC/. means a
             folder's contents. Missing folders are created, and symbolic links and special
             files are skipped. See also holdfast help paths, and holdfast help resume.
+            Long input for a team's or shared drive is buffered in ~/.local/state/holdfast.
 
             In a bucket, DST is BUCKET[/PREFIX], and an access key creates the bucket if
             necessary. A folder's files go to PREFIX/…, without the folder's own name. A

@@ -79,16 +79,16 @@ extension DriveStore {
 
     /// Uploads a file in blocks, with the file that it replaces as the base.
     ///
-    /// - Parameter status: The file's status when it was opened.
-    private func put(
-        _ file: any File, at path: String, _ status: FileStatus, as object: RemotePath,
+    /// - Parameter status: The file's status when it was opened, or `nil` if it can't change.
+    func put(
+        _ file: any File, at path: String, _ status: FileStatus?, as object: RemotePath,
         _ attributes: UploadAttributes, _ progress: TransferProgress
     ) async throws(FileClientError) {
         let (hashes, replaced) = try await self.client.slots.holding {
             () async throws(FileClientError) -> (BlockHashes, FileDocument?) in
             let hashes = try await BlockHashes.of(file, self.client.environment)
             // If the file changed, the hashes may mix two versions of it.
-            try await self.client.environment.checkUnchanged(path, since: status)
+            if let status { try await self.client.environment.checkUnchanged(path, since: status) }
             do throws(FileClientError) {
                 let replaced = try await self.drives.file(at: object)
                 return (hashes, replaced)

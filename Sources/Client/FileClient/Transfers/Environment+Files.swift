@@ -21,6 +21,17 @@ extension Environment {
         return try await self.onDisk { () throws(FileError) in try files.status(path) }
     }
 
+    /// Creates a file that disappears when it is closed, even by a crash.
+    func unnamedFile(in directory: String) async throws(FileClientError) -> any File {
+        let (files, path) = (self.files, "\(directory)/buffer-\(self.randomNumber())")
+        return try await self.onDisk { () throws(FileError) -> any File in
+            try files.makeDirectory(directory)
+            let file = try files.open(path, .create)
+            try files.remove(path)
+            return file
+        }
+    }
+
     /// Gives a local file a modification time, unless that is `nil`.
     func setModified(_ path: String, to time: Timestamp?) async throws(FileClientError) {
         guard let time, try await self.status(of: path)?.modified != time else { return }

@@ -1,3 +1,7 @@
+import APIDocuments
+import IORuntime
+import Primitives
+
 extension FileClient {
     /// Uploads files and the contents of folders below `destination`, in parallel. Creates the
     /// bucket if it doesn't exist.
@@ -21,7 +25,13 @@ extension FileClient {
         try await store.prepare(destination)
         await self.inParallel(plan.folders, until: transfer.stop) { key in
             await transfer.attempt(sizeBytes: 0) { () async throws(FileClientError) in
-                try await store.createFolder(destination.with(key: key))
+                let folder = destination.with(key: key)
+                do throws(FileClientError) { try await store.createFolder(folder) } catch {
+                    guard case .refused = error, try await self.mayOnlyUpload(to: folder) else {
+                        throw error
+                    }
+                    report(.skipped(path: folder.description, .directory))
+                }
             }
         }
         let rest = await store.uploadInBatches(plan, transfer)
@@ -32,6 +42,19 @@ extension FileClient {
             }
         }
         if let failure = transfer.stop.error { throw failure }
+    }
+
+    /// Returns whether the user is an uploader, who creates folders only with files in them.
+    private func mayOnlyUpload(to path: RemotePath) async throws(FileClientError) -> Bool {
+        let names = path.key.splitBytes(separator: "/")
+        for count in (0...names.count).reversed() {
+            let ancestor = path.with(key: names.prefix(count).joined(separator: "/"))
+            do throws(FileClientError) {
+                guard let folder = try await self.drives?.file(at: ancestor) else { continue }
+                return folder[.role] == ShareRole.uploader.rawValue
+            } catch .refused(let refusal, _) where refusal.code == "forbidden" { return true }
+        }
+        return false
     }
 
     /// Uploads one planned file, and counts it as finished or unchanged.

@@ -1,11 +1,13 @@
 import Cryptography
 import HTTPTransport
+import IORuntime
 import Primitives
 import Synchronization
 
 extension FileClient {
     /// Uploads a stream of unknown length, such as a pipe. Buffers one part per job for retries. A
-    /// stream can't be resumed, so the object is stored completely or not at all.
+    /// stream can't be resumed, so the object is stored completely or not at all. For another's
+    /// drive, a stream of several parts is buffered in the state directory.
     ///
     /// - Parameter read: Returns `count` bytes, fewer only at the end, and none after that.
     /// - Throws: `.streamTooLong` if the stream needs too many parts, or the error of `read`.
@@ -23,8 +25,21 @@ extension FileClient {
             progress.moved(first.count)
         } else if let object = object.overS3 {
             try await StreamUpload(self, object, progress).run(first, Int(partBytes), read)
-        } else {
+        } else if let directory = self.options.stateDirectory {
             // The files API needs the size in advance.
+            let file = try await self.environment.unnamedFile(in: directory)
+            var piece = first
+            while !piece.isEmpty {
+                try await self.environment.onDisk { [piece] () throws(FileError) in
+                    try file.write(piece, at: file.sizeBytes())
+                }
+                piece = piece.count < Int(partBytes) ? [] : try await read(Int(partBytes))
+                progress.found(files: 0, bytes: UInt64(piece.count))
+            }
+            progress.foundAll()
+            try await DriveStore(client: self).put(
+                file, at: object.description, nil, as: object, UploadAttributes(), progress)
+        } else {
             throw .streamTooLong(object, limitBytes: partBytes)
         }
         progress.finished()

@@ -116,6 +116,7 @@ struct PartCounts: Sendable {
 /// A per-file event that doesn't stop the transfer.
 package enum TransferEvent: Equatable, Sendable {
     case failed(FileClientError)
-    /// An entry in a source folder that is neither a file nor a folder.
+    /// An entry in a source folder that is neither a file nor a folder, or an empty folder that an
+    /// uploader can't create.
     case skipped(path: String, FileKind)
 }
