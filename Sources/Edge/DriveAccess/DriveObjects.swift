@@ -185,7 +185,9 @@ package struct DriveObjects: ObjectStore {
         try Self.check(attributes)
         if key == OpenFileUpload.key { throw DriveObjectError.unusablePath("the key is reserved") }
         return try await self.objects.openUpload(
-            of: key, in: bucket, attributes: attributes, checksum: checksum, deadline: deadline)
+            of: key, in: bucket, attributes: attributes, checksum: checksum,
+            by: self.caller.current(deadline: deadline).user,
+            deadline: deadline)
     }
 
     package func putPart(

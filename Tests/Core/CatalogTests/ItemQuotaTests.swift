@@ -1,4 +1,5 @@
 import Catalog
+import Placement
 import Primitives
 import Testing
 
@@ -144,5 +145,43 @@ import Testing
         try world.send(PurgeItem(file.number, in: ada.drive, by: ada))
         try world.expireRows()
         #expect(try self.row.thumbnailBytes == 0)
+    }
+
+    @Test func `no thumbnail is stored beyond the ceiling`() throws {
+        let world = self.world
+        for name in ["a", "b"] { try world.change(world.put(path(name))) }
+        let large = ChunkReference(
+            name: ChunkName(high: 98, low: 1), plainLength: 16 << 20, sealedLength: 16 << 20,
+            holders: chunk(1).holders)
+        let content = ObjectContent(
+            .chunks([large]), placedBy: LayoutVersion(1), sealedFor: world.sealedFor,
+            oldestSealed: neverStale)
+        let thumbnail = NewThumbnail(size: 16 << 20, etag: tag("p"), contentType: "a/b", content)
+        let manifest = try world.storeThumbnail(of: path("a")).manifest
+        try world.send(StoreThumbnail(thumbnail, of: manifest, in: ada.drive))
+        #expect(try world.send(world.storeThumbnail(of: path("b"))) == .thumbnailUnusable)
+        #expect(try self.row.thumbnailBytes == 16 << 20)
+    }
+
+    @Test func `a member gets half of the auxiliary rows that others leave`() throws {
+        let (world, eve) = (self.world, user("eve"))
+        func uploads(by name: UserName) throws -> Int {
+            let open = OpenUpload(
+                bucket: ada.drive, key: unwrap(ObjectKey("a")), sealedFor: world.sealedFor,
+                attributes: ObjectAttributes(contentType: String(repeating: "a", count: 7 << 10)),
+                sender: name)
+            return try (0..<70).count { _ in try world.send(open) != .tooManyFiles }
+        }
+        func share(_ role: DriveRole?, with name: String, by sender: UserName) throws -> Bool {
+            let grant = SetGrant(role, to: user(name), on: ItemPath(), in: ada.drive, by: sender)
+            return try world.send(grant) != .driveRefused(.limitReached)
+        }
+        #expect(try share(.manager, with: "eve", by: ada))
+        #expect(try uploads(by: eve) == 62)
+        #expect(try (0..<5).count { try share(.viewer, with: "guest\($0)", by: eve) } == 3)
+        // Eve gets the refund, although the owner has changed and revoked the grant.
+        for role in [DriveRole.editor, nil] { #expect(try share(role, with: "guest0", by: ada)) }
+        #expect(try share(.viewer, with: "guest5", by: eve))
+        #expect(try [user("bob"), ada].map(uploads) == [31, 31])
     }
 }

@@ -225,6 +225,14 @@ import Wire
         #expect(try new.query(query).found == nil)
     }
 
+    @Test func `a dropped grant no longer counts against the quota`() throws {
+        let old = try self.worldWithFolder()
+        _ = try self.share(.editor, in: old)
+        let kept = try self.restored(old.group, DriveWorld(owner: self.bob).group)
+        #expect(try kept.drive(ada.drive)?.auxiliaryItems == 1)
+        #expect(try self.restored(old.group).drive(ada.drive)?.auxiliaryItems == 0)
+    }
+
     @Test func `a running move fails, so that it does not delete its source`() throws {
         let old = try DriveWorld()
         let root = DriveItem(.root, in: ada.drive)

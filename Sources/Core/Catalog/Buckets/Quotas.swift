@@ -32,10 +32,12 @@ struct Quotas {
     ///
     /// - Parameters:
     ///   - items: The weight to add to the bucket, or to the drive's auxiliary rows.
+    ///   - payer: See `AuxiliaryShares`.
     ///   - mayExceed: Whether to take the items even beyond the limit.
     /// - Throws: `StoreError.aborted`, which rolls the command back, if the items don't fit.
     func addUsage(
-        _ bytes: Int64, items: Int64 = 0, to name: BucketName, mayExceed: Bool = false
+        _ bytes: Int64, items: Int64 = 0, paidBy payer: UInt64? = nil, to name: BucketName,
+        mayExceed: Bool = false
     ) throws(StoreError) {
         guard bytes != 0 || items != 0, let bucket = try self.entry.anyBucket(name) else { return }
         guard bucket.isDrive else {
@@ -47,8 +49,8 @@ struct Quotas {
         }
         guard let tree = try self.entry.tree(of: name) else { return }
         tree.drive.reservedBytes = tree.drive.reservedBytes.adding(bytes)
-        tree.drive.auxiliaryItems = tree.drive.auxiliaryItems.adding(items)
-        if items > 0, !mayExceed, tree.drive.auxiliaryItems > tree.quota.maxAuxiliaryItems {
+        tree.drive.addAuxiliaryItems(items, paidBy: payer)
+        if items > 0, !mayExceed, tree.quota.isOverAuxiliaryLimit(payer) {
             throw self.abort()
         }
     }

@@ -39,6 +39,7 @@ import Wire
     package internal(set) var thumbnailBytes: UInt64 = 0
     var changes = RationedBudget()
     var audited = RationedBudget()
+    var auxiliaryShares = AuxiliaryShares()
 
     /// Thumbnails may use as much space as the quota, and at least this.
     private static let minThumbnailBytes: UInt64 = 16 << 20
@@ -65,6 +66,11 @@ import Wire
 
     var hasSpaceForThumbnails: Bool {
         self.thumbnailBytes < max(self.quotaBytes ?? .max, Self.minThumbnailBytes)
+    }
+
+    mutating func addAuxiliaryItems(_ items: Int64, paidBy payer: UInt64?) {
+        self.auxiliaryItems = self.auxiliaryItems.adding(items)
+        if let payer { self.auxiliaryShares.add(items, paidBy: payer) }
     }
 
     mutating func addToTrash(_ delta: FolderDelta) {

@@ -29,6 +29,8 @@ package enum DriveRole: UInt8, CaseIterable, Comparable, WireMessage {
     /// Once the recipient has been told of the expiry, the date when the row should be old enough
     /// to delete. Until then, a corrected clock brings the grant back.
     var keptUntil: Timestamp?
+    /// See `AuxiliaryShares`.
+    package var payer: UInt64?
 
     var moment: DriveMoment { DriveMoment(time: self.granted, change: self.change) }
 }

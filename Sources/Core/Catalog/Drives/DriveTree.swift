@@ -426,7 +426,7 @@ package final class DriveTree {
             guard left > 0, self.entry.hasSpareRows else { return false }
             left -= 1
             try self.entry.set(row.key, to: nil)
-            try self.entry.quotas.addUsage(0, items: -1, to: self.name)
+            try self.entry.quotas.addUsage(0, items: -1, paidBy: row.value().payer, to: self.name)
             let basis = ClaimBasis(principal: try row.fields().2, grantedOn: item.number)
             try self.claims.abortUploads(on: basis)
             self.notify(basis.principal, of: nil, on: item, by: try row.value().grantedBy)

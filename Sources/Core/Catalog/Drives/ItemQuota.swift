@@ -64,10 +64,19 @@ struct ItemQuota {
         StableHash.of([kind] + Array((user?.text ?? "").utf8))
     }
 
-    /// The limit on `Drive.auxiliaryItems`. Others can't keep the owner from sharing or uploading.
-    var maxAuxiliaryItems: UInt64 {
+    /// Who pays for the auxiliary rows that the command adds, or `nil` for the owner.
+    var payer: UInt64? {
+        guard let subject = self.tree.subject, !self.isByOwner else { return nil }
+        return Self.sender(subject.user, kind: subject.link == nil ? 0 : 1)
+    }
+
+    /// Checks `Drive.auxiliaryItems`. No user can keep another from sharing or uploading.
+    func isOverAuxiliaryLimit(_ payer: UInt64?) -> Bool {
+        let drive = self.tree.drive
+        guard let limit = drive.maxItems else { return false }
         let factor: UInt64 = self.tree.subject != nil && self.isByOwner ? 2 : 1
-        return self.tree.drive.maxItems.map { factor * $0 } ?? .max
+        return drive.auxiliaryShares.load(on: payer, of: drive.auxiliaryItems, maxShare: limit / 2)
+            > factor * limit
     }
 
     private var isByOwner: Bool {

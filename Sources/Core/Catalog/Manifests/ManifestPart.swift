@@ -13,6 +13,8 @@ import Wire
     package internal(set) var content: PartContent
     /// The client's name for the part, in an API where several names map to one number.
     package var label: UInt64?
+    /// See `AuxiliaryShares`.
+    package var payer: UInt64?
 }
 
 /// The location of a part's data.

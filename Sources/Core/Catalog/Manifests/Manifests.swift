@@ -75,7 +75,7 @@ struct Manifests {
         _ part: ManifestPart, of id: ManifestID, in bucket: BucketName
     ) throws(StoreError) {
         self.entry.delete(Tables.parts[bucket, id, part.number.rawValue])
-        try self.entry.quotas.addUsage(0, items: -part.weight, to: bucket)
+        try self.entry.quotas.addUsage(0, items: -part.weight, paidBy: part.payer, to: bucket)
         try self.release(part.content, in: bucket)
     }
 

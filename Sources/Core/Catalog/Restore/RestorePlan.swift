@@ -10,8 +10,8 @@ package struct RestorePlan: Sendable {
     /// The number of log indexes to skip, so that change numbers follow those that the old cluster
     /// issued after the backup.
     private let skippedIDs: UInt64
-    /// The number of each drive's grants whose recipients the backup lacks.
-    private var droppedGrants: [BucketName: Int64] = [:]
+    /// Each drive's grants whose recipients the backup lacks.
+    private var droppedGrants: [BucketName: [Grant]] = [:]
 
     /// A group has fewer log entries than this on average.
     private static let maxIDsPerMillisecond: UInt64 = 10
@@ -31,8 +31,8 @@ package struct RestorePlan: Sendable {
             range.lowerBound + min(age, range.upperBound) * Self.maxIDsPerMillisecond,
             range.upperBound)
         for (item, grants) in survey.grants {
-            let count = grants.keys.count { !survey.names.contains($0) }
-            self.droppedGrants[item.drive, default: 0] += Int64(count)
+            self.droppedGrants[item.drive, default: []] +=
+                grants.filter { !survey.names.contains($0.key) }.values
         }
     }
 
@@ -81,7 +81,9 @@ package struct RestorePlan: Sendable {
             let charged = self.survey.chargedBytes[bucket] ?? 0
             drive.reservedBytes -= min(drive.reservedBytes, charged)
             drive.bucketItems = 0
-            drive.auxiliaryItems = drive.auxiliaryItems.adding(-(self.droppedGrants[bucket] ?? 0))
+            for grant in self.droppedGrants[bucket] ?? [] {
+                drive.addAuxiliaryItems(-1, paidBy: grant.payer)
+            }
             return drive.encoded
         case Tables.manifests.section:
             return try ManifestRow(decoding: value).withoutHolders.encoded

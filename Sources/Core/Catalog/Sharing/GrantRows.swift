@@ -43,8 +43,12 @@ extension DriveTree {
         let key = Tables.grants[self.name, item.number, recipient]
         let old = try self.entry.view.get(key)
         let before = old?.role ?? .viewer
+        let payer = old == nil ? self.quota.payer : old?.payer
+        var grant = grant
+        grant?.payer = payer
         if (old == nil) != (grant == nil) {
-            try self.entry.quotas.addUsage(0, items: old == nil ? 1 : -1, to: self.name)
+            try self.entry.quotas.addUsage(
+                0, items: old == nil ? 1 : -1, paidBy: payer, to: self.name)
         }
         try self.entry.set(key, to: grant)
         if before != .viewer, before != grant?.role, grant?.role ?? .viewer < .editor {

@@ -32,6 +32,8 @@ import Wire
     /// What visitors have used of the drive's `ItemQuota`.
     package internal(set) var addedItems: UInt64 = 0
     package internal(set) var changes = RowBudget()
+    /// See `AuxiliaryShares`.
+    package var payer: UInt64?
 
     /// The subject under which requests through the link are authorized.
     package var subject: Subject {
@@ -67,7 +69,7 @@ extension ShareLink {
         for link in links {
             try entry.set(Tables.links[link.item.drive.slot, link.token.sha256], to: nil)
             try link.abortUploads(in: entry)
-            try entry.quotas.addUsage(0, items: -1, to: link.item.drive)
+            try entry.quotas.addUsage(0, items: -1, paidBy: link.payer, to: link.item.drive)
         }
     }
 
@@ -118,7 +120,8 @@ extension ShareLink {
         link.options = self.options
         link.encryptedSecret = self.encryptedSecret
         link.title = self.title
-        try entry.quotas.addUsage(0, items: 1, to: self.drive)
+        link.payer = tree.quota.payer
+        try entry.quotas.addUsage(0, items: 1, paidBy: link.payer, to: self.drive)
         try entry.set(Tables.links[self.drive.slot, self.token.sha256], to: link)
         return try tree.report(
             target, as: .linkCreated,

@@ -113,7 +113,8 @@ import Wire
         try entry.uploads.open(
             Upload(
                 id: upload.id, key: Self.key, sealedFor: tree.sealedFor, opened: entry.now,
-                attributes: self.plan.attributes, checksum: nil, isImplicit: false),
+                attributes: self.plan.attributes, checksum: nil, isImplicit: false,
+                payer: tree.quota.payer),
             in: self.drive, reservedBytes: reservedBytes)
         try entry.uploads.set(upload, UploadName(bucket: self.drive, id: upload.id))
         return upload

@@ -16,6 +16,8 @@ import Wire
     package private(set) var checksum: UploadChecksum?
     /// See `Upload.isImplicit`.
     package private(set) var isImplicit = false
+    /// The user who uploads to a drive.
+    package private(set) var sender: UserName?
 
     @Wire package enum Outcome: CommandOutcome {
         @Tag(40) case uploadOpened(UploadID)
@@ -31,9 +33,11 @@ import Wire
         guard let bucket = try entry.anyBucket(self.bucket) else { return .noSuchBucket }
         guard self.sealedFor == bucket.version else { return .bucketReplaced }
         let id = UploadID(entry.version)
+        let guest = self.sender?.owner == bucket.owner ? nil : self.sender
         let upload = Upload(
             id: id, key: self.key, sealedFor: self.sealedFor, opened: entry.now,
-            attributes: self.attributes, checksum: self.checksum, isImplicit: self.isImplicit)
+            attributes: self.attributes, checksum: self.checksum, isImplicit: self.isImplicit,
+            payer: guest.map { ItemQuota.sender($0, kind: 0) })
         try entry.uploads.open(upload, in: self.bucket)
         if !self.isImplicit {
             let listed = ListedUpload(

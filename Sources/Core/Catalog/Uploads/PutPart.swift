@@ -120,9 +120,11 @@ import Wire
         let bucket = self.upload.bucket
         let key = Tables.parts[bucket, self.upload.id.manifest, self.number.rawValue]
         let replaced = try entry.view.get(key)
+        let payer = try entry.view.upload(self.upload)?.payer
         let part = ManifestPart(
             number: self.number, size: self.size, etag: self.etag, sha256: self.sha256,
-            checksums: self.checksums, modified: entry.now, content: content, label: self.label)
+            checksums: self.checksums, modified: entry.now, content: content, label: self.label,
+            payer: payer)
         // A file's short last part is never refused.
         var isTail = false
         if part.weight > 0, replaced == nil {
@@ -130,7 +132,8 @@ import Wire
             isTail = try entry.view.get(previous)?.size ?? 0 >= ItemQuota.bytesPerItem
         }
         try entry.quotas.addUsage(
-            0, items: part.weight - (replaced?.weight ?? 0), to: bucket, mayExceed: isTail)
+            0, items: part.weight - (replaced?.weight ?? 0), paidBy: payer, to: bucket,
+            mayExceed: isTail)
         entry.put(key, part)
         if let replaced { try entry.manifests.release(replaced.content, in: bucket) }
     }

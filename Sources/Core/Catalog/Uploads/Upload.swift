@@ -49,6 +49,8 @@ package struct UploadID: RawRepresentable, Hashable, Comparable, WireMessage,
     /// Whether an edge opened the upload on its own to store one large request body. Such an upload
     /// isn't listed, and its completion isn't recorded.
     package let isImplicit: Bool
+    /// See `AuxiliaryShares`.
+    package var payer: UInt64?
 }
 
 extension Upload {

@@ -17,7 +17,7 @@ struct Uploads {
         let progress = UploadProgress(revision: 0, touched: now, heldBytes: reservedBytes)
         self.setProgress(of: name, progress)
         try self.entry.quotas.addUsage(
-            Int64(clamping: reservedBytes), items: upload.weight, to: bucket)
+            Int64(clamping: reservedBytes), items: upload.weight, paidBy: upload.payer, to: bucket)
         self.entry.put(Tables.uploadsByAge[now, name.bucket, name.id])
     }
 
@@ -34,7 +34,8 @@ struct Uploads {
         let held = try self.entry.view.heldBytes(of: name)
         let upload = try self.entry.view.upload(name)
         try self.entry.quotas.addUsage(
-            -Int64(clamping: held), items: -(upload?.weight ?? 0), to: name.bucket)
+            -Int64(clamping: held), items: -(upload?.weight ?? 0), paidBy: upload?.payer,
+            to: name.bucket)
         self.entry.delete(Tables.uploads[name.bucket, name.id])
         try self.entry.set(Tables.uploadProgress[name.bucket, name.id], to: nil)
         if let upload, !upload.isImplicit {

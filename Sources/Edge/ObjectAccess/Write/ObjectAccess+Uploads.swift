@@ -50,10 +50,20 @@ extension ObjectAccess {
         of key: ObjectKey, in bucket: BucketName, attributes: ObjectAttributes,
         checksum: UploadChecksum? = nil, deadline: Instant
     ) async throws -> UploadID {
+        try await self.openUpload(
+            of: key, in: bucket, attributes: attributes, checksum: checksum, by: nil,
+            deadline: deadline)
+    }
+
+    /// - Parameter sender: See `OpenUpload.sender`.
+    package func openUpload(
+        of key: ObjectKey, in bucket: BucketName, attributes: ObjectAttributes,
+        checksum: UploadChecksum?, by sender: UserName?, deadline: Instant
+    ) async throws -> UploadID {
         let known = try await self.buckets.open(bucket, deadline: deadline)
         let open = OpenUpload(
             bucket: bucket, key: key, sealedFor: known.bucket.version, attributes: attributes,
-            checksum: checksum)
+            checksum: checksum, sender: sender)
         return try await self.bodies.openUpload(open, of: known, deadline: deadline)
     }
 
