@@ -446,8 +446,8 @@ let all: [Target] = [
     tests(
         "Tests/Client/FileClientTests",
         """
-        APIDocuments Cryptography FileClient Formats HTTPSyntax HTTPTransport Health IORuntime
-        Primitives Signing SimulatedRuntime Telemetry
+        APIDocuments Backup Cryptography FileClient Formats HTTPSyntax HTTPTransport Health
+        IORuntime Primitives Signing SimulatedRuntime Telemetry
         """),
     tests(
         "Tests/Client/SettingsTests",

@@ -1,3 +1,4 @@
+import Backup
 import FileClient
 import HTTPSyntax
 import IORuntime
@@ -48,5 +49,26 @@ import Testing
         #expect([1, 1_000].map(scale.scaled) == [1, 500])
         for _ in 0..<8 { scale.succeeded() }
         #expect(scale.scaled(1_000) == 1_000)
+    }
+
+    @Test(arguments: [8, 200])
+    func `a backup waits as long as its bucket asks, within a budget`(refusals: Int) {
+        let troubles = [FakeEdge.Trouble?](
+            repeating: .status(.tooManyRequests, retryAfter: 20), count: refusals)
+        let world = EdgeWorld(troubles: [troubles])
+        world.store.set("box", "k", [])
+        world.run { _, environment in
+            let variables = [
+                "AWS_ACCESS_KEY_ID": "key", "AWS_SECRET_ACCESS_KEY": "secret",
+                "AWS_ENDPOINT_URL": "http://10.0.0.1:\(EdgeWorld.port)",
+            ]
+            let storage = try await RepositoryLocation("s3://box", variables: variables)
+                .storage(environment)
+            let began = environment.now
+            do { try await storage.write("k", [1]) } catch { #expect(refusals == 200) }
+            #expect(environment.now - began >= .seconds(160))
+        }
+        #expect(world.store.content("box", "k") == (refusals == 8 ? [1] : []))
+        #expect(world.store.requests.count <= 31)
     }
 }

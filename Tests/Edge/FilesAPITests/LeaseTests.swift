@@ -193,8 +193,8 @@ extension APIClient {
                 let lease = try await user.send(
                     as: cache, .get, link.string("path"), headers: [CacheHeader.client: "192.0.2.9"]
                 )
-                let token = ContentLease(decoding: lease.body).token
-                return FramesRequest(0..<16, at: 0, of: token).encoded
+                let content = try ContentLease(decoding: lease.body)
+                return FramesRequest(0..<16, at: 0, of: content.token).encoded
             }
             let (greedy, victim) = (try await frames(of: ben), try await frames(of: ada))
             let origin = try #require(cache.process?.origin)

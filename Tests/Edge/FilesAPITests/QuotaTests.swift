@@ -1,6 +1,11 @@
+import Catalog
 import Formats
 import HTTPSyntax
+import IORuntime
+import ObjectAccess
+import Primitives
 import SimulatedAPI
+import Simulation
 import Testing
 
 @Suite struct QuotaTests {
@@ -137,6 +142,25 @@ import Testing
             try await ben.send("PUT", "/v1/uploads/\(small)/chunks/1", body: Self.body(400))
             #expect(try await Self.usage(ada, "file_bytes") == .integer(1_000))
             #expect(try await Self.usage(ada, "upload_bytes") == .integer(0))
+        }
+    }
+
+    @Test func `a sender who has discarded too much gets 429, and nobody else`() throws {
+        try APIClient.run { ada, ben in
+            try await ada.call("PATCH", "/v1/users/ada", ["quota_bytes": .integer(1 << 20)])
+            try await ada.grant("editor", on: "ada:1", to: "ben")
+            let owner = try #require(OwnerID("ada"))
+            try await ben.testbed.retry {
+                await $0.withAccess(on: ben.testbed[ben.edge]) { access, _, _ in
+                    await TenantContext(.user("ben")).run {
+                        access.bodies.discard(257 << 20, sentTo: owner)
+                    }
+                }
+            }
+            let refused = try await ben.expect(429, "PUT content/ada/a", body: bytes(70_000))
+            #expect(refused.headers.text("retry-after") != nil)
+            try await ben.expect(201, "PUT content/ben/a", body: bytes(70_000))
+            try await ada.at(ben.edge).expect(201, "PUT content/ada/a", body: bytes(70_000))
         }
     }
 }

@@ -450,4 +450,16 @@ import Testing
                 .has(["name": "b", "status": "uploaded"])
         }
     }
+
+    @Test func `parts replace a file in a full drive, but add none`() throws {
+        try APIClient.run { ada, _ in
+            try await ada.expect(200, "PATCH users/ada", ["quota_bytes": 1_000])
+            try await ada.expect(201, "PUT content/ada/a", body: bytes(1_000))
+            let parts = [bytes(600), bytes(400)]
+            for (name, status) in [("a", Status.ok), ("b", .insufficientStorage)] {
+                expectEqual(try await Self.uploadParts(parts, to: name, as: ada).status, status)
+            }
+            expectEqual(try await ada.get("content/ada/a").body, parts[0] + parts[1])
+        }
+    }
 }
