@@ -43,6 +43,24 @@ import Testing
         #expect(!world.store.requests.contains { $0.contains("/v1/content") })
     }
 
+    @Test func `a device catches up on many changes although large pages time out`() {
+        let world = EdgeWorld()
+        world.store.state.withLock { $0.capacity = 250 }
+        world.run(configure: { $0.credentials = .session(Redacted("token")) }) { client, _ in
+            let folder = RemoteFolder(
+                client: client, drive: "ada", number: 99_999, restoreGeneration: "1")
+            let pass = try await folder.changes(since: "12000") { _ in true }
+            guard case .changes(let events, let state) = pass else {
+                Issue.record("the pass ended with \(pass)")
+                return
+            }
+            let expected = (UInt64(0)..<12_000).reversed().map { RemoteEvent.left($0) }
+            #expect(events == expected && state.cursor == "0")
+        }
+        // It takes 48 pages, and fewer requests than that fail.
+        #expect((49..<96).contains(world.store.requests.count))
+    }
+
     @Test func `concurrent failures halve the load once, and successes restore it`() {
         var scale = LoadScale()
         for _ in 0..<5 { scale.failed(at: Instant(nanoseconds: 1)) }

@@ -22,6 +22,7 @@ extension FakeEdge {
             guard let file = self.describe(key) else { return try await self.refuseFile(exchange) }
             try await self.answer(file, exchange)
         case (.get, "tree"): try await self.tree(below: Self.key(rest), head, exchange)
+        case (.get, "changes"): try await self.changes(head, exchange)
         case (.put, "content"):
             let body = try await exchange.collectBody(limit: 1 << 28)
             self.store.set(Self.drive, Self.key(rest), body)
@@ -132,6 +133,28 @@ extension FakeEdge {
                 "folder": self.describe(folder) ?? .null, "interrupted": [],
                 "next_cursor": next.json,
             ], exchange)
+    }
+
+    /// Answers with a page of a feed whose cursor is the number of unread deletions.
+    private func changes(
+        _ head: RequestHead, _ exchange: HTTPExchange
+    ) async throws(HTTPExchangeError) {
+        guard let limit = Int(Self.value("limit", head)), limit <= max(self.capacity, 100) else {
+            return try await exchange.respond(OutgoingResponse(.unavailable))
+        }
+        let unread = Int(Self.value("since", head)) ?? 0
+        let rest = max(0, unread - limit)
+        let entries = (rest..<unread).reversed().map { number in
+            ChangesDocument.Entry(kind: "left", id: "\(Self.drive):\(String(number, radix: 36))")
+        }
+        let folder = FileDocument([
+            .id: .text(Self.value("folder", head)), .kind: "folder", .change: "1",
+            .files: .integer(0), .folders: .integer(0), .size: .integer(0),
+        ])
+        let page = ChangesDocument(
+            reset: false, changes: entries, cursor: "\(rest)", hasMore: rest > 0, role: "editor",
+            folder: folder, restoreGeneration: "1", time: "2026-01-31T12:00:00.000Z")
+        try await self.answer(page.json, exchange)
     }
 
     // MARK: - Many files
