@@ -66,6 +66,56 @@ import Testing
         }
     }
 
+    @Test(arguments: [1, 12], [false, true])
+    func `a pass ends although folders with unread changes keep changing`(
+        folders: Int, renames: Bool
+    ) throws {
+        let world = try DriveWorld()
+        var names = (0..<folders).map { "a/b/\($0)" }
+        let files = (0..<120).map { path("\(names[$0 % folders])/\($0)") }
+        for file in files { try world.change(world.put(file, createsParents: true)) }
+        var reader = ChangeReader(world)
+        try reader.readAll()
+        for file in files { try world.change(world.put(file, size: 5)) }
+        var pages = 0
+        try reader.readChanges(pageSize: 20) {
+            pages += 1
+            try #require(pages < 40)
+            for index in (0..<3).map({ (3 * pages + $0) % folders }) {
+                let name = names[index]
+                for _ in 0..<6 { try world.change(world.put(path(name + "/busy"))) }
+                guard renames else { continue }
+                names[index] += "x"
+                try world.change(world.move(path(name), to: path(names[index])))
+            }
+        }
+    }
+
+    @Test(arguments: 1...12 as ClosedRange<UInt64>)
+    func `a pass misses no edit in folders that are written, renamed, moved and restored`(
+        seed: UInt64
+    ) throws {
+        let world = try DriveWorld()
+        var random = SeededGenerator(seed: seed)
+        let files = (0..<36).map { path("\($0 % 3)/\($0 % 9)/\($0)") }
+        let folders = try files.map {
+            try world.change(world.put($0, createsParents: true)).item.folder
+        }
+        var reader = ChangeReader(world)
+        try reader.readAll()
+        for file in files.shuffled(using: &random) { try world.change(world.put(file, size: 5)) }
+        var rest = Int.random(in: 5...60, using: &random)
+        try reader.readChanges(pageSize: Int.random(in: 1...4, using: &random)) {
+            guard rest > 0 else { return }
+            rest -= 1
+            let folder = ItemPath(from: unwrap(folders.randomElement(using: &random)))
+            let name = "\(Int.random(in: 0..<3, using: &random))/n\(rest)"
+            if rest % 4 == 0 { try world.change(world.delete(folder)) }
+            try world.change(world.move(folder, to: path(name)))
+            if Bool.random(using: &random) { try world.change(world.put(path(name + "/busy"))) }
+        }
+    }
+
     @Test(arguments: ["c/y", "c"], 1...4)
     func `an item that moves into an already visited folder keeps its changes`(
         moved: String, page: Int

@@ -30,6 +30,8 @@ import Wire
     /// The change numbers at `created` and `placed`. They order history; times can go back.
     let createdChange: VersionID
     var placedChange: VersionID
+    /// When a folder last got another parent or was restored, or `nil` if it never did.
+    var arrivedChange: VersionID?
     /// A folder's client-defined properties, opaque to the catalog. A file's properties are stored
     /// in its attributes.
     @Limit(CatalogLimits.folderPropertyBytes) package internal(set) var properties: [UInt8] = []

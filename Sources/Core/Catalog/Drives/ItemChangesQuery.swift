@@ -113,6 +113,8 @@ import Wire
     fileprivate var isPastTombstones = false
     fileprivate var change: VersionID
     fileprivate var item = ItemNumber(rawValue: .max)
+    /// The last child that was read in the order of numbers. See `ChangeWalk`.
+    fileprivate var lastBusy: ItemNumber?
 
     fileprivate init(entering folder: Item, since: VersionID) {
         self.folder = folder.number
@@ -134,7 +136,16 @@ extension VersionID {
     fileprivate var listed: VersionID { self.before(entries: CatalogLimits.changeDelay) }
 }
 
+/// Walks the tree in sweeps, each for what has changed since the previous one began.
+///
+/// A child is *busy* if it has advanced in the change index during the pass. Following the index
+/// would visit it again after every advance, so busy children come last, in the order of their
+/// numbers, which never change. A folder becomes busy only once, so the first sweep reads a subtree
+/// at most once more for each of its ancestors. In later sweeps, all children count as busy.
 private struct ChangeWalk {
+    /// While a folder has more busy children than this, they are read in the order of the index.
+    private static let maxBusy = CatalogLimits.rowsPerPage / 5
+
     let view: DriveView
     /// The requested folder.
     let top: Item
@@ -143,12 +154,15 @@ private struct ChangeWalk {
     let includesAncestors: Bool
     /// The positions from `top` down to the current folder. Empty at the end of the pass.
     var positions: [ChangePosition]
+    /// The unread busy children by depth, in descending order, or `nil` if there are too many.
+    var busy: [Int: [ItemNumber]?] = [:]
 
     /// Examines one index row, and returns its entry if it has one.
     mutating func step() throws(StoreError) -> ItemChanges.Entry? {
         guard let position = self.positions.last else { return nil }
         if !position.isPastTombstones {
-            if let tombstone = try self.row(of: Tables.tombstones, after: position)?.value() {
+            if let row = try self.rows(of: Tables.tombstones, after: position).next() {
+                let tombstone = try row.value()
                 self.advance(to: tombstone.change, tombstone.number)
                 guard !tombstone.isFromTrash else { return nil }
                 return try self.itemBelowTop(tombstone.number).map { .item($0) }
@@ -158,7 +172,8 @@ private struct ChangeWalk {
             self.advance(to: position.since.listed, ItemNumber(rawValue: .max))
             return nil
         }
-        guard let (item, listed) = try self.item(after: position) else {
+        guard let item = try self.nextChild(after: position) else {
+            self.busy.removeValue(forKey: self.positions.count)
             self.positions.removeLast()
             if self.positions.isEmpty, position.entered != self.top.change {
                 // Something changed between two pages, possibly in a part that was already visited.
@@ -169,13 +184,13 @@ private struct ChangeWalk {
             }
             return nil
         }
-        self.advance(to: listed, item.number)
         guard item.change > position.since else { return nil }
         let isChanged = item.revision > position.since
         if item.isFolder, self.positions.count < CatalogLimits.itemDepth {
             // A folder that moved between two pages may have been missed so far.
+            let hasArrived = item.arrivedChange.map { $0 > position.since } ?? false
             self.positions.append(
-                ChangePosition(entering: item, since: isChanged ? self.since : position.since))
+                ChangePosition(entering: item, since: hasArrived ? self.since : position.since))
         }
         return isChanged || self.includesAncestors ? .item(item) : nil
     }
@@ -194,21 +209,50 @@ private struct ChangeWalk {
         self.positions[self.positions.count - 1].item = item
     }
 
-    private func row<Value>(
+    private func rows<Value>(
         of table: Table<Tables.ChangeKey, Value>, after position: ChangePosition
-    ) throws(StoreError) -> ScannedRow<Tables.ChangeKey, Value>? {
+    ) -> TableCursor<Tables.ChangeKey, Value> {
         let last = (self.view.name, position.folder, (position.change, position.item))
-        return try self.view.view.scan(table.prefix(last.0, last.1).after(last)).next()
+        return self.view.view.scan(table.prefix(last.0, last.1).after(last))
     }
 
-    /// Returns the next item in the folder's change index, and its position there.
-    private func item(
-        after position: ChangePosition
-    ) throws(StoreError) -> (Item, listed: VersionID)? {
-        guard let row = try self.row(of: Tables.itemChanges, after: position) else { return nil }
-        guard let item = try self.view.item(ItemNumber(atEndOf: row.key.bytes)) else {
-            throw .corrupt("change index key \(Hex.encode(row.key.bytes)) refers to a missing item")
+    /// Returns the next child from the folder's change index, and moves past it.
+    private mutating func nextChild(after position: ChangePosition) throws(StoreError) -> Item? {
+        let depth = self.positions.count
+        if case .some(.some) = self.busy[depth] {
+            guard let number = self.busy[depth]??.popLast() else { return nil }
+            self.positions[depth - 1].lastBusy = number
+            return try self.indexedItem(number)
         }
-        return (item, item.listedChange)
+        guard let row = try self.rows(of: Tables.itemChanges, after: position).next() else {
+            return nil
+        }
+        let item = try self.indexedItem(ItemNumber(atEndOf: row.key.bytes))
+        let sweep = self.positions[0]
+        let isBusy = sweep.since > self.since || item.listedChange > sweep.entered
+        if isBusy, !self.busy.keys.contains(depth) {
+            self.busy[depth] = .some(try self.busyChildren(after: position))
+            return try self.nextChild(after: position)
+        }
+        self.advance(to: item.listedChange, item.number)
+        return item
+    }
+
+    private func busyChildren(after position: ChangePosition) throws(StoreError) -> [ItemNumber]? {
+        let rows = self.rows(of: Tables.itemChanges, after: position)
+        var unread: [ItemNumber] = []
+        for _ in 0...Self.maxBusy {
+            guard let row = try rows.next() else { return unread.sorted(by: >) }
+            let number = ItemNumber(atEndOf: row.key.bytes)
+            if position.lastBusy.map({ number > $0 }) ?? true { unread.append(number) }
+        }
+        return nil
+    }
+
+    private func indexedItem(_ number: ItemNumber) throws(StoreError) -> Item {
+        guard let item = try self.view.item(number) else {
+            throw .corrupt("the change index refers to the missing item \(number)")
+        }
+        return item
     }
 }

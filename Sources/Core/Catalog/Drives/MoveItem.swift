@@ -97,6 +97,9 @@ import Wire
         moved.name = name
         moved.state = .present
         (moved.moved, moved.placedChange) = (tree.entry.now, tree.entry.version)
+        if item.isFolder, moved.folder != item.folder || !item.isPresent {
+            moved.arrivedChange = tree.entry.version
+        }
         if try tree.isShared(target.folders, beyond: source.folders) {
             moved.shared = DriveMoment(time: tree.entry.now, change: tree.entry.version)
         } else {
