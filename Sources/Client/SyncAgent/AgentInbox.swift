@@ -19,11 +19,21 @@ struct Arrivals: Sendable {
     var requests = Requests()
     var events: [FolderEvent] = []
     var results: [JobResult] = []
+    /// The lanes of the jobs that have ended. Their results may have to wait for the feed.
+    var freedLanes: [JobLane] = []
     var hasRemoteChanged = false
 
     var isEmpty: Bool {
         self.requests == Requests() && self.events.isEmpty && self.results.isEmpty
-            && !self.hasRemoteChanged
+            && self.freedLanes.isEmpty && !self.hasRemoteChanged
+    }
+
+    /// Moves what a round can handle without the feed to `other`.
+    mutating func moveIndependent(to other: inout Arrivals) {
+        other.events += exchange(&self.events, with: [])
+        other.freedLanes += exchange(&self.freedLanes, with: [])
+        other.results += self.results.filter { !$0.needsPull }
+        self.results.removeAll { !$0.needsPull }
     }
 }
 
@@ -63,11 +73,13 @@ final class AgentInbox: Sendable {
 
     func request(_ change: (inout Requests) -> Void) { self.post { change(&$0.requests) } }
 
+    /// Leaves the results beyond those whose writes one pass of the feed can check.
     func take() -> Arrivals {
         self.state.withLock { state in
             state.roundBegan = self.loop.now
-            defer { state.arrivals = Arrivals() }
-            return state.arrivals
+            let later = Array(state.arrivals.results.dropFirst(RemoteFolder.maxSeen))
+            state.arrivals.results.removeLast(later.count)
+            return exchange(&state.arrivals, with: Arrivals(results: later))
         }
     }
 

@@ -14,6 +14,8 @@ final class AgentRun {
     private static let activePeriod = Duration.seconds(300)
     /// The minimum time between two deliveries of folder events.
     private static let eventInterval = Duration.milliseconds(20)
+    /// How long rounds wait for the end of the feed.
+    private static let maxFeedWait = Duration.seconds(5)
 
     private let setup: Setup
     private let engine: SharedEngine
@@ -23,6 +25,8 @@ final class AgentRun {
     private var isWatchingRemote = false
     private var lastActivity: Instant
     private var nextDigest: Instant
+    /// The last round's `wakeAt`, or `nil` before the first round.
+    private var nextRound: Instant?
     /// How many more times a requested verification may start.
     private var verificationsLeft = 0
 
@@ -79,23 +83,8 @@ final class AgentRun {
             let needsPull =
                 isFirst || rescans || arrivals.hasRemoteChanged || arrivals.requests != Requests()
                 || arrivals.results.contains(where: \.needsPull)
-            let pull = needsPull ? try await self.feed.pull(after: arrivals.results) : nil
-            let client = self.setup.client
-            let transferLimits = (
-                client.transferLimits(for: .upload), client.transferLimits(for: .download)
-            )
-            let round = Round(arrivals: arrivals, pull: pull, transferLimits: transferLimits)
-            let report = try await self.engine.run { (engine) throws(SyncError) in
-                try engine.advance(round)
-            }
-            for job in report.jobs {
-                group.addTask { [runner] in
-                    let result = await runner.run(job)
-                    inbox.post { $0.results.append(result) }
-                }
-            }
-            if !report.questions.isEmpty { try await self.ask(report.questions) }
-            if !report.isIdle { self.lastActivity = environment.now }
+            let pull = needsPull ? try await self.pull(for: &arrivals, &group) : nil
+            let report = try await self.advance(arrivals, pull, &group)
             self.watchRemote(&group)
             (isFirst, rescans) = (false, try await self.publish(report))
             if rescans { continue }
@@ -103,6 +92,78 @@ final class AgentRun {
             await inbox.wait(atMost: report.wakeAt - environment.now)
         }
         throw .remote(.cancelled)
+    }
+
+    /// Reads the feed to its end. If that takes long, rounds go on with the last remote tree, and
+    /// entries whose results need the feed stay busy, as if their jobs were still running.
+    ///
+    /// The first round always waits, since only the feed has the outcomes of an earlier run.
+    private func pull(
+        for arrivals: inout Arrivals, _ group: inout DiscardingTaskGroup
+    ) async throws(SyncError) -> Pull {
+        let (environment, results) = (self.setup.environment, arrivals.results)
+        let deadline = environment.now + Self.maxFeedWait
+        // The rounds read `self.feed` meanwhile.
+        var feed = self.feed
+        defer { self.feed = feed }
+        var failure: SyncError?
+        while true {
+            do throws(SyncError) {
+                return try await feed.pull(after: results) { () async throws(FileClientError) in
+                    guard environment.now >= deadline else { return }
+                    do throws(SyncError) {
+                        try await self.advanceWithoutFeed(&arrivals, &group)
+                    } catch {
+                        failure = error
+                        throw .cancelled
+                    }
+                }
+            } catch {
+                guard case .remote(.changedWhileRead) = error, self.nextRound != nil,
+                    self.remoteWatcher != nil
+                else { throw failure ?? error }
+            }
+        }
+    }
+
+    private func advanceWithoutFeed(
+        _ waiting: inout Arrivals, _ group: inout DiscardingTaskGroup
+    ) async throws(SyncError) {
+        guard let due = self.nextRound else { return }
+        var arrivals = Arrivals()
+        waiting.moveIndependent(to: &arrivals)
+        self.setup.inbox.post { $0.moveIndependent(to: &arrivals) }
+        guard !arrivals.isEmpty || self.setup.environment.now >= due else { return }
+        var status = try await self.advance(arrivals, nil, &group).status
+        status.state = .syncing
+        self.setup.inbox.publish(status)
+    }
+
+    /// Runs a round, and starts its jobs.
+    private func advance(
+        _ arrivals: Arrivals, _ pull: Pull?, _ group: inout DiscardingTaskGroup
+    ) async throws(SyncError) -> Report {
+        let client = self.setup.client
+        let transferLimits = (
+            client.transferLimits(for: .upload), client.transferLimits(for: .download)
+        )
+        let round = Round(arrivals: arrivals, pull: pull, transferLimits: transferLimits)
+        let report = try await self.engine.run { (engine) throws(SyncError) in
+            try engine.advance(round)
+        }
+        for job in report.jobs {
+            group.addTask { [runner, inbox = self.setup.inbox] in
+                let result = await runner.run(job)
+                inbox.post {
+                    $0.results.append(result)
+                    $0.freedLanes.append(job.lane)
+                }
+            }
+        }
+        if !report.questions.isEmpty { try await self.ask(report.questions) }
+        if !report.isIdle { self.lastActivity = self.setup.environment.now }
+        self.nextRound = report.wakeAt
+        return report
     }
 
     /// Publishes a round's status, after any verification that is due.

@@ -6,7 +6,6 @@ import SyncPlan
 extension Engine {
     /// Records the outcomes of a job, and installs what it has downloaded.
     func finish(_ result: JobResult) {
-        self.schedule.running[result.job.lane, default: 0] -= 1
         if result.job.items.count > 1, case .failure(.tooLarge) = result.outcomes.first {
             // The files of a batch that a proxy has refused may get through in smaller ones.
             self.schedule.maxBatchItems = (result.job.items.count + 1) / 2

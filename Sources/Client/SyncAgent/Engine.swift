@@ -117,6 +117,7 @@ final class Engine {
         if requests.decision == .confirm { self.folder.trashLimit.isWaived = true }
         // This comes first, so that it doesn't cover what this round changes.
         for path in requests.uploads { self.folder.former.rules.confirm(path) }
+        for lane in round.arrivals.freedLanes { self.schedule.running[lane, default: 0] -= 1 }
         for result in round.arrivals.results { self.finish(result) }
         self.holdUploadsOverQuota()
         if let pull = round.pull { try self.apply(pull) }

@@ -51,9 +51,13 @@ struct RemoteFeed {
     /// Returns the changes since the last call, which include all that ended requests will ever
     /// make.
     ///
-    /// - Parameter results: Jobs whose outcomes the caller is about to record. If the server has
-    ///   lost their writes, the feed alone would make them look deleted or overwritten.
-    mutating func pull(after results: [JobResult]) async throws(SyncError) -> Pull {
+    /// - Parameters:
+    ///   - results: Jobs whose outcomes the caller is about to record. If the server has lost their
+    ///     writes, the feed alone would make them look deleted or overwritten.
+    ///   - afterPage: Runs between two requests, unless the cursor has expired.
+    mutating func pull(
+        after results: [JobResult], afterPage: () async throws(FileClientError) -> Void
+    ) async throws(SyncError) -> Pull {
         if !self.hasFenced || self.folder.needsFence {
             do throws(FileClientError) {
                 try await self.folder.fence(writer: self.engine.position.writer)
@@ -66,7 +70,8 @@ struct RemoteFeed {
         var update = RemoteUpdate()
         let written = results.compactMap(\.newestChange)
         var pass =
-            self.cursor.isEmpty ? .expired : try await self.changes(self.cursor, written, update)
+            self.cursor.isEmpty
+            ? .expired : try await self.changes(self.cursor, written, update, afterPage)
         if pass == .expired {
             update = RemoteUpdate(isComplete: true)
             var newest: [ChangeNumber] = []
@@ -113,13 +118,16 @@ struct RemoteFeed {
     }
 
     private func changes(
-        _ cursor: String, _ seen: [ChangeNumber], _ listing: RemoteUpdate
+        _ cursor: String, _ seen: [ChangeNumber], _ listing: RemoteUpdate,
+        _ afterPage: () async throws(FileClientError) -> Void = {}
     ) async throws(SyncError) -> ChangePass {
         try await self.request { () async throws(FileClientError) in
             try await self.folder.changes(since: cursor, seen: seen) { number in
                 if number == self.folder.number { return true }
                 return listing.isComplete
                     ? listing.contains(number) : await self.engine.knows(number)
+            } afterPage: { () async throws(FileClientError) in
+                try await afterPage()
             }
         }
     }

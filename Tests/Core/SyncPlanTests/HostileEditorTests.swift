@@ -56,6 +56,35 @@ struct HostileEditorTests {
         #expect(world.devices[0].disk.listing() == expected && world.server.listing() == expected)
     }
 
+    @Test func `edits are sent during a pass of the feed, and overwrite nothing unseen`() throws {
+        let world = try ModelWorld(seed: 1, devices: 1)
+        let device = world.devices[0]
+        world.edit(nil, "write a 1; write b 2")
+        try world.settle()
+        world.edit(nil, "write b 200")
+        world.edit(device, "write a 201; write b 202; write c 203")
+        try world.stall(device, rounds: 4)
+        #expect(world.server.items.values.compactMap(\.value).sorted() == [200, 201, 203])
+        try world.settle()
+        try world.checkConvergence()
+    }
+
+    @Test func `working during a pass of the feed loses no edit`() throws {
+        for seed in 1...200 {
+            let world = try ModelWorld(seed: seed, devices: 1)
+            let device = world.devices[0]
+            try world.explaining {
+                for _ in 0..<10 { world.editRandomly(nil) }
+                try world.settle()
+                try world.stall(device, rounds: 12) {
+                    world.editRandomly(world.chance(50) ? device : nil)
+                }
+                try world.settle()
+                try world.checkConvergence()
+            }
+        }
+    }
+
     @Test func `a postponed file is planned after the others`() throws {
         let world = try ModelWorld(seed: 1, devices: 1)
         let device = world.devices[0]

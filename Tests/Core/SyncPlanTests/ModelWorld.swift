@@ -128,6 +128,41 @@ final class ModelWorld {
         return plan
     }
 
+    /// Lets a device work during a long pass of the feed, with `edit` before each round. Outcomes
+    /// on the server are recorded only afterwards.
+    func stall(_ device: ModelDevice, rounds: Int, edit: () -> Void = {}) throws {
+        var context = Planner.Context(isWritable: true, now: self.now, user: device.name)
+        let trees = device.trees
+        var outcomes: [() -> Void] = []
+        for _ in 0..<rounds {
+            edit()
+            device.scan()
+            for id in trees.openIDs where trees[id]?.awaitsApproval == true {
+                trees.approveDeletion(id)
+            }
+            context.now = self.now
+            let steps = try Planner(trees, context).plan().steps.map {
+                (try ModelStep($0, on: device, now: self.now), trees.willSend($0))
+            }
+            for (step, change) in steps {
+                guard step.changedSide == .remote else {
+                    try self.run(step, change, on: device)
+                    continue
+                }
+                context.busy.insert(step.step.id)
+                let number = step.perform(disk: &device.disk, server: &self.server)
+                self.trace.append("  \(step.step) during a pass: \(number != nil)")
+                guard let number else { continue }
+                outcomes.append { [server] in
+                    step.record(number, on: device, server: server)
+                    guard let change, let item = server.items[number] else { return }
+                    trees.didSend(step.step.id, change, stamp: RemoteStamp(number, item))
+                }
+            }
+        }
+        for record in outcomes { record() }
+    }
+
     private func run(_ step: ModelStep, _ change: SentChange?, on device: ModelDevice) throws {
         let side: Side = step.entry.local == nil ? .remote : .local
         let path = device.trees.path(of: step.step.id, on: side) ?? ""

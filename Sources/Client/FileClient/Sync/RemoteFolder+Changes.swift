@@ -37,7 +37,7 @@ extension RemoteFolder {
     /// How often `changes` lists new folders and reads the feed again before it gives up.
     private static let maxRounds = 16
     /// The API's limit for `seen`.
-    private static let maxSeen = 64
+    package static let maxSeen = 64
 
     /// Returns the changes that turn the tree at `cursor` into the tree at the returned state,
     /// exactly, and including each folder's `change`. It sees all writes that preceded the call.
@@ -50,10 +50,12 @@ extension RemoteFolder {
     ///     them, such as those of its writes. The last `maxSeen` must be in the drive's history.
     ///   - isKnown: Returns whether a folder is in the caller's tree at `cursor`. The contents of
     ///     the others are included.
+    ///   - afterPage: Lets the caller do other work, since other users can prolong the call.
     /// - Throws: `.refused` with 404 if the folder is in the trash or no longer accessible, and
     ///   `.changedWhileRead` if folders keep being moved in.
     package func changes(
-        since cursor: String, seen: [ChangeNumber] = [], isKnown: (UInt64) async -> Bool
+        since cursor: String, seen: [ChangeNumber] = [], isKnown: (UInt64) async -> Bool,
+        afterPage: () async throws(FileClientError) -> Void = {}
     ) async throws(FileClientError) -> ChangePass {
         let start = FeedCursor(cursor)
         var seen = seen
@@ -62,10 +64,8 @@ extension RemoteFolder {
             for _ in 0..<Self.maxRounds {
                 // Each round starts from the same cursor, and so also repairs the earlier listings.
                 // A later cursor would miss what happened to a folder while it was outside.
-                guard let (reported, state) = try await self.pass(since: start.position, seen)
-                else {
-                    return .expired
-                }
+                let pass = try await self.pass(since: start.position, seen, afterPage)
+                guard let (reported, state) = pass else { return .expired }
                 let missing = await listed.foldersToList(in: reported, below: self.number, isKnown)
                 guard !missing.isEmpty else {
                     let all = listed.items.merging(reported)
@@ -73,7 +73,8 @@ extension RemoteFolder {
                 }
                 seen.append(state.change)
                 for folder in missing where !listed.isComplete(folder) {
-                    seen += try await self.list(folder, into: &listed).filter { $0 > state.change }
+                    seen += try await self.list(folder, into: &listed, afterPage)
+                        .filter { $0 > state.change }
                 }
             }
         } catch {
@@ -87,25 +88,29 @@ extension RemoteFolder {
 
     /// Returns the newest change number on each page.
     private func list(
-        _ folder: UInt64, into listed: inout ListedFolders
+        _ folder: UInt64, into listed: inout ListedFolders,
+        _ afterPage: () async throws(FileClientError) -> Void
     ) async throws(FileClientError) -> [ChangeNumber] {
         var (items, newest) = ([RemoteItem](), [ChangeNumber]())
         do throws(FileClientError) {
-            let interrupted = try await self.list(folder) { page in
+            let interrupted = try await self.list(folder) { (page) async throws(FileClientError) in
                 items += page
                 newest.append(page.map(\.change).max() ?? .zero)
+                try await afterPage()
             }
             listed.add(items, below: folder, interrupted: interrupted)
         } catch {
             // The folder has just left, which the next round reports.
             guard error.isNotFound else { throw error }
+            try await afterPage()
         }
         return newest
     }
 
     /// Reads the feed to its end. Returns `nil` if the cursor has expired.
     private func pass(
-        since cursor: String, _ seen: [ChangeNumber]
+        since cursor: String, _ seen: [ChangeNumber],
+        _ afterPage: () async throws(FileClientError) -> Void
     ) async throws(FileClientError) -> (EventSet, FolderState)? {
         var events = EventSet()
         var cursor = cursor
@@ -129,6 +134,7 @@ extension RemoteFolder {
             if !page.hasMore { return (events, state) }
             guard state.cursor != cursor else { throw self.malformedResponse }
             cursor = state.cursor
+            try await afterPage()
         }
     }
 

@@ -46,7 +46,7 @@ extension RemoteFolder {
 
     /// Lists a folder, and returns the folders that moved while they were being listed.
     func list(
-        _ folder: UInt64, _ take: ([RemoteItem]) async -> Void
+        _ folder: UInt64, _ take: ([RemoteItem]) async throws(FileClientError) -> Void
     ) async throws(FileClientError) -> [UInt64] {
         var interrupted: [UInt64] = []
         let query = [("fields", RemoteItem.fields), ("limit", "\(self.pageItems)")]
@@ -55,7 +55,7 @@ extension RemoteFolder {
                 case let items = files.compactMap({ RemoteItem($0) }), items.count == files.count
             else { throw self.malformedResponse }
             interrupted += page.interrupted.compactMap { RemoteItem.number(in: $0) }
-            await take(items)
+            try await take(items)
             return true
         }
         return interrupted
