@@ -293,6 +293,20 @@ def test_the_url_of_a_new_link_is_in_view_on_a_small_screen(ada, trip):
     expect(ada.page.get_by_role("textbox", name="Link URL")).to_be_in_viewport(ratio=1)
 
 
+def test_public_caching_survives_an_edit_and_is_named_before_deleting(ada, user, trip):
+    user.send("POST", f"{trip}/links", {"label": "public", "public_cache_seconds": 120}, status=201)
+    ada.open_sharing("trip")
+    for choice, seconds in (None, 120), ("Off", None), ("1 hour", 3_600):
+        ada.press("Edit “public”")
+        if choice:
+            ada.page.get_by_label("Public caching").select_option(label=choice)
+        ada.press("Save")
+        expect(ada.button("Create link")).to_be_visible()
+        assert user.send("GET", f"{trip}/links")["links"][0]["public_cache_seconds"] == seconds
+    ada.press("Delete “public”")
+    expect(ada.text("cached copies may be available for 1 hour")).to_be_visible()
+
+
 def test_no_link_can_be_copied_while_its_settings_are_unsaved(ada, user, trip):
     ada.open_sharing("trip")
     ada.create_link("public")

@@ -22,6 +22,8 @@ const linkRoles = [
     {key: "uploader", title: "Can upload only (file request)"},
 ];
 
+const cacheTimes = new Map([[0, "Off"], [300, "5 minutes"], [3_600, "1 hour"], [86_400, "1 day"]]);
+
 export class LinksSection {
     element;
     #file;
@@ -91,9 +93,7 @@ export class LinksSection {
         const roles = link?.role === "editor" ? [...linkRoles, {key: "editor", title: "Can edit"}] : linkRoles;
         const title = field("Title", "title", {maxlength: 80, value: link?.title ?? "",
             hint: "Optional. Tells visitors what to send"});
-        const caching = field("Public caching (seconds)", "cacheSeconds", {type: "number", min: 1,
-            value: link?.public_cache_seconds ?? "",
-            hint: "Optional. Browsers and proxies may keep files this long, even if you delete the link"});
+        const caching = cachingField(link);
         const showFields = () => {
             downloads.hidden = roleSelect.value === "uploader";
             title.hidden = !downloads.hidden;
@@ -117,9 +117,9 @@ export class LinksSection {
         });
         form.classList.add("link-form");
         const showCaching = () => {
-            const {password, removePassword, downloadLimit, cacheSeconds} = form.elements;
+            const {password, removePassword, downloadLimit, public_cache_seconds: cacheTime} = form.elements;
             caching.hidden = roleSelect.value !== "viewer";
-            cacheSeconds.disabled = caching.hidden
+            cacheTime.disabled = caching.hidden
                 || Boolean(password.value || downloadLimit.value || removePassword?.checked === false);
         };
         for (const type of ["input", "change"]) form.addEventListener(type, showCaching);
@@ -132,6 +132,8 @@ export class LinksSection {
         if (!options.password && !values.removePassword) delete options.password;
         // If the date is unchanged, keep the exact expiry time.
         if (values.expiryDate === expiryDateOf(link)) delete options.lifetime_seconds;
+        // The server's maximum may have been lowered since.
+        if (options.public_cache_seconds === link.public_cache_seconds) delete options.public_cache_seconds;
         await updateLink(this.#file, link, options);
         await this.load();
         this.#close(link);
@@ -186,8 +188,10 @@ export class LinksSection {
     }
 
     async #delete(link, name) {
+        const copies = link.public_cache_seconds
+            ? `, but cached copies may be available for ${cacheTimeTitle(link.public_cache_seconds)}` : "";
         const choice = await showConfirmDialog(`Delete “${name}”?`,
-            element("p", {}, "The link will stop working. This can’t be undone."), [
+            element("p", {}, `The link will stop working${copies}. This can’t be undone.`), [
                 {text: "Cancel", outcome: null},
                 {text: "Delete link", outcome: "delete", kind: "primary danger"},
             ]);
@@ -217,6 +221,22 @@ function expiryField(link) {
     });
 }
 
+function cacheTimeTitle(seconds) {
+    return cacheTimes.get(seconds) ?? format.duration(seconds);
+}
+
+/** Also offers the link's current time, which the command line may have set. */
+function cachingField(link) {
+    const current = link?.public_cache_seconds ?? 0;
+    const times = [...new Set(cacheTimes.keys()).add(current)].map(key => ({key, title: cacheTimeTitle(key)}));
+    const caching = labelled("Public caching",
+        select(times, current, {name: "public_cache_seconds", "aria-describedby": "caching-hint"}));
+    caching.classList.add("caching");
+    caching.append(element("small", {id: "caching-hint"}, "Browsers and proxies may keep files this long, even if "
+        + "you delete the link. Not available with a password or download limit"));
+    return caching;
+}
+
 /** An existing password can be kept, replaced or removed. */
 function passwordField(link) {
     const password = field("Password", "password", {maxlength: 200,
@@ -234,12 +254,12 @@ function passwordField(link) {
 }
 
 /** Converts form values to the API's options, in which null clears a setting. */
-function optionsOf({label, title, role = "viewer", expiryDate, password, downloadLimit, cacheSeconds}) {
+function optionsOf({label, title, role = "viewer", expiryDate, password, downloadLimit, public_cache_seconds}) {
     return {
         label: label.trim() || null, title: role === "uploader" && title.trim() || null, role,
         password: password || null,
         max_downloads: role !== "uploader" && downloadLimit ? Number(downloadLimit) : null,
-        public_cache_seconds: Number(cacheSeconds) || null,
+        public_cache_seconds: Number(public_cache_seconds) || null,
         lifetime_seconds: expiryDate ? secondsUntilEndOf(expiryDate) : null,
     };
 }
