@@ -31,8 +31,8 @@ package struct RangeRequest: Equatable, Sendable {
     package let specifiers: [ByteRangeSpecifier]
 
     /// The maximum number of ranges. More indicate an attack or a broken client, and the header is
-    /// ignored (RFC 9110 §14.2).
-    package static let maxRanges = 16
+    /// ignored (RFC 9110 §14.2). Even a range of one byte costs a read.
+    package static let maxRanges = 64
 
     /// The bytes to send for content of a known size.
     package enum Resolution: Equatable, Sendable {

@@ -301,7 +301,7 @@ package final class APIExchange {
         let suffix: [UInt8]
         switch body {
         case .one(let range):
-            parts = [MultipartRanges.Part(prefix: [], range: range)]
+            parts = [MultipartRanges.Part(texts: [], range: range)]
             suffix = []
         case .several(let ranges):
             parts = ranges.parts

@@ -5,9 +5,12 @@ import Primitives
 /// the total length.
 package struct MultipartRanges: Equatable, Sendable {
     package struct Part: Equatable, Sendable {
-        /// The delimiter, part headers and blank line that precede the range.
-        package let prefix: [UInt8]
+        /// The pieces of `prefix`. They are joined late, so that all parts share a long type.
+        let texts: [String]
         package let range: Range<UInt64>
+
+        /// The delimiter, part headers and blank line that precede the range.
+        package var prefix: [UInt8] { Array(self.texts.joined().utf8) }
     }
 
     package let parts: [Part]
@@ -26,10 +29,11 @@ package struct MultipartRanges: Equatable, Sendable {
     ) {
         self.parts = ranges.enumerated().map { position, range in
             let lead = position == 0 ? "" : "\r\n"
-            let head =
-                "\(lead)--\(boundary)\r\nContent-Type: \(contentType)\r\n"
-                + "Content-Range: \(ContentRange.bytes(range, size: size))\r\n\r\n"
-            return Part(prefix: Array(head.utf8), range: range)
+            let texts = [
+                "\(lead)--\(boundary)\r\nContent-Type: ", contentType,
+                "\r\nContent-Range: \(ContentRange.bytes(range, size: size))\r\n\r\n",
+            ]
+            return Part(texts: texts, range: range)
         }
         self.suffix = Array("\r\n--\(boundary)--\r\n".utf8)
         self.contentType = "multipart/byteranges; boundary=\(boundary)"

@@ -75,6 +75,14 @@ import Testing
         #expect(try Self.plan(stale, size: 600, ranges: .several) == .whole)
     }
 
+    @Test func `twenty ranges are served instead of the whole file`() throws {
+        let starts = stride(from: UInt64(0), to: 2_000, by: 100)
+        let header = "bytes=" + starts.map { "\($0)-\($0)" }.joined(separator: ",")
+        let ranges: [Range<UInt64>] = starts.map { $0..<$0 + 1 }
+        let plan = try Self.plan([("Range", header)], size: 2_000, ranges: .several)
+        #expect(plan == .several(ranges))
+    }
+
     @Test func `a part is served like a range, after the conditions are checked`() throws {
         #expect(try Self.plan([], part: 5..<9) == .partial(5..<9))
         #expect(try Self.plan([("If-None-Match", "\"abc\"")], part: 5..<9) == .notModified)
