@@ -356,11 +356,7 @@ package final class DriveAccess: Sendable {
         let drives = self.withoutRequest
         let live = LiveSubject(subject, drives)
         self.objects.metadata.authorization?.require(requirement) { deadline in
-            do {
-                return try await check(drives, try await live.current(deadline: deadline), deadline)
-            } catch is DriveRefusal {
-                return false
-            }
+            try await check(drives, try await live.current(deadline: deadline), deadline)
         }
     }
 

@@ -1,3 +1,4 @@
+import Catalog
 import Compression
 import Cryptography
 import HTTPSyntax
@@ -232,17 +233,17 @@ package final class APIExchange {
     private func mayRespond(_ status: Status) async -> Bool {
         let revealsNothing =
             status == .unauthorized || status == .forbidden || status.isTransient
+            || status == self.replacement?.status
         // A read may also have written, for example to count a download.
-        if revealsNothing
-            || (self.authorization.hasWritten && !Self.reads.contains(self.head.method))
-        {
-            return true
-        }
+        let isRead = Self.reads.contains(self.head.method)
+        if revealsNothing || (self.authorization.hasWritten && !isRead) { return true }
         do {
             try await self.authorization.confirm(by: self.loop.now + Self.confirmationTimeout)
             return true
         } catch {
-            self.replacement = Refusal(of: error)
+            // A read gets what a new one would: 404 if its file is gone.
+            let isGone = isRead && self.authorization.refusal == .noSuchItem
+            self.replacement = isGone ? Refusal(of: DriveRefusal.noSuchItem) : Refusal(of: error)
             return false
         }
     }

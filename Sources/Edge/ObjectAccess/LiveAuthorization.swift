@@ -1,3 +1,4 @@
+import Catalog
 import ClusterClient
 import IORuntime
 import Primitives
@@ -10,6 +11,7 @@ import Synchronization
 /// first call `confirm`. A request that finishes within `period` runs no check a second time.
 package final class LiveAuthorization: Sendable {
     /// Returns whether access is still granted. Throws if that is unknown at the deadline.
+    /// Throwing a `DriveRefusal` denies access, with that reason.
     ///
     /// A check must not capture anything that holds the authorization, or neither is ever freed.
     package typealias Check = @Sendable (_ deadline: Instant) async throws -> Bool
@@ -35,6 +37,7 @@ package final class LiveAuthorization: Sendable {
         var nextConfirmation: Instant
         var lastReceived: Instant
         var isRevoked = false
+        var refusal: DriveRefusal?
         var hasWritten = false
 
         var checks: [Check?] { [self.credential, self.readPermission, self.writePermission] }
@@ -155,6 +158,9 @@ package final class LiveAuthorization: Sendable {
             // A tenant's own backlog must not delay its revocation.
             do {
                 isGranted = try await TenantContext.system.run { try await check(deadline) }
+            } catch let refusal as DriveRefusal {
+                self.state.withLock { $0.refusal = refusal }
+                isGranted = false
             } catch { failure = error }
         }
         guard isGranted else {
@@ -168,6 +174,9 @@ package final class LiveAuthorization: Sendable {
     package func revoke() { self.state.withLock { $0.isRevoked = true } }
 
     var isRevoked: Bool { self.state.withLock { $0.isRevoked } }
+
+    /// Why access has ended, if a drive refused a check.
+    package var refusal: DriveRefusal? { self.state.withLock { $0.refusal } }
 
     // MARK: Clients that disconnect
 

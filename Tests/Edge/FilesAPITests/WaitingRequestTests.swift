@@ -147,6 +147,23 @@ import Testing
         }
     }
 
+    @Test func `a slow download of a file that is purged meanwhile gets 404`() throws {
+        try Self.run { ada, _ in
+            let (testbed, edge) = (ada.testbed, ada.testbed[1])
+            let id = try #require(try await ada.at(1).put("ada/a", "first")["id"]?.text)
+            // The lookup finds the file, but its answer is so late that access is confirmed.
+            for other in testbed.others(than: edge) {
+                testbed.simulator.network.clog(from: other, to: edge, for: .milliseconds(600))
+            }
+            let read = try await OpenRequest(ada.at(1), "GET /v1/content/\(id)")
+            try await ada.wait(.milliseconds(100))
+            try await ada.call("DELETE", "/v1/files/\(id)")
+            try await ada.call("DELETE", "/v1/trash/\(id)")
+
+            #expect(try await read.read().status == 404)
+        }
+    }
+
     // MARK: Clients that disconnect
 
     private static func put(

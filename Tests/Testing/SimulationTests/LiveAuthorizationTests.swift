@@ -1,3 +1,4 @@
+import Catalog
 import IORuntime
 import ObjectAccess
 import Primitives
@@ -53,6 +54,15 @@ import Testing
                 try await loop.sleep(for: LiveAuthorization.period)
                 await #expect(throws: AccessError.forbidden) { try await authorization.validate() }
             }
+        }
+    }
+
+    @Test func `a drive's refusal ends access, and is kept as the reason`() {
+        self.run { authorization, _, loop in
+            authorization.require(.readPermission) { _ in throw DriveRefusal.noSuchItem }
+            try await loop.sleep(for: LiveAuthorization.period)
+            await #expect(throws: AccessError.forbidden) { try await authorization.validate() }
+            #expect(authorization.refusal == .noSuchItem)
         }
     }
 
