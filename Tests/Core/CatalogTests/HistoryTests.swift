@@ -175,13 +175,14 @@ extension DriveWorld {
         #expect(try world.group.manifestCount(of: world.drive) == 10)
     }
 
-    @Test(arguments: ["version", "share", "link", "age"])
+    @Test(arguments: ["version", "share", "link", "age", "unknown age"])
     func `a source with its own history, share or link goes to the trash`(what: String) throws {
         let world = try DriveWorld()
         try world.save("doc", 1)
         try world.save("new", 2)
         switch what {
         case "version": try world.save("new", 2)
+        case "unknown age": world.group.jump(.seconds(-3_600))
         case "share":
             try world.change(
                 SetGrant(.viewer, to: user("bob"), on: path("new"), in: world.drive, by: ada))

@@ -187,7 +187,8 @@ struct HistoryAllowance {
 }
 
 extension StoredFile {
-    /// Returns whether this content has been current for less than a day at `time`.
+    /// Returns whether this content has been current for less than a day at `time`. Content with a
+    /// later date may have any age, since the clock went back, so it is protected like old content.
     func isShortLived(at time: Timestamp) -> Bool {
         .zero..<HistoryAllowance.shortLifetime ~= time - self.head.modified
     }

@@ -29,6 +29,8 @@ final class FilesWorkload: SimulatedWorkload, @unchecked Sendable {
     private var transfers: [FolderTransfer] = []
     /// The earliest and the latest time that a node's clock has shown.
     private var clockRange: ClosedRange<Timestamp>?
+    /// Whether a clock has been over a second behind a time that some clock had already shown.
+    private var timeMayGoBack = false
     private(set) var checkedOperations = 0
 
     init(_ cluster: SimulatedCluster, span: Duration, random: SeededGenerator) {
@@ -113,6 +115,7 @@ final class FilesWorkload: SimulatedWorkload, @unchecked Sendable {
     private func readClocks() {
         for time in self.clients.clocks {
             let range = self.clockRange ?? time...time
+            if range.upperBound - time > .seconds(1) { self.timeMayGoBack = true }
             self.clockRange = min(range.lowerBound, time)...max(range.upperBound, time)
         }
     }
@@ -141,7 +144,7 @@ final class FilesWorkload: SimulatedWorkload, @unchecked Sendable {
         let spread = self.clockRange.map { $0.upperBound - $0.lowerBound } ?? .zero
         let locksMayExpire = spread >= .seconds(FolderUser.lockSeconds)
         self.checkedOperations = self.folders.reduce(self.transfers.count) {
-            $0 + $1.check(locksMayExpire: locksMayExpire)
+            $0 + $1.check(locksMayExpire: locksMayExpire, timeMayGoBack: self.timeMayGoBack)
         }
     }
 }

@@ -27,6 +27,9 @@ struct FolderHistory {
 
     let rootID: String
     var operations: [Operation] = []
+    /// Whether log time may have gone back. A file may then be dated in the future, and such a file
+    /// isn't dropped as temporary when it replaces another.
+    var timeMayGoBack = false
 
     /// Returns whether another change may have come between an operation's precondition and it.
     func mayHaveRaced(_ number: Int) -> Bool {
@@ -64,6 +67,11 @@ struct FolderHistory {
                     break
                 }
                 successors.append(next)
+                if self.timeMayGoBack, case .move(_, _, replaces: true) = all[number].action,
+                    let kept = self.advance(number, in: state, keepsSource: true)
+                {
+                    successors.append(kept)
+                }
             }
             stack += successors.reversed()
         }
@@ -74,11 +82,11 @@ struct FolderHistory {
     }
 
     /// Takes an operation's next step. Returns `nil` if that contradicts its outcome.
-    private func advance(_ number: Int, in state: State) -> State? {
+    private func advance(_ number: Int, in state: State, keepsSource: Bool = false) -> State? {
         var next = state
         let operation = self.operations[number]
         let action = next.continuations.removeValue(forKey: number) ?? operation.action
-        let step = next.model.perform(action, as: number)
+        let step = next.model.perform(action, as: number, keepsSource: keepsSource)
         if case .continues(let rest) = step {
             next.continuations[number] = rest
             return next

@@ -50,7 +50,11 @@ struct FolderModel: Hashable {
     }
 
     /// Performs the next step of the operation with this number. A refusal changes nothing.
-    mutating func perform(_ action: FileAction, as number: Int, token: Int? = nil) -> Step {
+    ///
+    /// - Parameter keepsSource: Whether a file that replaces another always goes to the trash.
+    mutating func perform(
+        _ action: FileAction, as number: Int, token: Int? = nil, keepsSource: Bool = false
+    ) -> Step {
         switch action {
         case .createFolder(let place): return self.store(nil, place, .absent, number, token)
         case .write(let place, let content, let condition):
@@ -64,7 +68,8 @@ struct FolderModel: Hashable {
             return step
         case .move(let source, let target, let replaces):
             guard let item = self.present(source) else { return .refused([.missing]) }
-            return self.move(item, to: self.find(target), replaces: replaces, token)
+            return self.move(
+                item, to: self.find(target), replaces: replaces, token, keepsSource: keepsSource)
         case .copy(let source, let target, let replaces):
             guard let item = self.present(source) else { return .refused([.missing]) }
             let content = self.items[item]?.content
@@ -119,8 +124,9 @@ struct FolderModel: Hashable {
         self.items[item]?.content = content
     }
 
-    private mutating func move(_ item: Int, to found: Found, replaces: Bool, _ token: Int?) -> Step
-    {
+    private mutating func move(
+        _ item: Int, to found: Found, replaces: Bool, _ token: Int?, keepsSource: Bool = false
+    ) -> Step {
         var reasons = self.obstacles(at: found, token)
         if self.isPresent(item), !self.mayRemove(item, token) { reasons.append(.locked) }
         let replaced = found.item == item ? nil : found.item
@@ -138,7 +144,7 @@ struct FolderModel: Hashable {
         // An editor's save: the target keeps its ID, and a source without history is dropped.
         self.replaceContent(of: replaced, with: source.content)
         self.items[item]?.isDeleted = true
-        if source.versions.count <= 4, source.versions.allSatisfy({ $0 == .empty }) {
+        if !keepsSource, source.versions.count <= 4, source.versions.allSatisfy({ $0 == .empty }) {
             self.items[item] = nil
         }
         return .changed(item: replaced)

@@ -111,8 +111,9 @@ final class SharedFolder: @unchecked Sendable {
     /// Checks the history, and returns the number of operations with a known result.
     ///
     /// - Parameter locksMayExpire: Whether a clock has been far enough ahead to end a lock.
-    func check(locksMayExpire: Bool) -> Int {
+    func check(locksMayExpire: Bool, timeMayGoBack: Bool) -> Int {
         var history = self.history
+        history.timeMayGoBack = timeMayGoBack
         for (number, operation) in history.operations.enumerated() where locksMayExpire {
             guard operation.action.createsLock else { continue }
             history.operations.append(.init(action: .expire(lock: number), call: operation.call))
