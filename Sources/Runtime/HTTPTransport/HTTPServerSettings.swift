@@ -44,7 +44,7 @@ package struct HTTPServerSettings: Sendable {
     /// How much of an unread request body is discarded to keep the connection alive.
     package var discardLimitBytes = 262_144
     /// How much input a lingering close discards, so that a reset does not destroy the last
-    /// response.
+    /// response. For a trusted proxy, only the timeout applies.
     package var lingerLimitBytes = 1_048_576
     package var lingerTimeout: Duration = .seconds(2)
 

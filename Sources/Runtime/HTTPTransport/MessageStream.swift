@@ -214,7 +214,7 @@ final class MessageStream {
             self.stream.finishWriting()
             self.received.consume(self.received.count)
             var dropped = 0
-            while dropped < limitBytes {
+            while dropped < limitBytes, self.loop.now < deadline {
                 guard let count = try self.fillNow() else {
                     try await self.stream.readable(by: deadline)
                     continue
@@ -222,6 +222,7 @@ final class MessageStream {
                 if count == 0 { break }
                 self.received.consume(count)
                 dropped += count
+                if self.mustYield { try await self.yield() }
             }
         } catch {
             // The peer is gone or unresponsive, so just close.

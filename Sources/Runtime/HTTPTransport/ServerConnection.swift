@@ -297,8 +297,11 @@ final class ServerConnection {
     }
 
     private func linger() async {
+        // nginx reads the response only once its writes block, and answers 502 if one fails first.
+        let isProxy = self.settings.trustedProxies.contains(self.messages.stream.remoteAddress.host)
         await self.messages.linger(
-            limitBytes: self.settings.lingerLimitBytes, timeout: self.settings.lingerTimeout)
+            limitBytes: isProxy ? .max : self.settings.lingerLimitBytes,
+            timeout: self.settings.lingerTimeout)
     }
 }
 

@@ -86,6 +86,24 @@ import Testing
         }
     }
 
+    @Test func `a proxy can send a refused body before it reads the response`() throws {
+        var settings = HTTPServerSettings()
+        settings.lingerLimitBytes = 1
+        settings.trustedProxies.networks = [try #require(IPNetwork("10.0.0.1"))]
+        let environment = MemoryEnvironment()
+        environment.capacity = 65_536
+        environment.clientHost = "10.0.0.1"
+        try environment.memoryLoop.run { [settings] in
+            let server = HTTPServer(environment, settings: settings, responder: echo)
+            let address = try await server.start(on: anywhere)
+            let proxy = ScriptedClient(stream: try environment.connectNow(to: address))
+            try await proxy.send("PUT /none HTTP/1.1\r\nHost: a\r\nContent-Length: 500000\r\n\r\n")
+            try await proxy.send(String(repeating: "z", count: 500_000))
+            #expect(try await proxy.readToEnd().hasPrefix("HTTP/1.1 404 "))
+            await server.drain(by: environment.now + .seconds(3))
+        }
+    }
+
     @Test func `a user's streams give way, and leave others a receive window`() throws {
         var settings = HTTPServerSettings()
         settings.connectionLimit = 5
