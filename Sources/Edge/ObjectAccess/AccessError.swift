@@ -30,7 +30,7 @@ package enum AccessError: Error, Equatable, Sendable {
     case diskFull(String)
     /// The write would exceed the owner's quota. Nothing was committed.
     case quotaExceeded
-    /// Like `quotaExceeded`, but for metadata. The text tells the user which limit was reached.
+    /// Like `quotaExceeded`, but for a limit derived from the quota. The text tells the user which.
     case itemQuotaExceeded(String)
     /// No copy of a chunk is readable at the moment. The data may still exist.
     case unreadable(String)

@@ -145,7 +145,7 @@ import Testing
         }
     }
 
-    @Test func `a sender who has discarded too much gets 429, and nobody else`() throws {
+    @Test func `a sender who has discarded too much is told so, and nobody else`() throws {
         try APIClient.run { ada, ben in
             try await ada.call("PATCH", "/v1/users/ada", ["quota_bytes": .integer(1 << 20)])
             try await ada.grant("editor", on: "ada:1", to: "ben")
@@ -157,8 +157,9 @@ import Testing
                     }
                 }
             }
-            let refused = try await ben.expect(429, "PUT content/ada/a", body: bytes(70_000))
-            #expect(refused.headers.text("retry-after") != nil)
+            let refused = try await ben.expect(507, "PUT content/ada/a", body: bytes(70_000))
+            #expect(refused.headers.text("retry-after") == nil)
+            #expect(refused.text.contains("uploads were canceled or have failed"))
             try await ben.expect(201, "PUT content/ben/a", body: bytes(70_000))
             try await ada.at(ben.edge).expect(201, "PUT content/ada/a", body: bytes(70_000))
         }

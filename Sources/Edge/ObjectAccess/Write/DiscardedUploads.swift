@@ -97,6 +97,9 @@ extension BodyWriter {
         if isLarge, size > quota { throw AccessError.quotaExceeded }
         guard isWasteful, bytes / 2 > quota else { return }
         context.meter?.record(.refused, of: .discardedUploads, by: context.tenant)
-        throw OverloadError(.discardedUploads)
+        // Not overload, which clients would retry for hours.
+        throw AccessError.itemQuotaExceeded(
+            "Too many of your uploads were canceled or have failed for this quota. Try again "
+                + "tomorrow, or ask an administrator for more space")
     }
 }
