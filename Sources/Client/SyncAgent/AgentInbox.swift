@@ -30,6 +30,9 @@ struct Arrivals: Sendable {
 
     /// Moves what a round can handle without the feed to `other`.
     mutating func moveIndependent(to other: inout Arrivals) {
+        // A confirmation that waited would also cover what later rounds find.
+        other.requests.uploads += exchange(&self.requests.uploads, with: [])
+        other.requests.decision = self.requests.decision.take() ?? other.requests.decision
         other.events += exchange(&self.events, with: [])
         other.freedLanes += exchange(&self.freedLanes, with: [])
         other.results += self.results.filter { !$0.needsPull }
