@@ -2144,6 +2144,7 @@ paths:
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 10000, default: 1000}}
         - {$ref: "#/components/parameters/fields"}
         - {$ref: "#/components/parameters/restore_generation"}
+        - {$ref: "#/components/parameters/snapshot"}
         - name: digest
           in: query
           schema: {type: boolean, default: false}
@@ -2170,6 +2171,7 @@ paths:
                     items: {type: string}
                     description: The IDs of folders that were moved or deleted before all their contents were listed
                   next_cursor: {type: string, nullable: true}
+                  snapshot: {type: string, description: "The snapshot that was read, if one was requested"}
         default: {$ref: "#/components/responses/Problem"}
   /v1/mounts:
     get:
@@ -2238,6 +2240,7 @@ paths:
           description: Also report the folders above a change, with their new totals and `change`
         - {$ref: "#/components/parameters/fields"}
         - {$ref: "#/components/parameters/restore_generation"}
+        - {$ref: "#/components/parameters/snapshot"}
       responses:
         "200":
           description: The changes, and the next cursor
@@ -2253,6 +2256,7 @@ paths:
                   reset: {type: boolean}
                   role: {type: string, enum: [viewer, editor, manager], description: The session's role on the folder}
                   has_more: {type: boolean}
+                  snapshot: {type: string, description: "The snapshot that was read, if one was requested"}
                   cursor: {type: string}
                   changes:
                     type: array
@@ -2310,6 +2314,14 @@ components:
   parameters:
     id: {name: id, in: path, required: true, schema: {type: string}, example: "ada:2"}
     cursor: {name: cursor, in: query, schema: {type: string}, description: "The next_cursor of the previous page. A page may be short or empty: only a null next_cursor ends a listing"}
+    snapshot:
+      name: snapshot
+      in: query
+      schema: {type: string}
+      description: >
+        Reads several pages of `/v1/tree` and `/v1/changes` from one state of the drive, so that writers can't prolong
+        them. Pass 0 at first, and then always the `snapshot` of the latest response. It changes when the server has moved
+        on to a newer state: after 10 minutes, after a minute without a request, or earlier
     restore_generation:
       name: restore_generation
       in: query

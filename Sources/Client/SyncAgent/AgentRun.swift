@@ -107,23 +107,17 @@ final class AgentRun {
         var feed = self.feed
         defer { self.feed = feed }
         var failure: SyncError?
-        while true {
-            do throws(SyncError) {
-                return try await feed.pull(after: results) { () async throws(FileClientError) in
-                    guard environment.now >= deadline else { return }
-                    do throws(SyncError) {
-                        try await self.advanceWithoutFeed(&arrivals, &group)
-                    } catch {
-                        failure = error
-                        throw .cancelled
-                    }
+        do throws(SyncError) {
+            return try await feed.pull(after: results) { () async throws(FileClientError) in
+                guard environment.now >= deadline else { return }
+                do throws(SyncError) {
+                    try await self.advanceWithoutFeed(&arrivals, &group)
+                } catch {
+                    failure = error
+                    throw .cancelled
                 }
-            } catch {
-                guard case .remote(.changedWhileRead) = error, self.nextRound != nil,
-                    self.remoteWatcher != nil
-                else { throw failure ?? error }
             }
-        }
+        } catch { throw failure ?? error }
     }
 
     private func advanceWithoutFeed(

@@ -14,7 +14,7 @@ struct Pull: Sendable {
 
 /// Follows the changes of the remote folder.
 struct RemoteFeed {
-    let folder: RemoteFolder
+    private(set) var folder: RemoteFolder
     /// The folder's change number at the end of the last pass.
     private(set) var change: ChangeNumber = .zero
     private var cursor: String
@@ -67,6 +67,9 @@ struct RemoteFeed {
                 guard error.isMissing else { throw .remote(error) }
             }
         }
+        let folder = self.folder
+        self.folder.snapshot = PassSnapshot()
+        defer { self.folder = folder }
         var update = RemoteUpdate()
         let written = results.compactMap(\.newestChange)
         var pass =
@@ -99,7 +102,7 @@ struct RemoteFeed {
                 }
             }
             (self.cursor, self.change) = (state.cursor, state.change)
-            return Pull(folder: self.folder, update: update, state: state, user: self.user)
+            return Pull(folder: folder, update: update, state: state, user: self.user)
         case .expired: throw .remote(.malformedResponse(subject: self.remotePath))
         case .restored:
             try await self.engine.run { (engine) throws(SyncError) in

@@ -220,6 +220,7 @@ package actor MetaNode {
         for group in self.groupOrder { self.groups[group]?.giveUpAll() }
         self.logQueue.end()
         self.snapshotSender.views.closeAll()
+        self.services.queries.snapshots.close()
     }
 
     /// Stops the role and ends the process.

@@ -41,6 +41,7 @@ import Primitives
     @Omittable package var digest: String?
     package let interrupted: [String]
     package let nextCursor: String?
+    @Omittable package var snapshot: String?
 }
 
 /// A page of the change feed.
@@ -53,6 +54,7 @@ import Primitives
     package let folder: FileDocument
     package let restoreGeneration: String
     package let time: String
+    @Omittable package var snapshot: String?
 
     @Memberwise package struct Entry: APIDocument {
         package let kind: String

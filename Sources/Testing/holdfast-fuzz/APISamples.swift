@@ -59,9 +59,9 @@ enum APISamples {
         children=next_cursor GET /v1/files/$dir/children?limit=1
         GET /v1/files/$dir/children?limit=1&cursor=$children
         tree=next_cursor GET /v1/tree/$dir?limit=1
-        GET /v1/tree/$dir?limit=1&cursor=$tree
+        GET /v1/tree/$dir?limit=1&cursor=$tree&snapshot=0
         since=cursor GET /v1/changes?folder=$dir&limit=1
-        GET /v1/changes?folder=$dir&since=$since&wait=0&limit=5&ancestors=true
+        GET /v1/changes?folder=$dir&since=$since&wait=0&limit=5&ancestors=true&snapshot=0
         trash=next_cursor GET /v1/trash?drive=ada&limit=1
         GET /v1/trash?drive=ada&cursor=$trash
         audit=next_cursor GET /v1/audit?drive=ada&limit=1

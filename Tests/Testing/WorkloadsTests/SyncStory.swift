@@ -11,7 +11,7 @@ import Telemetry
 import Testing
 import Workloads
 
-/// A laptop that syncs a drive in single passes, while a test changes the drive through the API.
+/// A laptop that syncs a drive while a test changes the drive through the API.
 ///
 /// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
 final class SyncStory: @unchecked Sendable {
@@ -24,7 +24,7 @@ final class SyncStory: @unchecked Sendable {
         defer { simulator.discard() }
         var settings = SimulatedClusterSettings()
         settings.nodeCount = 1
-        settings.buckets = [try #require(BucketName("ada"))]
+        settings.buckets = try ["ada", "ben"].map { try #require(BucketName($0)) }
         let cluster = try SimulatedCluster(simulator, settings)
         cluster.start()
         simulator.spawn("story", on: cluster.clientMachine.environment.simulatedLoops[0]) {
@@ -43,6 +43,7 @@ final class SyncStory: @unchecked Sendable {
         for path in ["synced", "synced/.holdfast"] { try root.createFolder(Array(path.utf8)) }
     }
 
+    var simulator: Simulator { self.ada.cluster.simulator }
     var tree: SimulatedFolderTree { get throws { try self.laptop.openFolder("/synced") } }
     var trash: LocalTrash { get throws { try LocalTrash(self.tree, self.laptop.environment) } }
 
@@ -58,21 +59,59 @@ final class SyncStory: @unchecked Sendable {
     /// Makes a pass in a new agent. Returns its problems as `PATH: CODE`, or `nil` if it failed.
     @discardableResult
     func sync(confirms: Bool = false, uploads path: String? = nil) async -> [String]? {
-        let edge = EdgeAddress(SimulatedClient.edge(of: self.ada.cluster.machines[0]))
-        let login = FileClientOptions(edges: [edge], .session(Redacted(self.ada.token)))
         let status = await self.ada.cluster.run(on: self.laptop, timeout: .seconds(20)) {
-            let process = self.laptop.environment
-            let client = FileClient(process, loop: process.loops[0], options: login)
+            let (agent, client) = self.makeAgent()
             defer { client.close() }
-            let agent = SyncAgent(
-                process, loop: process.loops[0], client: client,
-                stores: SimulatedStoreFactory(self.laptop), options: self.options)
             if confirms { agent.confirm() }
             if let path { agent.confirmUpload(path) }
             return await agent.runOnce()
         }
         guard let status, [.upToDate, .incomplete].contains(status.state) else { return nil }
         return status.problems.map { "\($0.path): \($0.code)" }
+    }
+
+    /// Starts an agent that runs until the story ends.
+    func startAgent() -> SyncAgent {
+        let (agent, _) = self.makeAgent()
+        self.laptop.environment.loops[0].spawn { await agent.run() }
+        return agent
+    }
+
+    private func makeAgent() -> (SyncAgent, FileClient) {
+        let edge = EdgeAddress(SimulatedClient.edge(of: self.ada.cluster.machines[0]))
+        let login = FileClientOptions(edges: [edge], .session(Redacted(self.ada.token)))
+        let process = self.laptop.environment
+        let client = FileClient(process, loop: process.loops[0], options: login)
+        let agent = SyncAgent(
+            process, loop: process.loops[0], client: client,
+            stores: SimulatedStoreFactory(self.laptop), options: self.options)
+        return (agent, client)
+    }
+
+    func pause(_ span: Duration) async throws {
+        try await self.ada.cluster.clientMachine.environment.loops[0].sleep(for: span)
+    }
+
+    func wait(
+        at location: SourceLocation = #_sourceLocation, until isDone: () async throws -> Bool
+    ) async throws {
+        let end = self.simulator.now + .seconds(30)
+        while try await !isDone() {
+            try #require(self.simulator.now < end, sourceLocation: location)
+            try await self.pause(.milliseconds(100))
+        }
+    }
+
+    func addEditor(of path: String) async throws -> APIClient {
+        let ben = try await APIClient.create("ben", in: self.ada.cluster)
+        let grant = #"{"username": "ben", "role": "editor"}"#
+        try await self.send("POST", self.file(path) + "/grants", grant)
+        return ben
+    }
+
+    func remoteText(_ path: String) async -> String? {
+        let edge = self.ada.cluster.machines[0]
+        return await self.ada.send("GET", "/v1/content/ada/\(path)", through: edge)?.text
     }
 
     func put(_ path: String, _ text: String) async throws {
@@ -90,10 +129,11 @@ final class SyncStory: @unchecked Sendable {
     }
 
     @discardableResult
-    func send(_ method: String, _ path: String, _ body: String = "") async throws
+    func send(_ method: String, _ path: String, _ body: String = "", as user: APIClient? = nil)
+        async throws
         -> APIResponse
     {
-        let sent = await self.ada.send(
+        let sent = await (user ?? self.ada).send(
             method, "/v1/\(path)", headers: [("Content-Type", "application/json")],
             body: Array(body.utf8), through: self.ada.cluster.machines[0])
         let response = try #require(sent)

@@ -36,6 +36,8 @@ extension RemoteFolder {
     private static let maxFeedItems = 1_000
     /// How often `changes` lists new folders and reads the feed again before it gives up.
     private static let maxRounds = 16
+    /// With more new folders than this for each page of the whole tree, that is listed instead.
+    private static let listingsPerPage = 8
     /// The API's limit for `seen`.
     package static let maxSeen = 64
 
@@ -52,7 +54,7 @@ extension RemoteFolder {
     ///     the others are included.
     ///   - afterPage: Lets the caller do other work, since other users can prolong the call.
     /// - Throws: `.refused` with 404 if the folder is in the trash or no longer accessible, and
-    ///   `.changedWhileRead` if folders keep being moved in.
+    ///   `.changedWhileRead` if folders keep being moved in, and no `snapshot` lasts.
     package func changes(
         since cursor: String, seen: [ChangeNumber] = [], isKnown: (UInt64) async -> Bool,
         afterPage: () async throws(FileClientError) -> Void = {}
@@ -66,13 +68,16 @@ extension RemoteFolder {
                 // A later cursor would miss what happened to a folder while it was outside.
                 let pass = try await self.pass(since: start.position, seen, afterPage)
                 guard let (reported, state) = pass else { return .expired }
-                let missing = await listed.foldersToList(in: reported, below: self.number, isKnown)
+                var missing = await listed.foldersToList(in: reported, below: self.number, isKnown)
                 guard !missing.isEmpty else {
                     let all = listed.items.merging(reported)
                     return .changes(all.events(below: self.number), state)
                 }
                 seen.append(state.change)
-                for folder in missing where !listed.isComplete(folder) {
+                let pages =
+                    Int(clamping: state.totals.files &+ state.totals.folders) / self.pageItems
+                if (missing.count - 1) / Self.listingsPerPage > pages { missing = [self.number] }
+                for folder in missing where folder == self.number || !listed.isComplete(folder) {
                     seen += try await self.list(folder, into: &listed, afterPage)
                         .filter { $0 > state.change }
                 }
@@ -143,7 +148,9 @@ extension RemoteFolder {
         _ query: [(String, String)] = []
     ) async throws(FileClientError) -> (page: ChangesDocument, state: FolderState) {
         let id = self.id(self.number)
-        let page: ChangesDocument = try await self.get(["changes"], [("folder", id)] + query)
+        let page: ChangesDocument = try await self.get(
+            ["changes"], [("folder", id)] + query + (self.snapshot?.query ?? []))
+        self.snapshot?.received(page.snapshot)
         guard let change = page.folder.change, let totals = FolderTotals(page.folder),
             let time = FileDocument.time(page.time)
         else { throw self.malformedResponse }

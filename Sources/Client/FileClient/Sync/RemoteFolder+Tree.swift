@@ -70,7 +70,8 @@ extension RemoteFolder {
         while true {
             let position = cursor.map { [("cursor", $0)] } ?? []
             let page: TreeDocument = try await self.get(
-                ["tree", self.id(folder)], query + position)
+                ["tree", self.id(folder)], query + position + (self.snapshot?.query ?? []))
+            self.snapshot?.received(page.snapshot)
             // Only an explicit null ends a listing, since the caller deletes what is missing.
             guard try await take(page), let next = page.nextCursor else { return }
             guard next != cursor else { throw self.malformedResponse }

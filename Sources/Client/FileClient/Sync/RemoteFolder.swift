@@ -18,6 +18,8 @@ package struct RemoteFolder: Sendable {
     package let restoreGeneration: String
     /// The maximum number of items to request per page.
     package var pageItems = 5_000
+    /// If set, listings and changes are only as fresh as the first request that used it.
+    package var snapshot: PassSnapshot?
 
     package init(client: FileClient, drive: String, number: UInt64, restoreGeneration: String) {
         self.client = client

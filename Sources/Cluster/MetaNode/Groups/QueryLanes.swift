@@ -20,6 +20,7 @@ final class QueryLanes: Sendable {
     /// The time after its arrival at which a query is aborted.
     private static let timeout: Duration = .milliseconds(900)
 
+    let snapshots = ReaderSnapshots()
     private let lookups = FairBudget(capacity: 8, reserve: 8)
     private let scans = FairBudget(capacity: 3, reserve: 2)
     private let searches = FairBudget(capacity: 1)
@@ -54,7 +55,7 @@ final class QueryLanes: Sendable {
             return now - start > Self.pageTime ? .finish : .proceed
         }
         let (result, rows) = await withTaskCancellationHandler {
-            await environment.blocking(lane) { self.run(query, state, advise) }
+            await environment.blocking(lane) { self.run(query, state, on: meta, advise) }
         } onCancel: {
             cancellation.isRequested.store(true, ordering: .relaxed)
         }
@@ -67,10 +68,17 @@ final class QueryLanes: Sendable {
 
     /// Blocking. Searches have a single thread, so no index is newer than the snapshot.
     private func run(
-        _ query: AnyQuery, _ state: GroupState,
+        _ query: AnyQuery, _ state: GroupState, on meta: MetaNode,
         _ advise: @escaping @Sendable (Int) -> MeteredReader.Advice
     ) -> (Result<CatalogAnswer, StoreError>, rows: Int) {
-        let meter = MeteredReader(over: state.store.snapshot(), advise: advise)
+        var (query, kept) = (query, (any OrderedSnapshot)?.none)
+        if var paged = query.query as? any SnapshotQuery, paged.snapshot != nil {
+            do { kept = try self.snapshots.rows(for: &paged, of: state, on: meta) } catch {
+                return (.failure(error), 0)
+            }
+            query = AnyQuery(paged)
+        }
+        let meter = MeteredReader(over: kept ?? state.store.snapshot(), advise: advise)
         let view = CatalogView(metering: meter)
         let result = Result { () throws(StoreError) -> CatalogAnswer in
             guard let search = query.query as? SearchQuery else { return try view.answer(query) }

@@ -11,7 +11,7 @@ import Wire
 /// Each entry reflects the state at the time its page is read. A pass ends only once it has caught
 /// up with the changes made between its pages, so the client ends up with the tree as of the last
 /// page.
-@Wire package struct ItemChangesQuery: Query {
+@Wire package struct ItemChangesQuery: SnapshotQuery {
     package static let rules = QueryRules(tag: 68, mayAnswerFromMemory: false)
 
     @Label("below") package let folder: ItemPath
@@ -20,12 +20,13 @@ import Wire
     /// the result is `.noSuchBucket`.
     @Limit(Self.maxSeen) package private(set) var seen: [VersionID] = []
     @Label("in") package let drive: BucketName
-    @Label("for") @Convertible package let subject: Subject
+    @Label("for") @Convertible package var subject: Subject
     /// The previous page's `next`, or empty for the first page.
     @Limit(CatalogLimits.itemDepth) package private(set) var start: [ChangePosition] = []
     @Limit(CatalogLimits.listPage) package private(set) var limit: Int = CatalogLimits.listPage
     /// Whether to also report folders that have only a changed descendant.
     package private(set) var includesAncestors = false
+    package var snapshot: UInt64?
     package static let maxSeen = 66
 
     package var slot: Slot? { self.drive.slot }
@@ -52,7 +53,7 @@ import Wire
         let hasHistory = self.since >= min(first, folder.change)
         var changes = ItemChanges(
             folder: LocatedItem(folder, in: found.folders, for: access),
-            driveCreated: bucket.created, isComplete: hasHistory)
+            driveCreated: bucket.created, isComplete: hasHistory, snapshot: self.snapshot)
         guard changes.isComplete else { return .found(changes) }
         let steps = try drive.validDepth(self.start.lazy.map(\.folder), from: folder.number)
         var walk = ChangeWalk(
@@ -80,6 +81,8 @@ import Wire
     /// Whether all changes after `since` are available. If not, the client must list the whole tree
     /// again.
     package let isComplete: Bool
+    /// See `SnapshotQuery.snapshot`.
+    package let snapshot: UInt64?
     fileprivate var page = Page<Entry, WalkCursor<ChangePosition>>()
 
     package var entries: [Entry] { self.page.items }

@@ -4,15 +4,16 @@ import Wire
 
 /// Returns one page of everything below a folder, depth first, with each folder before its
 /// contents.
-@Wire package struct TreeQuery: SubjectQuery {
+@Wire package struct TreeQuery: SubjectQuery, SnapshotQuery {
     package static let rules = QueryRules(tag: 216, mayAnswerFromMemory: false)
 
     @Label("below") package let folder: ItemPath
     @Label("in") package let drive: BucketName
-    @Label("for") @Convertible package let subject: Subject
+    @Label("for") @Convertible package var subject: Subject
     /// The previous page's `next`, or empty for the first page.
     @Limit(CatalogLimits.itemDepth) package private(set) var start: [TreePosition] = []
     @Limit(CatalogLimits.itemPage) package private(set) var limit: Int = CatalogLimits.itemPage
+    package var snapshot: UInt64?
 
     package func answer(in drive: DriveView, from view: CatalogView) throws -> TreePage {
         let target = try drive.require(self.folder, for: self.subject)
@@ -24,7 +25,8 @@ import Wire
         while !budget.isSpent, let item = try walk.next() { budget.step(adding: item, to: &items) }
         return TreePage(
             folder: target.located,
-            items: Page(items, next: WalkCursor(walk.positions)), interrupted: interrupted)
+            items: Page(items, next: WalkCursor(walk.positions)), interrupted: interrupted,
+            snapshot: self.snapshot)
     }
 }
 
@@ -35,6 +37,8 @@ import Wire
     /// The folders that the previous page ended in, and whose remaining contents are skipped
     /// because they or an ancestor have since been moved or deleted.
     @Limit(CatalogLimits.itemDepth) package let interrupted: [ItemNumber]
+    /// See `SnapshotQuery.snapshot`.
+    package let snapshot: UInt64?
     /// The start of the next page, or empty if this is the last one.
     package var next: [TreePosition] { self.items.next?.positions ?? [] }
 }

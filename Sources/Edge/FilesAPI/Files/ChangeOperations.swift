@@ -43,7 +43,7 @@ enum ChangeOperations {
             let query = ItemChangesQuery(
                 below: folder.path, since: cursor.since, seen: [cursor.since, cursor.seen] + seen,
                 in: folder.drive, for: subject, start: cursor.places, limit: limit,
-                includesAncestors: ancestors)
+                includesAncestors: ancestors, snapshot: try self.snapshot(request))
             if let changes = try await self.changes(query, request),
                 cursor.driveCreated == changes.driveCreated,
                 cursor.since <= changes.folder.item.change
@@ -57,12 +57,22 @@ enum ChangeOperations {
         }
         // No change is this new, so the result has only the folder.
         let latest = ItemChangesQuery(
-            below: folder.path, since: VersionID(rawValue: .max), in: folder.drive, for: subject)
+            below: folder.path, since: VersionID(rawValue: .max), in: folder.drive, for: subject,
+            snapshot: try self.snapshot(request))
         guard let found = try await self.changes(latest, request) else {
             throw Refusal(of: DriveRefusal.noSuchDrive)
         }
         await self.respond(
             found, in: folder.drive, ChangeCursor(after: found), isReset: text != nil, request)
+    }
+
+    /// Returns the request's `SnapshotQuery.snapshot`.
+    static func snapshot(_ request: FilesRequest) throws -> UInt64? {
+        guard let text = request.parameter("snapshot") else { return nil }
+        guard let id = UInt64(text) else {
+            throw Refusal.invalid("snapshot", "snapshot must be 0 or come from a response")
+        }
+        return id
     }
 
     /// Returns the change numbers that the client has got from other requests, such as its writes.
@@ -124,7 +134,8 @@ enum ChangeOperations {
             reset: isReset, changes: entries, cursor: cursor.text, hasMore: !cursor.places.isEmpty,
             role: "\(folder.role)", folder: .make(folder, in: drive),
             restoreGeneration: RestoreGeneration.token(created: changes.driveCreated),
-            time: ISOTime.text(request.drives.environment.wallClock))
+            time: ISOTime.text(request.drives.environment.wallClock),
+            snapshot: changes.snapshot.map { "\($0)" })
         await request.respond(.ok, page)
     }
 

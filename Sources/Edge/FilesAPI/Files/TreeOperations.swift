@@ -16,7 +16,8 @@ enum TreeOperations {
         let query = TreeQuery(
             below: folder.path, in: folder.drive, for: try request.subject,
             start: try TreeCursor.positions(of: request),
-            limit: try request.number("limit", in: 1...CatalogLimits.itemPage, default: 1_000))
+            limit: try request.number("limit", in: 1...CatalogLimits.itemPage, default: 1_000),
+            snapshot: try ChangeOperations.snapshot(request))
         let wantsDigest = try request.flag("digest")
         try await request.checkRestoreGeneration(
             request.parameter("restore_generation"), of: folder.drive)
@@ -27,7 +28,7 @@ enum TreeOperations {
             var tree = TreeDocument(
                 folder: .make(page.folder, in: folder.drive),
                 interrupted: page.interrupted.map { FileDocument.id($0, in: folder.drive) },
-                nextCursor: TreeCursor.value(page.next))
+                nextCursor: TreeCursor.value(page.next), snapshot: page.snapshot.map { "\($0)" })
             if wantsDigest {
                 tree.digest = self.digest(of: page.items)
             } else {
