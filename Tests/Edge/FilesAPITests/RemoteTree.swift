@@ -29,9 +29,11 @@ struct RemoteTree {
 
     /// Applies one pass of the change feed, and returns its events.
     @discardableResult
-    mutating func update() async throws -> [RemoteEvent] {
+    mutating func update(from snapshot: PassSnapshot? = nil) async throws -> [RemoteEvent] {
         let known = self.items
-        let pass = try await self.folder.changes(since: self.state.cursor) { known[$0] != nil }
+        var folder = self.folder
+        folder.snapshot = snapshot
+        let pass = try await folder.changes(since: self.state.cursor) { known[$0] != nil }
         guard case .changes(let events, let state) = pass else { throw Unexpected(pass: pass) }
         self.state = state
         for event in events {

@@ -100,7 +100,7 @@ private struct RandomWriter {
                     }
                     var seen: [RemoteTree] = []
                     for _ in 0..<3 {
-                        try await tree.update()
+                        try await tree.update(from: round % 2 == 1 ? PassSnapshot() : nil)
                         seen.append(tree)
                     }
                     writer = try await written
