@@ -62,6 +62,18 @@ struct StyleTests {
         }
     }
 
+    /// Each `withLock` would wrap the closure in two more thunks, so that it grows without bound.
+    @Test func `a mutex holds a closure only inside a struct`() throws {
+        var functionTypes = ["->"]
+        for path in Set(try SourceTree.search("typealias", in: ["Sources"]).map(\.path)) {
+            let aliases = try Checkout.text(path).components(separatedBy: "typealias ").dropFirst()
+            functionTypes += aliases.compactMap { $0.prefixMatch(of: #/(\w+) =\s+@Sendable/#) }
+                .map { #"\b\#($0.1)\??>"# }
+        }
+        let pattern = #"Mutex<[^\[=]*(\#(functionTypes.joined(separator: "|")))"#
+        #expect(try SourceTree.search(pattern, in: ["Sources"], named: "*.swift") == [])
+    }
+
     /// The build plugin runs in SwiftPM, not in a node.
     private static let plugin = "Sources/Web/Plugin/"
 

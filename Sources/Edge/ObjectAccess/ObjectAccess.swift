@@ -68,7 +68,7 @@ package final class ObjectAccess: ObjectStore {
 
     /// Reads this node's own copies without a call from now on.
     package func useLocalStore(_ read: @escaping LocalRead) {
-        self.chunkReader.localRead.withLock { $0 = read }
+        self.chunkReader.localStore.withLock { $0.read = read }
     }
 
     /// The deadline for a call that starts now.

@@ -42,6 +42,10 @@ struct ServerCommand {
     /// Shuts the running node down by a deadline.
     private typealias Stop = @Sendable (Instant) async -> Void
 
+    private struct Running {
+        var stop: Stop?
+    }
+
     private static let drainTimeout: Duration = .seconds(10)
     /// The additional time allowed for closing the stores after draining.
     private static let closeTimeout: Duration = .seconds(5)
@@ -79,18 +83,18 @@ struct ServerCommand {
             signals = try await environment.catchSignals([.terminate, .interrupt])
         } catch { throw CommandError.failed("cannot install signal handlers: \(error)") }
         defer { signals.close() }
-        let running = Mutex<Stop?>(nil)
+        let running = Mutex(Running())
         let end = environment.loops[0].spawn {
             _ = await signals.next()
             // Exiting is safe: the node hasn't acknowledged anything, and its files are crash-safe.
-            guard let stop = running.withLock({ $0 }) else {
+            guard let stop = running.withLock({ $0.stop }) else {
                 environment.terminate(status: 1, reason: "stopped by a signal while starting")
             }
             Self.limitDrain(signals, environment)
             await stop(environment.now + Self.drainTimeout)
         }
         let stop = try await self.start(in: environment)
-        running.withLock { $0 = stop }
+        running.withLock { $0.stop = stop }
         await end.finished()
     }
 

@@ -18,7 +18,7 @@ final class ChunkReader: Sendable {
     /// The read latency of each store.
     private let scores = StoreScores()
     private let hedges = Mutex(HedgeBudget())
-    let localRead = Mutex<ObjectAccess.LocalRead?>(nil)
+    let localStore = Mutex(LocalStore())
 
     init(
         environment: any Environment, cluster: ClusterClient, counters: StoreCounters
@@ -205,7 +205,7 @@ final class ChunkReader: Sendable {
     private func send(
         _ request: ReadChunkRequest, to node: NodeID, on loop: any EventLoop, by deadline: Instant
     ) async throws -> (ReadChunkResponse, [[UInt8]]) {
-        guard node == self.cluster.node, let read = self.localRead.withLock({ $0 }) else {
+        guard node == self.cluster.node, let read = self.localStore.withLock({ $0.read }) else {
             let response = try await self.cluster.peers.call(
                 node, PeerRequest(kind: StoreCallKind.readChunk, head: request.encoded),
                 lane: .bulk, deadline: deadline)
@@ -253,4 +253,9 @@ extension CallError {
             false
         }
     }
+}
+
+/// The store in this process, if there is one.
+struct LocalStore {
+    var read: ObjectAccess.LocalRead?
 }
