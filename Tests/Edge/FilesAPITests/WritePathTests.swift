@@ -453,7 +453,7 @@ import Testing
 
     @Test func `parts replace a file in a full drive, but add none`() throws {
         try APIClient.run { ada, _ in
-            try await ada.expect(200, "PATCH users/ada", ["quota_bytes": 1_000])
+            try await ada.expect(204, "PATCH users/ada", ["quota_bytes": 1_000])
             try await ada.expect(201, "PUT content/ada/a", body: bytes(1_000))
             let parts = [bytes(600), bytes(400)]
             for (name, status) in [("a", Status.ok), ("b", .insufficientStorage)] {
