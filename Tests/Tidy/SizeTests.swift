@@ -18,8 +18,8 @@ struct SizeTests {
     private let extensionStart = try? Regex("^" + modifiers + #"extension (\w+)"#)
     /// Members of a top-level type are indented by four spaces.
     private let property = try? Regex(
-        #"^    (?:(?:package|private|fileprivate|internal|nonisolated|unowned|weak|lazy|@\S+|"#
-            + #"(?:private|package|internal|fileprivate)\(set\)) )*(?:let|var) "#)
+        #"^    (?:(?:package|public|private|fileprivate|internal|nonisolated|unowned|weak|lazy|"#
+            + #"@\S+|(?:private|package|internal|fileprivate)\(set\)) )*(?:let|var) "#)
 
     private func name(_ line: String, _ regex: Regex<AnyRegexOutput>?) throws -> String? {
         guard !line.hasPrefix(" "), !line.hasPrefix("/") else { return nil }

@@ -18,8 +18,8 @@ struct CodecSource {
 
     var methods: [String] {
         [
-            ["package func encode(into writer: inout ByteWriter) {"] + self.writes,
-            ["package init(from reader: inout ByteReader) throws(FormatError) {"] + self.reads,
+            ["public func encode(into writer: inout ByteWriter) {"] + self.writes,
+            ["public init(from reader: inout ByteReader) throws(FormatError) {"] + self.reads,
         ].map { $0.joined(separator: "\n") + "\n}" }
     }
 

@@ -75,7 +75,7 @@ struct DerivingMacro: MemberMacro {
             "self.\($0.name) = \($0.name)" + ($0.isConvertible ? ".\($0.name)\n" : "\n")
         }
         return """
-            \(fields.allSatisfy(\.isExported) ? "package" : "internal") \
+            \(fields.allSatisfy(\.isExported) ? "public" : "internal") \
             init(\(parameters.joined(separator: ", "))) {
             \(assignments.joined())}
             """

@@ -7,37 +7,37 @@ import Primitives
 /// longer string that it is a prefix of, whatever follows. (This is the scheme of FoundationDB's
 /// tuple layer and CockroachDB's `EncodeBytesAscending`.) The last component needs no terminator
 /// and is written *raw*.
-package struct KeyWriter: Sendable {
+public struct KeyWriter: Sendable {
     static let escape: UInt8 = 0x00
     static let escapedZero: UInt8 = 0xff
     static let terminator: UInt8 = 0x01
 
     private var writer: ByteWriter
 
-    package init(capacity: Int = 32) { self.writer = ByteWriter(capacity: capacity) }
+    public init(capacity: Int = 32) { self.writer = ByteWriter(capacity: capacity) }
 
-    package var key: [UInt8] { self.writer.bytes }
+    public var key: [UInt8] { self.writer.bytes }
 
     /// Appends an integer that sorts in ascending order.
-    package mutating func write<Number: FixedWidthInteger>(_ number: Number) {
+    public mutating func write<Number: FixedWidthInteger>(_ number: Number) {
         // Flip the sign bit, or negative numbers would sort after positive ones.
         self.writer.writeBigEndian(Number.isSigned ? number ^ Number.min : number)
     }
 
     /// Appends an integer that sorts in descending order.
-    package mutating func writeDescending<Number: FixedWidthInteger>(_ number: Number) {
+    public mutating func writeDescending<Number: FixedWidthInteger>(_ number: Number) {
         self.write(~number)
     }
 
     /// Appends a byte string that other components may follow.
-    package mutating func writeEscaped(_ bytes: some Sequence<UInt8>) {
+    public mutating func writeEscaped(_ bytes: some Sequence<UInt8>) {
         self.writeEscapedPrefix(bytes)
         self.writer.writeRaw([Self.escape, Self.terminator])
     }
 
     /// Appends an escaped byte string without its terminator. `KeyRange(prefix:)` of the resulting
     /// key covers every string that starts with `bytes`.
-    package mutating func writeEscapedPrefix(_ bytes: some Sequence<UInt8>) {
+    public mutating func writeEscapedPrefix(_ bytes: some Sequence<UInt8>) {
         // Prefer contiguous storage. This function is not specialized for other modules, and a
         // generic iterator costs more per byte than the escaping does.
         let isWritten: Void? = bytes.withContiguousStorageIfAvailable { self.escape($0) }
@@ -52,32 +52,32 @@ package struct KeyWriter: Sendable {
     }
 
     /// Appends a byte string that is the last component or has a fixed length.
-    package mutating func writeRaw(_ bytes: some Collection<UInt8>) {
+    public mutating func writeRaw(_ bytes: some Collection<UInt8>) {
         self.writer.writeRaw(bytes)
     }
 }
 
 /// Decodes the components of a key written by `KeyWriter`. Malformed input throws a `FormatError`
 /// and never traps.
-package struct KeyReader: Sendable {
+public struct KeyReader: Sendable {
     private var reader: ByteReader
 
-    package init(_ key: [UInt8]) { self.reader = ByteReader(key) }
+    public init(_ key: [UInt8]) { self.reader = ByteReader(key) }
 
-    package mutating func read<Number: FixedWidthInteger>(
+    public mutating func read<Number: FixedWidthInteger>(
         _ type: Number.Type = Number.self
     ) throws(FormatError) -> Number {
         let number = try self.reader.readBigEndian(type)
         return Number.isSigned ? number ^ Number.min : number
     }
 
-    package mutating func readDescending<Number: FixedWidthInteger>(
+    public mutating func readDescending<Number: FixedWidthInteger>(
         _ type: Number.Type = Number.self
     ) throws(FormatError) -> Number {
         ~(try self.read(type))
     }
 
-    package mutating func readEscaped(field: String = "escaped") throws(FormatError) -> [UInt8] {
+    public mutating func readEscaped(field: String = "escaped") throws(FormatError) -> [UInt8] {
         var bytes: [UInt8] = []
         while true {
             let byte = try self.reader.read(UInt8.self)
@@ -95,15 +95,15 @@ package struct KeyReader: Sendable {
     }
 
     /// Reads exactly `count` raw bytes.
-    package mutating func readRaw(_ count: Int) throws(FormatError) -> [UInt8] {
+    public mutating func readRaw(_ count: Int) throws(FormatError) -> [UInt8] {
         Array(try self.reader.readRaw(count))
     }
 
     /// Reads the remaining bytes as the raw last component.
-    package mutating func readRest() -> [UInt8] { Array(self.reader.readRest()) }
+    public mutating func readRest() -> [UInt8] { Array(self.reader.readRest()) }
 
     /// Checks that the whole key has been read.
     ///
     /// - Throws: `FormatError.trailing` if bytes remain.
-    package func finish() throws(FormatError) { try self.reader.finish() }
+    public func finish() throws(FormatError) { try self.reader.finish() }
 }

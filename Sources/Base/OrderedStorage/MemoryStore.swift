@@ -3,7 +3,7 @@ import Synchronization
 
 /// An in-memory `OrderedStore` for tests. It treats every write as durable and does not simulate
 /// crashes.
-package final class MemoryStore: OrderedStore {
+public final class MemoryStore: OrderedStore {
     private let options: StoreOptions
     /// The key under which the contents are saved, so that the store can be reopened.
     private let directory: String
@@ -16,7 +16,7 @@ package final class MemoryStore: OrderedStore {
     }
 
     /// Creates an empty store that belongs to no factory.
-    package convenience init(families: [Family], isLogged: Bool = false) {
+    public convenience init(families: [Family], isLogged: Bool = false) {
         self.init(
             StoreOptions(families: families, isLogged: isLogged), directory: "memory",
             disk: MemoryDisk(), contents: MemoryContents(familyCount: families.count))
@@ -31,7 +31,7 @@ package final class MemoryStore: OrderedStore {
         self.state = Mutex(State(contents: contents))
     }
 
-    package func write(
+    public func write(
         _ batch: WriteBatch, _ durability: WriteDurability
     ) throws(StoreError) {
         try batch.check(durability, for: self.options)
@@ -42,43 +42,43 @@ package final class MemoryStore: OrderedStore {
         guard isOpen else { throw .usedAfterClose }
     }
 
-    package func get(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
+    public func get(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
         try self.options.check(family)
         return try self.contents()[family, key]
     }
 
-    package func getIfCached(_ family: Family, _ key: [UInt8]) -> CachedLookup {
+    public func getIfCached(_ family: Family, _ key: [UInt8]) -> CachedLookup {
         do throws(StoreError) {
             return try self.get(family, key).map { .found($0) } ?? .absent
         } catch { return .unknown }
     }
 
-    package func getDurable(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
+    public func getDurable(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
         try self.get(family, key)
     }
 
-    package func scan(_ family: Family, _ range: KeyRange) -> any OrderedCursor {
+    public func scan(_ family: Family, _ range: KeyRange) -> any OrderedCursor {
         self.snapshot().scan(family, range)
     }
 
-    package func snapshot() -> any OrderedSnapshot {
+    public func snapshot() -> any OrderedSnapshot {
         do throws(StoreError) {
             return MemorySnapshot(self.options, .success(try self.contents()))
         } catch { return MemorySnapshot(self.options, .failure(error)) }
     }
 
-    package func flush() throws(StoreError) { _ = try self.contents() }
+    public func flush() throws(StoreError) { _ = try self.contents() }
 
     /// Does nothing, because deleted data takes no space here.
-    package func reclaim() throws(StoreError) {}
+    public func reclaim() throws(StoreError) {}
 
-    package func checkpoint(into directory: String) throws(StoreError) {
+    public func checkpoint(into directory: String) throws(StoreError) {
         guard self.disk.create(directory, try self.contents()) else {
             throw .misuse("\(directory) already exists")
         }
     }
 
-    package func close() {
+    public func close() {
         let last = self.state.withLock { state -> MemoryContents? in
             defer { state.isOpen = false }
             return state.isOpen ? state.contents : nil
@@ -87,7 +87,7 @@ package final class MemoryStore: OrderedStore {
     }
 
     /// Always closes the store, because snapshots hold their own copy of the data.
-    package func closeIfUnused() -> Bool {
+    public func closeIfUnused() -> Bool {
         self.close()
         return true
     }
@@ -100,12 +100,12 @@ package final class MemoryStore: OrderedStore {
 }
 
 /// Opens memory stores. A directory keeps its contents from `close` to the next `open`.
-package final class MemoryStoreFactory: StoreFactory {
+public final class MemoryStoreFactory: StoreFactory {
     private let disk = MemoryDisk()
 
-    package init() {}
+    public init() {}
 
-    package func open(
+    public func open(
         _ directory: String, _ options: StoreOptions
     ) throws(StoreError) -> any OrderedStore {
         try options.check()

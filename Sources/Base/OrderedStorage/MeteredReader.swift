@@ -4,9 +4,9 @@ import Synchronization
 ///
 /// A lookup and a step of a cursor each cost one row, whether they find anything or not. So the
 /// count depends on the data alone, never on time or on what is cached.
-package final class MeteredReader: OrderedReader {
+public final class MeteredReader: OrderedReader {
     /// What the reader's owner wants of the work in progress.
-    package enum Advice: Sendable {
+    public enum Advice: Sendable {
         case proceed
         /// Work that can be resumed should return what it has.
         case finish
@@ -23,7 +23,7 @@ package final class MeteredReader: OrderedReader {
     /// Creates a reader with an unlimited budget.
     ///
     /// - Parameter advise: Is asked every few rows, in place of a budget.
-    package init(
+    public init(
         over base: any OrderedReader, advise: (@Sendable (_ rowsRead: Int) -> Advice)? = nil
     ) {
         self.base = base
@@ -31,28 +31,28 @@ package final class MeteredReader: OrderedReader {
     }
 
     /// The number of rows counted, if no budget was set.
-    package var rowsRead: Int { .max - self.remainingRows }
-    package var advice: Advice { self.advise?(self.rowsRead) ?? .proceed }
+    public var rowsRead: Int { .max - self.remainingRows }
+    public var advice: Advice { self.advise?(self.rowsRead) ?? .proceed }
 
     /// The rows left in the budget. Negative once it has been exceeded.
-    package var remainingRows: Int {
+    public var remainingRows: Int {
         get { self.remaining.load(ordering: .relaxed) }
         set { self.remaining.store(newValue, ordering: .relaxed) }
     }
 
     /// Whether the base has thrown. If not, a caller's error came from interpreting a row.
-    package var hasBaseFailed: Bool { self.failed.load(ordering: .relaxed) }
+    public var hasBaseFailed: Bool { self.failed.load(ordering: .relaxed) }
 
     /// Counts one row. Callers use this for rows that they read from a cache of their own.
     ///
     /// - Throws: `StoreError.aborted` if the budget is exceeded.
-    package func countRow() throws(StoreError) {
+    public func countRow() throws(StoreError) {
         self.remainingRows -= 1
         if self.remainingRows < 0 { throw .aborted }
         if self.remainingRows % Self.rowsPerAdvice == 0, self.advice == .abort { throw .aborted }
     }
 
-    package func get(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
+    public func get(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
         try self.countRow()
         do throws(StoreError) { return try self.base.get(family, key) } catch {
             throw self.noting(error)
@@ -64,7 +64,7 @@ package final class MeteredReader: OrderedReader {
         return error
     }
 
-    package func scan(_ family: Family, _ range: KeyRange) -> any OrderedCursor {
+    public func scan(_ family: Family, _ range: KeyRange) -> any OrderedCursor {
         Cursor(self.base.scan(family, range), meter: self)
     }
 

@@ -3,7 +3,7 @@
 /// It is a two-level tree: an array of leaves with at most `leafCapacity` pairs each. A lookup is
 /// O(log n). The first change after a copy duplicates one leaf and the root array, which is
 /// acceptable up to millions of pairs.
-package struct OrderedMap<Value: Sendable>: Sendable {
+public struct OrderedMap<Value: Sendable>: Sendable {
     private struct Pair: Sendable {
         let key: [UInt8]
         var value: Value
@@ -19,18 +19,18 @@ package struct OrderedMap<Value: Sendable>: Sendable {
 
     /// Never contains an empty leaf.
     private var leaves: [[Pair]] = []
-    package private(set) var count = 0
+    public private(set) var count = 0
 
-    package init() {}
-    package var isEmpty: Bool { self.count == 0 }
+    public init() {}
+    public var isEmpty: Bool { self.count == 0 }
 
-    package subscript(key: [UInt8]) -> Value? {
+    public subscript(key: [UInt8]) -> Value? {
         let position = self.position(atOrAfter: key)
         guard let pair = self.pair(at: position), pair.key == key else { return nil }
         return pair.value
     }
 
-    package mutating func set(_ key: [UInt8], to value: Value) {
+    public mutating func set(_ key: [UInt8], to value: Value) {
         guard !self.leaves.isEmpty else {
             self.leaves = [[Pair(key: key, value: value)]]
             self.count = 1
@@ -49,7 +49,7 @@ package struct OrderedMap<Value: Sendable>: Sendable {
         self.splitIfFull(leaf)
     }
 
-    package mutating func remove(_ key: [UInt8]) {
+    public mutating func remove(_ key: [UInt8]) {
         let position = self.position(atOrAfter: key)
         guard let pair = self.pair(at: position), pair.key == key else { return }
         self.leaves[position.leaf].remove(at: position.slot)
@@ -57,7 +57,7 @@ package struct OrderedMap<Value: Sendable>: Sendable {
         if self.leaves[position.leaf].isEmpty { self.leaves.remove(at: position.leaf) }
     }
 
-    package mutating func remove(in range: KeyRange) {
+    public mutating func remove(in range: KeyRange) {
         guard !range.isEmpty else { return }
         let start = self.position(atOrAfter: range.start)
         let end = range.end.map { self.position(atOrAfter: $0) } ?? self.end
@@ -72,7 +72,7 @@ package struct OrderedMap<Value: Sendable>: Sendable {
     }
 
     /// Returns the last pair whose key is less than or equal to `key`.
-    package func last(atOrBefore key: [UInt8]) -> (key: [UInt8], value: Value)? {
+    public func last(atOrBefore key: [UInt8]) -> (key: [UInt8], value: Value)? {
         let leaf = self.leaf(after: key) - 1
         guard leaf >= 0 else { return nil }
         let slot = Self.slot(atOrAfter: key, in: self.leaves[leaf])
@@ -83,7 +83,7 @@ package struct OrderedMap<Value: Sendable>: Sendable {
     }
 
     /// Returns the first pair whose key is greater than or equal to `key`.
-    package func first(atOrAfter key: [UInt8]) -> (key: [UInt8], value: Value)? {
+    public func first(atOrAfter key: [UInt8]) -> (key: [UInt8], value: Value)? {
         self.pair(at: self.position(atOrAfter: key)).map { ($0.key, $0.value) }
     }
 
@@ -145,18 +145,18 @@ package struct OrderedMap<Value: Sendable>: Sendable {
 
 extension OrderedMap {
     /// Iterates over a range of the map as it was when the cursor was created.
-    package struct Cursor {
+    public struct Cursor {
         private let map: OrderedMap
         private let range: KeyRange
         private var position: Position
 
-        package init(over map: OrderedMap, in range: KeyRange) {
+        public init(over map: OrderedMap, in range: KeyRange) {
             self.map = map
             self.range = range
             self.position = map.position(atOrAfter: range.start)
         }
 
-        package mutating func next() -> (key: [UInt8], value: Value)? {
+        public mutating func next() -> (key: [UInt8], value: Value)? {
             guard let pair = self.map.pair(at: self.position) else { return nil }
             if let end = self.range.end, !KeyOrder.precedes(pair.key, end) { return nil }
             self.position.slot += 1
@@ -166,7 +166,7 @@ extension OrderedMap {
             return (pair.key, pair.value)
         }
 
-        package mutating func seek(_ key: [UInt8]) {
+        public mutating func seek(_ key: [UInt8]) {
             let isBelow = KeyOrder.precedes(key, self.range.start)
             self.position = self.map.position(atOrAfter: isBelow ? self.range.start : key)
         }
@@ -174,10 +174,10 @@ extension OrderedMap {
 }
 
 /// The bytewise order of keys, as in RocksDB's default comparator.
-package enum KeyOrder {
+public enum KeyOrder {
     /// Returns whether `a` sorts before `b`. Unlike `lexicographicallyPrecedes`, it compares eight
     /// bytes at a time.
-    package static func precedes(_ a: [UInt8], _ b: [UInt8]) -> Bool {
+    public static func precedes(_ a: [UInt8], _ b: [UInt8]) -> Bool {
         a.withUnsafeBytes { a in
             b.withUnsafeBytes { b in
                 let common = min(a.count, b.count)

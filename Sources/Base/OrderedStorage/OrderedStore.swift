@@ -11,7 +11,7 @@ import Primitives
 /// Unless noted otherwise, every call may block on the disk and belongs inside
 /// `Environment.blocking`. Stores are thread-safe. Calls throw `StoreError.misuse` after `close`,
 /// and `.device`, `.corrupt` or `.full` if the disk fails them.
-package protocol OrderedStore: OrderedReader {
+public protocol OrderedStore: OrderedReader {
     /// Applies `batch` atomically.
     ///
     /// A `.synced` batch survives power loss once the call returns. An `.unlogged` batch is durable
@@ -53,7 +53,7 @@ package protocol OrderedStore: OrderedReader {
 }
 
 /// Read access to a store, a snapshot or an overlay.
-package protocol OrderedReader: AnyObject, Sendable {
+public protocol OrderedReader: AnyObject, Sendable {
     func get(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]?
 
     /// Returns a cursor positioned before the first pair of `range`. It does not see later writes.
@@ -62,10 +62,10 @@ package protocol OrderedReader: AnyObject, Sendable {
 }
 
 /// A reader of the store's contents at one point in time.
-package protocol OrderedSnapshot: OrderedReader {}
+public protocol OrderedSnapshot: OrderedReader {}
 
 /// Iterates over the pairs of a range in ascending key order.
-package protocol OrderedCursor: AnyObject {
+public protocol OrderedCursor: AnyObject {
     /// Returns the next pair, or `nil` at the end of the range. It does a bounded amount of work,
     /// but may read from disk.
     func next() throws(StoreError) -> KeyValue?
@@ -76,20 +76,20 @@ package protocol OrderedCursor: AnyObject {
 }
 
 /// A key and its value.
-package struct KeyValue: Equatable, Sendable {
-    package let key: [UInt8]
-    package let value: [UInt8]
-    package init(key: [UInt8], value: [UInt8]) {
+public struct KeyValue: Equatable, Sendable {
+    public let key: [UInt8]
+    public let value: [UInt8]
+    public init(key: [UInt8], value: [UInt8]) {
         self.key = key
         self.value = value
     }
 }
 
 /// How a batch is persisted: logged and synced, logged without a sync, or not logged.
-package enum WriteDurability: Sendable, Equatable { case synced, buffered, unlogged }
+public enum WriteDurability: Sendable, Equatable { case synced, buffered, unlogged }
 
 /// The result of a lookup that must not block.
-package enum CachedLookup: Equatable, Sendable {
+public enum CachedLookup: Equatable, Sendable {
     case found([UInt8])
     case absent
     case unknown
@@ -97,37 +97,37 @@ package enum CachedLookup: Equatable, Sendable {
 
 /// A column family: a key space that is tuned and scanned separately. A store is opened with all of
 /// its families, and a batch is atomic across them.
-package struct Family: Hashable, Sendable, CustomStringConvertible {
+public struct Family: Hashable, Sendable, CustomStringConvertible {
     /// The position in `StoreOptions.families`.
-    package let index: Int
-    package let name: String
-    package init(index: Int, name: String) {
+    public let index: Int
+    public let name: String
+    public init(index: Int, name: String) {
         self.index = index
         self.name = name
     }
-    package var description: String { self.name }
+    public var description: String { self.name }
 }
 
 /// A half-open range of keys. If `end` is `nil`, it extends to the end of the family. If `end` is
 /// at or before `start`, it is empty.
-package struct KeyRange: Equatable, Sendable {
-    package let start: [UInt8]
-    package let end: [UInt8]?
-    package init(start: [UInt8], end: [UInt8]?) {
+public struct KeyRange: Equatable, Sendable {
+    public let start: [UInt8]
+    public let end: [UInt8]?
+    public init(start: [UInt8], end: [UInt8]?) {
         self.start = start
         self.end = end
     }
 
     /// Creates the range of all keys that start with `prefix`.
-    package init(prefix: [UInt8]) {
+    public init(prefix: [UInt8]) {
         self.start = prefix
         self.end = Self.successor(ofPrefix: prefix)
     }
 
-    package static let all = KeyRange(start: [], end: nil)
+    public static let all = KeyRange(start: [], end: nil)
 
     /// Returns the smallest key after all keys that start with `prefix`, or `nil` if there is none.
-    package static func successor(ofPrefix prefix: [UInt8]) -> [UInt8]? {
+    public static func successor(ofPrefix prefix: [UInt8]) -> [UInt8]? {
         var end = prefix
         while let last = end.popLast() {
             if last < .max {
@@ -138,51 +138,51 @@ package struct KeyRange: Equatable, Sendable {
         return nil
     }
 
-    package func contains(_ key: [UInt8]) -> Bool {
+    public func contains(_ key: [UInt8]) -> Bool {
         guard !key.lexicographicallyPrecedes(self.start) else { return false }
         return self.end.map { key.lexicographicallyPrecedes($0) } ?? true
     }
 }
 
 /// Changes that are applied atomically, in the order they were added.
-package struct WriteBatch: Sendable, Equatable {
+public struct WriteBatch: Sendable, Equatable {
     /// One mutation in a batch.
-    package enum Change: Sendable, Equatable {
+    public enum Change: Sendable, Equatable {
         case put(Family, key: [UInt8], value: [UInt8])
         case delete(Family, key: [UInt8])
         case deleteRange(Family, KeyRange)
     }
 
-    package private(set) var changes: [Change] = []
+    public private(set) var changes: [Change] = []
     /// The total size of the batch's keys and values.
-    package private(set) var sizeBytes = 0
+    public private(set) var sizeBytes = 0
 
-    package init() {}
-    package var isEmpty: Bool { self.changes.isEmpty }
+    public init() {}
+    public var isEmpty: Bool { self.changes.isEmpty }
 
-    package mutating func put(_ family: Family, _ key: [UInt8], _ value: [UInt8]) {
+    public mutating func put(_ family: Family, _ key: [UInt8], _ value: [UInt8]) {
         self.changes.append(.put(family, key: key, value: value))
         self.sizeBytes += key.count + value.count
     }
 
-    package mutating func delete(_ family: Family, _ key: [UInt8]) {
+    public mutating func delete(_ family: Family, _ key: [UInt8]) {
         self.changes.append(.delete(family, key: key))
         self.sizeBytes += key.count
     }
 
-    package mutating func delete(_ family: Family, in range: KeyRange) {
+    public mutating func delete(_ family: Family, in range: KeyRange) {
         self.changes.append(.deleteRange(family, range))
         self.sizeBytes += range.start.count + (range.end?.count ?? 0)
     }
 
-    package mutating func append(_ other: WriteBatch) {
+    public mutating func append(_ other: WriteBatch) {
         self.changes.append(contentsOf: other.changes)
         self.sizeBytes += other.sizeBytes
     }
 }
 
 /// An error of an `OrderedStore`. The strings hold the store's own message.
-package enum StoreError: Error, Equatable, Sendable {
+public enum StoreError: Error, Equatable, Sendable {
     /// The device or file system failed.
     case device(String)
     /// The data on disk is corrupt.
@@ -197,7 +197,7 @@ package enum StoreError: Error, Equatable, Sendable {
 }
 
 extension StoreError: CustomStringConvertible {
-    package var description: String {
+    public var description: String {
         switch self {
         case .device(let detail): "storage failure: \(detail)"
         case .corrupt(let detail): "corrupt data: \(detail)"
@@ -209,20 +209,20 @@ extension StoreError: CustomStringConvertible {
 }
 
 /// The options for opening a store.
-package struct StoreOptions: Sendable, Equatable {
+public struct StoreOptions: Sendable, Equatable {
     /// All column families of the store, in order of `Family.index` from 0.
-    package var families: [Family]
+    public var families: [Family]
     /// Whether writes go through a write-ahead log (`.synced`, `.buffered`) or not (`.unlogged`).
-    package var isLogged: Bool
+    public var isLogged: Bool
 
-    package init(families: [Family], isLogged: Bool) {
+    public init(families: [Family], isLogged: Bool) {
         self.families = families
         self.isLogged = isLogged
     }
 }
 
 /// Opens stores: RocksDB in production, simulated maps in the simulator.
-package protocol StoreFactory: Sendable {
+public protocol StoreFactory: Sendable {
     /// Opens the store in `directory`, creating it if necessary. Blocks.
     ///
     /// - Throws: `StoreError.misuse` for invalid options, or the disk's error.

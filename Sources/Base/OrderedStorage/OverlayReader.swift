@@ -5,7 +5,7 @@ import Synchronization
 ///
 /// While the overlay is in use, the base may change only where the pending writes hide it. A cursor
 /// sees the writes that were pending when it was created.
-package final class OverlayReader: OrderedReader {
+public final class OverlayReader: OrderedReader {
     private let base: any OrderedReader
     private let state: Mutex<State>
 
@@ -15,19 +15,19 @@ package final class OverlayReader: OrderedReader {
         var families: [PendingFamily] = []
     }
 
-    package init(over base: any OrderedReader) {
+    public init(over base: any OrderedReader) {
         self.base = base
         self.state = Mutex(State())
     }
 
     /// All appended changes in order, ready to be written to the base.
-    package var pending: WriteBatch { self.state.withLock { $0.batch } }
+    public var pending: WriteBatch { self.state.withLock { $0.batch } }
 
     /// The size of the pending changes.
-    package var sizeBytes: Int { self.state.withLock { $0.batch.sizeBytes } }
+    public var sizeBytes: Int { self.state.withLock { $0.batch.sizeBytes } }
 
     /// Adds the changes of `batch` after the pending ones.
-    package func append(_ batch: WriteBatch) {
+    public func append(_ batch: WriteBatch) {
         self.state.withLock { state in
             state.batch.append(batch)
             for change in batch.changes {
@@ -38,7 +38,7 @@ package final class OverlayReader: OrderedReader {
         }
     }
 
-    package func get(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
+    public func get(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
         switch self.pending(in: family, key) {
         case .found(let value): return value
         case .absent: return nil
@@ -46,7 +46,7 @@ package final class OverlayReader: OrderedReader {
         }
     }
 
-    package func scan(_ family: Family, _ range: KeyRange) -> any OrderedCursor {
+    public func scan(_ family: Family, _ range: KeyRange) -> any OrderedCursor {
         let pending = self.state.withLock { state in
             family.index < state.families.count ? state.families[family.index] : PendingFamily()
         }

@@ -2,14 +2,14 @@
 
 extension StoreOptions {
     /// Throws `StoreError.misuse` if the store was not opened with `family`.
-    package func check(_ family: Family) throws(StoreError) {
+    public func check(_ family: Family) throws(StoreError) {
         guard self.families.indices.contains(family.index), self.families[family.index] == family
         else { throw .misuse("unknown column family \(family.name) (index \(family.index))") }
     }
 
     /// Throws `StoreError.misuse` unless there are families, with distinct names and with indexes
     /// that match their positions.
-    package func check() throws(StoreError) {
+    public func check() throws(StoreError) {
         for (position, family) in self.families.enumerated() where family.index != position {
             throw .misuse("column family \(family.name) must have index \(position)")
         }
@@ -25,11 +25,11 @@ extension StoreOptions {
 extension WriteBatch {
     /// The maximum size of a key. It fits the longest S3 key (1,024 bytes, or twice that when
     /// escaped) and the other components around it.
-    package static let maxKeyBytes = 4 << 10
+    public static let maxKeyBytes = 4 << 10
 
     /// Throws `StoreError.misuse` if the durability, a family or a key size is invalid for a store
     /// opened with `options`.
-    package func check(
+    public func check(
         _ durability: WriteDurability, for options: StoreOptions
     ) throws(StoreError) {
         let isLogged = durability != .unlogged
@@ -47,14 +47,14 @@ extension WriteBatch {
 }
 
 extension WriteBatch.Change {
-    package var family: Family {
+    public var family: Family {
         switch self {
         case .put(let family, _, _), .delete(let family, _), .deleteRange(let family, _): family
         }
     }
 
     /// The size of the key, or of the longer bound of a range.
-    package var longestKeyBytes: Int {
+    public var longestKeyBytes: Int {
         switch self {
         case .put(_, let key, _), .delete(_, let key): key.count
         case .deleteRange(_, let range): max(range.start.count, range.end?.count ?? 0)
@@ -64,11 +64,11 @@ extension WriteBatch.Change {
 
 extension KeyRange {
     /// Whether the range contains no keys.
-    package var isEmpty: Bool {
+    public var isEmpty: Bool {
         self.end.map { !KeyOrder.precedes(self.start, $0) } ?? false
     }
 }
 
 extension StoreError {
-    package static let usedAfterClose = StoreError.misuse("the store is closed")
+    public static let usedAfterClose = StoreError.misuse("the store is closed")
 }

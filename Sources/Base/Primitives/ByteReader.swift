@@ -177,21 +177,21 @@ public struct ByteReader: Sendable {
 
 extension ByteReader {
     /// The bound on counters. They count up from zero, so no valid one is close to overflowing.
-    package static let counterLimit: UInt64 = 1 << 62
+    public static let counterLimit: UInt64 = 1 << 62
 
     /// Reads a counter or an offset, to which the caller can add without overflow.
-    package mutating func readCounter(field: String) throws(FormatError) -> UInt64 {
+    public mutating func readCounter(field: String) throws(FormatError) -> UInt64 {
         let at = self.offset
         let value = try self.read(UInt64.self)
         guard value < Self.counterLimit else { throw .invalid(field: field, offset: at) }
         return value
     }
 
-    package mutating func readTerm() throws(FormatError) -> Term {
+    public mutating func readTerm() throws(FormatError) -> Term {
         Term(try self.readCounter(field: "term"))
     }
 
-    package mutating func readIndex() throws(FormatError) -> LogIndex {
+    public mutating func readIndex() throws(FormatError) -> LogIndex {
         LogIndex(try self.readCounter(field: "index"))
     }
 }

@@ -1,10 +1,10 @@
 /// The format of a node's data directory as a whole.
-package enum DirectoryFormat {
+public enum DirectoryFormat {
     /// The end of the directory's `node` file.
-    package static let suffix = " format 3"
+    public static let suffix = " format 3"
 
     /// Returns the error message for a directory in another format.
-    package static func refusal(of directory: String) -> String {
+    public static func refusal(of directory: String) -> String {
         "\(directory) has a format that this release can't read, and was left unchanged; use the "
             + "release that wrote it, whose 'holdfast export' gets the files out"
     }

@@ -5,7 +5,7 @@ public struct Fifo<Element: Sendable>: Sendable {
     @usableFromInline var elements: [Element?] = []
     @usableFromInline var head = 0
 
-    package init() {}
+    public init() {}
 
     @inlinable public var count: Int { self.elements.count - self.head }
     @inlinable public var isEmpty: Bool { self.count == 0 }
@@ -28,7 +28,7 @@ public struct Fifo<Element: Sendable>: Sendable {
         return element
     }
 
-    package mutating func prepend(_ element: Element) {
+    public mutating func prepend(_ element: Element) {
         if self.head > 0 {
             self.head -= 1
             self.elements[self.head] = element
@@ -38,7 +38,7 @@ public struct Fifo<Element: Sendable>: Sendable {
     }
 
     /// Removes and returns the matching elements in O(n).
-    package mutating func remove(where matches: (Element) -> Bool) -> [Element] {
+    public mutating func remove(where matches: (Element) -> Bool) -> [Element] {
         var removed: [Element] = []
         var kept: [Element?] = []
         for element in self.elements[self.head...] {

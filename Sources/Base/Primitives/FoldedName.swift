@@ -4,10 +4,10 @@ import CUTF8Proc
 ///
 /// Rows store this key, so the result for a given name must never change. Edges and clients must
 /// agree on it.
-package enum FoldedName {
+public enum FoldedName {
     /// Returns the UTF-8 of a name or path after NFC (Unicode Standard Annex #15) and simple case
     /// folding.
-    package static func of(_ text: String) -> [UInt8] {
+    public static func of(_ text: String) -> [UInt8] {
         if text.utf8.allSatisfy({ $0 < 0x80 }) {
             return text.utf8.map { (0x41...0x5a).contains($0) ? $0 | 0x20 : $0 }
         }
@@ -16,13 +16,13 @@ package enum FoldedName {
     }
 
     /// Returns the UTF-8 of a name or path after NFC, with its case unchanged.
-    package static func normalized(_ text: String) -> [UInt8] {
+    public static func normalized(_ text: String) -> [UInt8] {
         text.utf8.allSatisfy { $0 < 0x80 } ? Array(text.utf8) : Self.nfc(text).flatMap(\.utf8)
     }
 
     /// Returns the UTF-8 of a name as search compares it: after NFKD and full case folding, and
     /// without diacritics. It is never stored, so it may change.
-    package static func withoutAccents(_ text: String) -> [UInt8] {
+    public static func withoutAccents(_ text: String) -> [UInt8] {
         guard text.utf8.contains(where: { $0 >= 0x80 }) else { return Self.of(text) }
         let options = UTF8PROC_DECOMPOSE.rawValue | UTF8PROC_COMPAT.rawValue
         return Self.decompose(Array(text.utf8), options | UTF8PROC_CASEFOLD.rawValue)

@@ -145,25 +145,25 @@ public struct ClusterID: Hashable, Sendable, CustomStringConvertible {
 }
 
 /// The number of an item's last change, as clients see it. Later changes have greater numbers.
-package struct ChangeNumber: RawRepresentable, Hashable, Comparable, Sendable,
+public struct ChangeNumber: RawRepresentable, Hashable, Comparable, Sendable,
     LosslessStringConvertible
 {
-    package static let zero = ChangeNumber(rawValue: 0)
+    public static let zero = ChangeNumber(rawValue: 0)
 
     // Swift 6.3 misaligns a `UInt128` in the arguments of an async function, which then crashes.
     private let high: UInt64
     private let low: UInt64
 
-    package var rawValue: UInt128 { UInt128(self.high) << 64 | UInt128(self.low) }
-    package init(rawValue: UInt128) {
+    public var rawValue: UInt128 { UInt128(self.high) << 64 | UInt128(self.low) }
+    public init(rawValue: UInt128) {
         (self.high, self.low) = (UInt64(rawValue >> 64), UInt64(truncatingIfNeeded: rawValue))
     }
 
-    package var description: String { String(self.rawValue) }
-    package init?(_ text: String) {
+    public var description: String { String(self.rawValue) }
+    public init?(_ text: String) {
         guard let value = UInt128(text) else { return nil }
         self.init(rawValue: value)
     }
 
-    package static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
+    public static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
 }

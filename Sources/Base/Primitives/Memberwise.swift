@@ -1,8 +1,8 @@
-/// Derives a struct's memberwise initializer, as Swift does, but with `package` access if all
+/// Derives a struct's memberwise initializer, as Swift does, but with `public` access if all
 /// stored properties have it.
 @attached(member, names: named(init))
-package macro Memberwise() = #externalMacro(module: "Macros", type: "DerivingMacro")
+public macro Memberwise() = #externalMacro(module: "Macros", type: "DerivingMacro")
 
 /// Sets a property's argument label in a derived initializer. `"_"` removes it.
 @attached(peer)
-package macro Label(_ label: StaticString) = #externalMacro(module: "Macros", type: "MarkerMacro")
+public macro Label(_ label: StaticString) = #externalMacro(module: "Macros", type: "MarkerMacro")

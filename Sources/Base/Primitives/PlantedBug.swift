@@ -3,7 +3,7 @@ internal import CHooks
 /// A classic bug that the simulator can switch on, to show that its checks catch it.
 ///
 /// Raw values follow those of `RarePath`, with which they share one switch.
-package enum PlantedBug: UInt32, CaseIterable, Sendable {
+public enum PlantedBug: UInt32, CaseIterable, Sendable {
     /// Entries and votes are acknowledged before the Raft log is synced.
     case unsyncedLog = 1000
     /// Chunks are acknowledged before their segment is synced.
@@ -42,16 +42,16 @@ package enum PlantedBug: UInt32, CaseIterable, Sendable {
     case keepChangedFile
 
     /// Whether the bug is switched on. Always `false` outside the simulator.
-    package var isPlanted: Bool { holdfast_hook_is_on(self.rawValue) }
+    public var isPlanted: Bool { holdfast_hook_is_on(self.rawValue) }
 }
 
 /// A bug that the simulator can plant in `CopyObject`, to show that it can't stop a group.
-package enum CommandBug: UInt32, CaseIterable, Sendable {
+public enum CommandBug: UInt32, CaseIterable, Sendable {
     case crash = 2000
     case endlessLoop, invalidRow, longKey, hugeEntry, failure
     /// A crash in the sweep's `AuthorizeDeletions` instead, which every leader issues again.
     case dutyCrash
 
     /// Whether the bug is switched on. Always `false` outside the simulator.
-    package var isPlanted: Bool { holdfast_hook_is_on(self.rawValue) }
+    public var isPlanted: Bool { holdfast_hook_is_on(self.rawValue) }
 }

@@ -2,7 +2,7 @@ internal import CHooks
 
 /// A correct but rarely taken path, which the simulator forces at random, like FoundationDB's
 /// BUGGIFY. The catalog has none, because a rollback must replay commands in the same way.
-package enum RarePath: UInt32, CaseIterable, Sendable {
+public enum RarePath: UInt32, CaseIterable, Sendable {
     case proposalOverloaded, readOverloaded, appendDropped, singleEntryAppend
     case shortElectionTimeout, leaderStepsDown
     case splitLogBatch, splitEnvelope, eagerTruncation
@@ -11,5 +11,5 @@ package enum RarePath: UInt32, CaseIterable, Sendable {
     case lateChunkWrite, cacheFillRefused, invalidationReset, subjectRefreshed
 
     /// Whether to take the path now. Always `false` outside the simulator.
-    package var isForced: Bool { holdfast_hook_is_on(self.rawValue) }
+    public var isForced: Bool { holdfast_hook_is_on(self.rawValue) }
 }

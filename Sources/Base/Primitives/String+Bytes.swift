@@ -4,7 +4,7 @@
 /// preceded by a prefix such as U+0600, is one `Character` that is not `"/"`, so they miss it.
 extension StringProtocol where SubSequence == Substring {
     /// Splits the text at an ASCII separator. The options are those of `Collection.split`.
-    package func splitBytes(
+    public func splitBytes(
         separator: Unicode.Scalar, maxSplits: Int = .max, omittingEmptySubsequences: Bool = true
     ) -> [Substring] {
         self[...].utf8.split(
@@ -14,38 +14,38 @@ extension StringProtocol where SubSequence == Substring {
     }
 
     /// Whether the text begins with exactly the bytes of `prefix`.
-    package func hasBytePrefix(_ prefix: some StringProtocol) -> Bool {
+    public func hasBytePrefix(_ prefix: some StringProtocol) -> Bool {
         self.utf8.starts(with: prefix.utf8)
     }
 
     /// Whether the text ends with exactly the bytes of `suffix`.
-    package func hasByteSuffix(_ suffix: some StringProtocol) -> Bool {
+    public func hasByteSuffix(_ suffix: some StringProtocol) -> Bool {
         self[...].utf8.suffix(suffix.utf8.count).elementsEqual(suffix.utf8)
     }
 
     /// Whether the text contains an ASCII character.
-    package func containsByte(_ ascii: Unicode.Scalar) -> Bool {
+    public func containsByte(_ ascii: Unicode.Scalar) -> Bool {
         self.utf8.contains(UInt8(ascii: ascii))
     }
 
     /// The position of the first occurrence of an ASCII character, or `nil` if there is none.
-    package func firstByteIndex(of ascii: Unicode.Scalar) -> String.Index? {
+    public func firstByteIndex(of ascii: Unicode.Scalar) -> String.Index? {
         self[...].utf8.firstIndex(of: UInt8(ascii: ascii))
     }
 
     /// The position of the last occurrence of an ASCII character, or `nil` if there is none.
-    package func lastByteIndex(of ascii: Unicode.Scalar) -> String.Index? {
+    public func lastByteIndex(of ascii: Unicode.Scalar) -> String.Index? {
         self[...].utf8.lastIndex(of: UInt8(ascii: ascii))
     }
 
     /// The path without one slash at its end.
-    package var withoutTrailingSlash: Substring {
+    public var withoutTrailingSlash: Substring {
         self.hasByteSuffix("/") ? Substring(self[...].utf8.dropLast()) : self[...]
     }
 
     /// The lowercased text after the last dot of a file name. `nil` if there is no dot, or only a
     /// leading one as in `.profile`.
-    package var fileExtension: String? {
+    public var fileExtension: String? {
         guard let dot = self.lastByteIndex(of: "."), dot > self.startIndex else { return nil }
         return Substring(self[dot...].utf8.dropFirst()).lowercased()
     }

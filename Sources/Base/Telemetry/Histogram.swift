@@ -3,26 +3,26 @@ import Synchronization
 
 /// A histogram of durations in log-linear buckets of microseconds, as in Gil Tene's HdrHistogram.
 /// Its size is fixed, and percentiles are accurate to 1/16 at every scale.
-package final class Histogram: Sendable {
+public final class Histogram: Sendable {
     private let state = Mutex(HistogramSnapshot())
 
-    package init() {}
+    public init() {}
 
     /// Records a duration, rounded down to microseconds. A negative duration counts as zero.
-    package func record(_ span: Duration) {
+    public func record(_ span: Duration) {
         self.record(microseconds: UInt64(max(0, span.wholeNanoseconds / 1_000)))
     }
 
-    package func record(microseconds: UInt64) {
+    public func record(microseconds: UInt64) {
         self.state.withLock { $0.record(microseconds: microseconds) }
     }
 
     /// A consistent copy of the current counts.
-    package var snapshot: HistogramSnapshot { self.state.withLock { $0 } }
+    public var snapshot: HistogramSnapshot { self.state.withLock { $0 } }
 }
 
 /// The counts of a histogram at one instant.
-package struct HistogramSnapshot: Sendable, Equatable {
+public struct HistogramSnapshot: Sendable, Equatable {
     /// The number of buckets per power of two. Smaller values than this have a bucket each.
     private static let splits = 16
     private static let splitBits = 4
@@ -32,15 +32,15 @@ package struct HistogramSnapshot: Sendable, Equatable {
 
     private var buckets = [UInt64](repeating: 0, count: Self.bucketCount)
     /// The number of recorded values.
-    package private(set) var count: UInt64 = 0
+    public private(set) var count: UInt64 = 0
     /// The sum of the recorded values. It wraps after half a million years.
-    package private(set) var sumMicroseconds: UInt64 = 0
+    public private(set) var sumMicroseconds: UInt64 = 0
     /// The exact largest recorded value.
-    package private(set) var maxMicroseconds: UInt64 = 0
+    public private(set) var maxMicroseconds: UInt64 = 0
 
-    package init() {}
+    public init() {}
 
-    package mutating func record(microseconds: UInt64) {
+    public mutating func record(microseconds: UInt64) {
         self.buckets[Self.bucket(of: microseconds)] += 1
         self.count += 1
         self.sumMicroseconds &+= microseconds
@@ -48,7 +48,7 @@ package struct HistogramSnapshot: Sendable, Equatable {
     }
 
     /// Adds the counts of another histogram.
-    package mutating func merge(_ other: HistogramSnapshot) {
+    public mutating func merge(_ other: HistogramSnapshot) {
         for bucket in 0..<Self.bucketCount { self.buckets[bucket] += other.buckets[bucket] }
         self.count += other.count
         self.sumMicroseconds &+= other.sumMicroseconds
@@ -59,7 +59,7 @@ package struct HistogramSnapshot: Sendable, Equatable {
     /// rounded up by at most 1/16 and never exceeds the maximum.
     ///
     /// - Parameter fraction: From 0 to 1. For example, 0.99 is the 99th percentile.
-    package func percentile(_ fraction: Double) -> UInt64? {
+    public func percentile(_ fraction: Double) -> UInt64? {
         guard self.count > 0 else { return nil }
         let wanted = max(1, (min(max(fraction, 0), 1) * Double(self.count)).rounded(.up))
         var seen: UInt64 = 0
@@ -73,7 +73,7 @@ package struct HistogramSnapshot: Sendable, Equatable {
     }
 
     /// Returns the number of recorded values below 2^`exponent` microseconds.
-    package func count(belowPowerOfTwo exponent: Int) -> UInt64 {
+    public func count(belowPowerOfTwo exponent: Int) -> UInt64 {
         guard exponent <= Self.largestExponent else { return self.count }
         return self.buckets[..<Self.bucket(of: 1 << UInt64(exponent))].reduce(0, +)
     }

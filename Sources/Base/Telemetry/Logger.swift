@@ -2,7 +2,7 @@ import Primitives
 import Synchronization
 
 /// The severity of a log line.
-package enum LogLevel: Int, Comparable, Sendable, CaseIterable {
+public enum LogLevel: Int, Comparable, Sendable, CaseIterable {
     /// Detail for debugging.
     case debug
     /// A normal change of state.
@@ -12,14 +12,14 @@ package enum LogLevel: Int, Comparable, Sendable, CaseIterable {
     /// A problem that needs an operator.
     case error
 
-    package init?(name: String) {
+    public init?(name: String) {
         guard let level = Self.allCases.first(where: { $0.name == name }) else { return nil }
         self = level
     }
 
-    package static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
+    public static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
 
-    package var name: String {
+    public var name: String {
         switch self {
         case .debug: "debug"
         case .info: "info"
@@ -33,9 +33,9 @@ package enum LogLevel: Int, Comparable, Sendable, CaseIterable {
 /// quoted where necessary.
 ///
 ///     time=2026-11-20T10:22:03.123Z level=info component=raft message="became leader" group=3
-package struct Logger: Sendable {
+public struct Logger: Sendable {
     /// Longer values are truncated to this many bytes of UTF-8.
-    package static let fieldLimitBytes = 4_096
+    public static let fieldLimitBytes = 4_096
 
     /// The minimum level, which a logger shares with its copies.
     private final class Threshold: Sendable {
@@ -54,7 +54,7 @@ package struct Logger: Sendable {
     /// - Parameters:
     ///   - minimum: Messages below this level are neither evaluated nor written.
     ///   - sink: Receives each line, without a trailing newline.
-    package init(
+    public init(
         component: String, minimum: LogLevel = .info, clock: @escaping @Sendable () -> Timestamp,
         sink: @escaping @Sendable (String) -> Void
     ) {
@@ -73,63 +73,63 @@ package struct Logger: Sendable {
     }
 
     /// A logger that discards its output.
-    package static let silent = Logger(
+    public static let silent = Logger(
         component: "", minimum: .error, clock: { Timestamp(milliseconds: 0) }, sink: { _ in })
 
     /// The minimum level. Setting it also affects all copies of the logger.
-    package var level: LogLevel {
+    public var level: LogLevel {
         get { LogLevel(rawValue: self.minimum.rawValue.load(ordering: .relaxed)) ?? .info }
         nonmutating set { self.minimum.rawValue.store(newValue.rawValue, ordering: .relaxed) }
     }
 
-    package func isEnabled(_ level: LogLevel) -> Bool { level >= self.level }
+    public func isEnabled(_ level: LogLevel) -> Bool { level >= self.level }
 
     /// Returns a copy of the logger with a minimum level of its own.
-    package func fixed(at level: LogLevel) -> Logger {
+    public func fixed(at level: LogLevel) -> Logger {
         Logger(self.component, Threshold(level), self.clock, self.sink, self.fields)
     }
 
     /// Returns a copy of the logger for another component.
-    package func component(_ name: String) -> Logger {
+    public func component(_ name: String) -> Logger {
         Logger(name, self.minimum, self.clock, self.sink, self.fields)
     }
 
     /// Returns a copy of the logger that adds `fields` to every line.
-    package func with(_ fields: KeyValuePairs<String, any CustomStringConvertible>) -> Logger {
+    public func with(_ fields: KeyValuePairs<String, any CustomStringConvertible>) -> Logger {
         Logger(
             self.component, self.minimum, self.clock, self.sink,
             self.fields + fields.map { ($0.key, $0.value.description) })
     }
 
-    package func debug(
+    public func debug(
         _ message: @autoclosure () -> String,
         _ fields: @autoclosure () -> KeyValuePairs<String, any CustomStringConvertible> = [:]
     ) {
         self.log(.debug, message(), fields())
     }
 
-    package func info(
+    public func info(
         _ message: @autoclosure () -> String,
         _ fields: @autoclosure () -> KeyValuePairs<String, any CustomStringConvertible> = [:]
     ) {
         self.log(.info, message(), fields())
     }
 
-    package func warning(
+    public func warning(
         _ message: @autoclosure () -> String,
         _ fields: @autoclosure () -> KeyValuePairs<String, any CustomStringConvertible> = [:]
     ) {
         self.log(.warning, message(), fields())
     }
 
-    package func error(
+    public func error(
         _ message: @autoclosure () -> String,
         _ fields: @autoclosure () -> KeyValuePairs<String, any CustomStringConvertible> = [:]
     ) {
         self.log(.error, message(), fields())
     }
 
-    package func log(
+    public func log(
         _ level: LogLevel, _ message: @autoclosure () -> String,
         _ fields: @autoclosure () -> KeyValuePairs<String, any CustomStringConvertible> = [:]
     ) {
@@ -138,7 +138,7 @@ package struct Logger: Sendable {
     }
 
     /// Writes a line whose level the caller has checked with `isEnabled`.
-    package func write(_ level: LogLevel, _ message: String, _ fields: [(String, String)]) {
+    public func write(_ level: LogLevel, _ message: String, _ fields: [(String, String)]) {
         var line = "time=\(Self.text(self.clock())) level=\(level.name) component="
         Self.append(self.component, to: &line)
         line += " message="

@@ -10,16 +10,16 @@ import Synchronization
 ///
 /// The same name and labels always return the same metric. A name has one type and one help text.
 /// Labels must have low cardinality (a node, a group, a method), and never hold keys or users.
-package struct MetricsRegistry: Sendable {
+public struct MetricsRegistry: Sendable {
     /// The maximum number of series. Further metrics work, but aren't exposed.
-    package static let seriesLimit = 20_000
+    public static let seriesLimit = 20_000
 
     private let families: Families
 
-    package init() { self.families = Families() }
+    public init() { self.families = Families() }
 
     /// Returns a counter. By convention its name ends in `_total`.
-    package func counter(
+    public func counter(
         _ name: String, _ labels: KeyValuePairs<String, String> = [:], help: String
     ) -> Counter {
         guard case .counter(let counter) = self.metric(name, labels, help, { .counter(Counter()) })
@@ -30,7 +30,7 @@ package struct MetricsRegistry: Sendable {
     /// Returns a gauge.
     ///
     /// - Parameter decimals: The number of fixed-point decimals, such as 3 for thousandths.
-    package func gauge(
+    public func gauge(
         _ name: String, _ labels: KeyValuePairs<String, String> = [:], decimals: Int = 0,
         help: String
     ) -> Gauge {
@@ -42,7 +42,7 @@ package struct MetricsRegistry: Sendable {
     }
 
     /// Returns a histogram of durations. By convention its name ends in `_seconds`.
-    package func histogram(
+    public func histogram(
         _ name: String, _ labels: KeyValuePairs<String, String> = [:], help: String
     ) -> Histogram {
         guard
@@ -53,7 +53,7 @@ package struct MetricsRegistry: Sendable {
     }
 
     /// All metrics in the Prometheus text format (version 0.0.4), sorted by name and labels.
-    package var exposition: String {
+    public var exposition: String {
         let families = self.families.byName.withLock { $0 }
         var text = ""
         for (name, family) in families.sorted(by: { $0.key < $1.key }) {

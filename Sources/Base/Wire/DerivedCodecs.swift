@@ -14,36 +14,36 @@ import Primitives
 /// `Bool`, a `String`, or an optional, array or dictionary of these. If the type has a property
 /// `isWellFormed`, decoding fails unless it is true.
 @attached(member, names: named(init), named(encode(into:)))
-package macro Wire() = #externalMacro(module: "Macros", type: "DerivingMacro")
+public macro Wire() = #externalMacro(module: "Macros", type: "DerivingMacro")
 
 /// Bounds what is decoded, by a maximum or a closed range.
 ///
 /// Each `String` (in UTF-8 bytes), `Int`, array and dictionary of a property or a case needs one
 /// limit, in the order in which they are written. A fixed-width integer property may have one.
 @attached(peer)
-package macro Limit(_ limits: Any...) = #externalMacro(module: "Macros", type: "MarkerMacro")
+public macro Limit(_ limits: Any...) = #externalMacro(module: "Macros", type: "MarkerMacro")
 
 /// Sets the byte that identifies a case.
 @attached(peer)
-package macro Tag(_ tag: UInt8) = #externalMacro(module: "Macros", type: "MarkerMacro")
+public macro Tag(_ tag: UInt8) = #externalMacro(module: "Macros", type: "MarkerMacro")
 
 /// What derived decoders call.
 extension ByteReader {
     /// - Throws: `FormatError.unknownVersion` if the value has too few fields, or unknown ones.
     @inlinable
-    package mutating func readFieldCount(_ min: UInt8, to max: UInt8) throws(FormatError) -> UInt8 {
+    public mutating func readFieldCount(_ min: UInt8, to max: UInt8) throws(FormatError) -> UInt8 {
         let count = try self.read(UInt8.self)
         guard min <= count, count <= max else { throw .unknownVersion(Int(count)) }
         return count
     }
 
     @inlinable
-    package mutating func readCount(field: String, limit: Int) throws(FormatError) -> Int {
+    public mutating func readCount(field: String, limit: Int) throws(FormatError) -> Int {
         try self.readCount(field: field, limit: 0...limit)
     }
 
     @inlinable
-    package mutating func readCount(
+    public mutating func readCount(
         field: String, limit: ClosedRange<Int>
     ) throws(FormatError) -> Int {
         let count = Int(try self.read(UInt32.self))
@@ -52,14 +52,14 @@ extension ByteReader {
     }
 
     @inlinable
-    package func check<Number: FixedWidthInteger>(
+    public func check<Number: FixedWidthInteger>(
         _ value: Number, field: String, limit: Number
     ) throws(FormatError) {
         try self.check(value, field: field, limit: 0...limit)
     }
 
     @inlinable
-    package func check<Number: FixedWidthInteger>(
+    public func check<Number: FixedWidthInteger>(
         _ value: Number, field: String, limit: ClosedRange<Number>
     ) throws(FormatError) {
         guard value >= limit.lowerBound else { throw .invalid(field: field, offset: self.offset) }
@@ -69,7 +69,7 @@ extension ByteReader {
         }
     }
 
-    package mutating func readUTF8(_ count: Int, field: String) throws(FormatError) -> String {
+    public mutating func readUTF8(_ count: Int, field: String) throws(FormatError) -> String {
         guard let text = String(validating: try self.readRaw(count), as: UTF8.self) else {
             throw .invalid(field: field, offset: self.offset - count)
         }

@@ -5,14 +5,14 @@ import Primitives
 ///
 /// Small frames are read in batches into one buffer, and each payload is copied out once. A large
 /// payload is read directly into its final array.
-package struct FrameDecoder: Sendable {
+public struct FrameDecoder: Sendable {
     /// The size of the buffer for small frames.
-    package static let bufferSizeBytes = 64 << 10
+    public static let bufferSizeBytes = 64 << 10
     /// Payloads of at least this size are read directly into their final array.
-    package static let directSizeBytes = 16 << 10
+    public static let directSizeBytes = 16 << 10
 
     /// Whether payloads may omit their checksum. Set it only on an authenticated channel.
-    package var allowsUncheckedPayloads = false
+    public var allowsUncheckedPayloads = false
 
     private var buffer: [UInt8] = []
     /// The part of `buffer` that has been filled but not decoded.
@@ -26,11 +26,11 @@ package struct FrameDecoder: Sendable {
         var filled: Int
     }
 
-    package init() {}
+    public init() {}
 
     /// Calls `read` once with a non-empty buffer and returns its result: the number of bytes read,
     /// 0 at the end of the stream, or `nil` if no data is available.
-    package mutating func fill<Failure: Error>(
+    public mutating func fill<Failure: Error>(
         _ read: (UnsafeMutableRawBufferPointer) throws(Failure) -> Int?
     ) throws(Failure) -> Int? {
         if self.large != nil {
@@ -56,11 +56,11 @@ package struct FrameDecoder: Sendable {
     }
 
     /// Whether a sealed payload comes next, which must be read with `fillSealed`.
-    package var awaitsSealed: Bool { self.large?.header.isSealed ?? false }
+    public var awaitsSealed: Bool { self.large?.header.isSealed ?? false }
 
     /// Calls `read` once with the whole payload buffer and the number of bytes already in it.
     /// Returns its result: the number of bytes added, or `nil` if no data is available.
-    package mutating func fillSealed<Failure: Error>(
+    public mutating func fillSealed<Failure: Error>(
         _ read: (UnsafeMutableRawBufferPointer, _ filled: Int) throws(Failure) -> Int?
     ) throws(Failure) -> Int? {
         invariant(self.awaitsSealed, "a sealed payload must follow its header")
@@ -107,7 +107,7 @@ package struct FrameDecoder: Sendable {
     ///
     /// - Throws: `FormatError` if the frame is malformed or corrupt. Every later call throws the
     ///   same error.
-    package mutating func next() throws(FormatError) -> Frame? {
+    public mutating func next() throws(FormatError) -> Frame? {
         if let failure = self.error { throw failure }
         do throws(FormatError) {
             if self.large != nil { return try self.nextLarge() }

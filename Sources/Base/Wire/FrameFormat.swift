@@ -1,7 +1,7 @@
 import Primitives
 
 /// The type of a frame between nodes. The raw values are on the wire and must never change.
-package enum FrameKind: UInt8, Sendable, CaseIterable {
+public enum FrameKind: UInt8, Sendable, CaseIterable {
     /// The first frame in each direction, with the sender's identity and protocol version.
     case hello = 1
     /// Starts a call. The `last` flag means that no body follows.
@@ -43,24 +43,24 @@ package enum FrameKind: UInt8, Sendable, CaseIterable {
 /// for that many bytes. The payload checksum is omitted on an authenticated channel, where it would
 /// cost both sides a pass over the data and detect nothing more. On such a channel, a payload that
 /// is already encrypted can follow the header in a sealed record, which skips a second encryption.
-package struct FrameHeader: Equatable, Sendable {
-    package static let sizeBytes = 28
-    package static let magic: UInt16 = 0x4648
-    package static let version: UInt8 = 1
+public struct FrameHeader: Equatable, Sendable {
+    public static let sizeBytes = 28
+    public static let magic: UInt16 = 0x4648
+    public static let version: UInt8 = 1
     /// The maximum size of a frame's payload.
-    package static let payloadLimitBytes = 256 << 10
+    public static let payloadLimitBytes = 256 << 10
 
-    package var kind: FrameKind
-    package var isLast: Bool
-    package var tag: UInt16
-    package var call: UInt64
-    package var lengthBytes: Int
+    public var kind: FrameKind
+    public var isLast: Bool
+    public var tag: UInt16
+    public var call: UInt64
+    public var lengthBytes: Int
     /// The CRC-32C of the payload, or `nil` if it has none.
-    package var payloadChecksum: UInt32?
+    public var payloadChecksum: UInt32?
     /// Whether the payload follows in a sealed record. It has no checksum in that case.
-    package var isSealed: Bool
+    public var isSealed: Bool
 
-    package init(
+    public init(
         kind: FrameKind, isLast: Bool = true, tag: UInt16 = 0, call: UInt64 = 0,
         lengthBytes: Int = 0, payloadChecksum: UInt32? = 0, isSealed: Bool = false
     ) {
@@ -75,14 +75,14 @@ package struct FrameHeader: Equatable, Sendable {
     }
 
     /// Appends the encoded header to `bytes`.
-    package func append(to bytes: inout [UInt8]) {
+    public func append(to bytes: inout [UInt8]) {
         let start = bytes.count
         bytes.append(contentsOf: Self.blank)
         self.store(at: start, in: &bytes)
     }
 
     /// Appends a frame whose payload `write` produces in place, without a temporary array.
-    package static func appendFrame(
+    public static func appendFrame(
         _ kind: FrameKind, isLast: Bool = true, tag: UInt16 = 0, call: UInt64 = 0,
         to bytes: inout [UInt8], payload write: (inout [UInt8]) -> Void
     ) {
@@ -172,14 +172,14 @@ package struct FrameHeader: Equatable, Sendable {
 }
 
 /// A complete frame.
-package struct Frame: Equatable, Sendable {
-    package var kind: FrameKind
-    package var isLast: Bool
-    package var tag: UInt16
-    package var call: UInt64
-    package var payload: [UInt8]
+public struct Frame: Equatable, Sendable {
+    public var kind: FrameKind
+    public var isLast: Bool
+    public var tag: UInt16
+    public var call: UInt64
+    public var payload: [UInt8]
 
-    package init(
+    public init(
         kind: FrameKind, isLast: Bool = true, tag: UInt16 = 0, call: UInt64 = 0,
         payload: [UInt8] = []
     ) {
@@ -191,7 +191,7 @@ package struct Frame: Equatable, Sendable {
     }
 
     /// Appends the encoded header and payload to `bytes`.
-    package func append(to bytes: inout [UInt8]) {
+    public func append(to bytes: inout [UInt8]) {
         FrameHeader.appendFrame(
             self.kind, isLast: self.isLast, tag: self.tag, call: self.call, to: &bytes
         ) { $0.append(contentsOf: self.payload) }

@@ -4,10 +4,10 @@ import Primitives
 /// `ByteReader`'s methods.
 extension WireMessage where Self: RawRepresentable, RawValue: FixedWidthInteger {
     @inlinable
-    package func encode(into writer: inout ByteWriter) { writer.write(self.rawValue) }
+    public func encode(into writer: inout ByteWriter) { writer.write(self.rawValue) }
 
     @inlinable
-    package init(from reader: inout ByteReader) throws(FormatError) {
+    public init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         guard let value = Self(rawValue: try reader.read()) else {
             throw .invalid(field: "raw value", offset: at)
@@ -23,19 +23,17 @@ extension Partition: WireMessage {}
 extension Slot: WireMessage {}
 
 extension LogIndex: WireMessage {
-    @usableFromInline
-    package init(from reader: inout ByteReader) throws(FormatError) {
+    public init(from reader: inout ByteReader) throws(FormatError) {
         self = try reader.readIndex()
     }
 }
 
 extension Term: WireMessage {
-    @usableFromInline
-    package init(from reader: inout ByteReader) throws(FormatError) { self = try reader.readTerm() }
+    public init(from reader: inout ByteReader) throws(FormatError) { self = try reader.readTerm() }
 }
 
 extension NodeRoles: WireMessage {
-    package init(from reader: inout ByteReader) throws(FormatError) {
+    public init(from reader: inout ByteReader) throws(FormatError) {
         self.init(rawValue: try reader.read())
         guard self.isValid else { throw .invalid(field: "roles", offset: reader.offset - 1) }
     }
@@ -43,10 +41,10 @@ extension NodeRoles: WireMessage {
 
 extension Timestamp: WireMessage {
     @inlinable
-    package func encode(into writer: inout ByteWriter) { writer.write(self.milliseconds) }
+    public func encode(into writer: inout ByteWriter) { writer.write(self.milliseconds) }
 
     @inlinable
-    package init(from reader: inout ByteReader) throws(FormatError) {
+    public init(from reader: inout ByteReader) throws(FormatError) {
         self.init(milliseconds: try reader.read())
     }
 }
@@ -54,12 +52,12 @@ extension Timestamp: WireMessage {
 /// Nanoseconds. A negative duration is encoded as zero.
 extension Duration: WireMessage {
     @inlinable
-    package func encode(into writer: inout ByteWriter) {
+    public func encode(into writer: inout ByteWriter) {
         writer.write(max(0, self.wholeNanoseconds))
     }
 
     @inlinable
-    package init(from reader: inout ByteReader) throws(FormatError) {
+    public init(from reader: inout ByteReader) throws(FormatError) {
         let nanoseconds = try reader.read(Int64.self)
         try reader.check(nanoseconds, field: "duration", limit: Int64.max)
         self = .nanoseconds(nanoseconds)
@@ -68,23 +66,21 @@ extension Duration: WireMessage {
 
 extension ChunkName: WireMessage {
     @inlinable
-    package func encode(into writer: inout ByteWriter) {
+    public func encode(into writer: inout ByteWriter) {
         writer.write(self.high)
         writer.write(self.low)
     }
 
     @inlinable
-    package init(from reader: inout ByteReader) throws(FormatError) {
+    public init(from reader: inout ByteReader) throws(FormatError) {
         self.init(high: try reader.read(), low: try reader.read())
     }
 }
 
 extension ClusterID: WireMessage {
-    @usableFromInline
-    package func encode(into writer: inout ByteWriter) { writer.writeRaw(self.bytes) }
+    public func encode(into writer: inout ByteWriter) { writer.writeRaw(self.bytes) }
 
-    @usableFromInline
-    package init(from reader: inout ByteReader) throws(FormatError) {
+    public init(from reader: inout ByteReader) throws(FormatError) {
         guard let id = Self(bytes: Array(try reader.readRaw(16))) else {
             throw .invalid(field: "ID", offset: reader.offset)
         }
@@ -93,11 +89,9 @@ extension ClusterID: WireMessage {
 }
 
 extension MasterKeyID: WireMessage {
-    @usableFromInline
-    package func encode(into writer: inout ByteWriter) { writer.writeRaw(self.bytes) }
+    public func encode(into writer: inout ByteWriter) { writer.writeRaw(self.bytes) }
 
-    @usableFromInline
-    package init(from reader: inout ByteReader) throws(FormatError) {
+    public init(from reader: inout ByteReader) throws(FormatError) {
         guard let id = Self(bytes: Array(try reader.readRaw(Self.sizeBytes))) else {
             throw .invalid(field: "ID", offset: reader.offset)
         }

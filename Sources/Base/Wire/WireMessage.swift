@@ -8,15 +8,14 @@ import Primitives
 ///
 /// Derive the codec with `@Wire`. `init(from:)` throws a `FormatError` on truncated or invalid
 /// input and never traps.
-@usableFromInline
-package protocol WireMessage: Sendable {
+public protocol WireMessage: Sendable {
     func encode(into writer: inout ByteWriter)
     init(from reader: inout ByteReader) throws(FormatError)
 }
 
 extension WireMessage {
     /// The encoded message.
-    package var encoded: [UInt8] {
+    public var encoded: [UInt8] {
         var writer = ByteWriter()
         self.encode(into: &writer)
         return writer.bytes
@@ -25,12 +24,12 @@ extension WireMessage {
     /// Decodes a message.
     ///
     /// - Throws: `FormatError` if the bytes are malformed or continue after the message.
-    package init(decoding bytes: [UInt8]) throws(FormatError) {
+    public init(decoding bytes: [UInt8]) throws(FormatError) {
         try self.init(decoding: bytes[...])
     }
 
     /// Decodes a message from a slice, with the same checks as for an array.
-    package init(decoding bytes: ArraySlice<UInt8>) throws(FormatError) {
+    public init(decoding bytes: ArraySlice<UInt8>) throws(FormatError) {
         var reader = ByteReader(bytes)
         try self.init(from: &reader)
         try reader.finish()

@@ -8,15 +8,15 @@ import Primitives
 ///
 /// Names are in snake case, so `fileID` is `file_id`. Every member is required, and `nil` is
 /// `null`, unless the property is `@Omittable`. Times are strings in the format of RFC 3339.
-package protocol APIDocument: JSONConvertible {}
+public protocol APIDocument: JSONConvertible {}
 
 extension APIDocument {
-    package init?(json: JSONValue) {
+    public init?(json: JSONValue) {
         guard case .object = json else { return nil }
         do { try self.init(from: DocumentCoder(source: json)) } catch { return nil }
     }
 
-    package var json: JSONValue {
+    public var json: JSONValue {
         let coder = DocumentCoder(source: .null)
         do { try self.encode(to: coder) } catch { unsupported() }
         return .object(coder.members)
@@ -24,11 +24,11 @@ extension APIDocument {
 }
 
 /// A type that implements `json` by hand. It is `Codable` only so that documents can contain it.
-package protocol CustomJSON: JSONConvertible {}
+public protocol CustomJSON: JSONConvertible {}
 
 extension CustomJSON {
-    package init(from decoder: any Decoder) { unsupported() }
-    package func encode(to encoder: any Encoder) { unsupported() }
+    public init(from decoder: any Decoder) { unsupported() }
+    public func encode(to encoder: any Encoder) { unsupported() }
 }
 
 private func unsupported() -> Never {

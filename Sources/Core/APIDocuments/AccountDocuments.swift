@@ -1,137 +1,137 @@
 import Primitives
 
 /// A user's profile and permissions.
-@Memberwise package struct UserDocument: APIDocument {
-    package let username: String
-    package let displayName: String
-    package let email: String
-    package let emailConfirmed: Bool
-    package let administrator: Bool
-    package let disabled: Bool
-    package let mayCreateBuckets: Bool
-    package let createdAt: String
+@Memberwise public struct UserDocument: APIDocument {
+    public let username: String
+    public let displayName: String
+    public let email: String
+    public let emailConfirmed: Bool
+    public let administrator: Bool
+    public let disabled: Bool
+    public let mayCreateBuckets: Bool
+    public let createdAt: String
 }
 
 /// The signed-in user, with their drive unless the session is limited to a part of it.
-@Memberwise package struct AccountDocument: APIDocument {
-    @Flattened package var user: UserDocument
-    package let needsTwoFactor: Bool
-    package let drive: DriveDocument?
+@Memberwise public struct AccountDocument: APIDocument {
+    @Flattened public var user: UserDocument
+    public let needsTwoFactor: Bool
+    public let drive: DriveDocument?
 }
 
 /// A user as administrators see them.
-@Memberwise package struct ManagedUserDocument: ListedDocument {
-    package static let listName = "users"
-    @Flattened package var user: UserDocument
-    package let twoFactor: Bool
-    package let usedBytes: UInt64
-    package let quotaBytes: UInt64?
-    package let lastSignInAt: String?
+@Memberwise public struct ManagedUserDocument: ListedDocument {
+    public static let listName = "users"
+    @Flattened public var user: UserDocument
+    public let twoFactor: Bool
+    public let usedBytes: UInt64
+    public let quotaBytes: UInt64?
+    public let lastSignInAt: String?
 }
 
 /// A new user, who has an invitation unless they were given a password.
-@Memberwise package struct NewUserDocument: APIDocument {
-    package let username: String
-    package let invitation: InvitationDocument?
+@Memberwise public struct NewUserDocument: APIDocument {
+    public let username: String
+    public let invitation: InvitationDocument?
 }
 
 /// The secret with which a user sets their password.
-@Memberwise package struct InvitationDocument: APIDocument {
-    package let token: String
-    package let path: String
-    package let lifetimeSeconds: Int
+@Memberwise public struct InvitationDocument: APIDocument {
+    public let token: String
+    public let path: String
+    public let lifetimeSeconds: Int
 }
 
 /// A device that is signed in.
-@Memberwise package struct SessionDocument: ListedDocument {
-    package static let listName = "sessions"
-    package let id: String
-    package let label: String
-    package let createdAt: String
-    package let expiresAt: String
-    package let lastUsedAt: String
-    package let scope: Scope?
-    package let current: Bool
+@Memberwise public struct SessionDocument: ListedDocument {
+    public static let listName = "sessions"
+    public let id: String
+    public let label: String
+    public let createdAt: String
+    public let expiresAt: String
+    public let lastUsedAt: String
+    public let scope: Scope?
+    public let current: Bool
 
-    @Memberwise package struct Scope: APIDocument {
-        package let role: String
-        package let folder: String?
+    @Memberwise public struct Scope: APIDocument {
+        public let role: String
+        public let folder: String?
     }
 }
 
 /// A new session and its token.
-@Memberwise package struct NewSessionDocument: APIDocument {
-    package let token: String
-    package let id: String
-    package let user: Owner
+@Memberwise public struct NewSessionDocument: APIDocument {
+    public let token: String
+    public let id: String
+    public let user: Owner
 
-    @Memberwise package struct Owner: APIDocument {
-        package let username: String
+    @Memberwise public struct Owner: APIDocument {
+        public let username: String
     }
 }
 
 /// The state of a user's two-factor authentication.
-@Memberwise package struct TwoFactorDocument: APIDocument {
-    package let enabled: Bool
-    package let required: Bool
+@Memberwise public struct TwoFactorDocument: APIDocument {
+    public let enabled: Bool
+    public let required: Bool
 }
 
 /// A proposed secret, as text and as a URL for a QR code.
-@Memberwise package struct TwoFactorSecretDocument: APIDocument {
-    package let secret: String
-    package let url: String
+@Memberwise public struct TwoFactorSecretDocument: APIDocument {
+    public let secret: String
+    public let url: String
 }
 
 /// The codes that each replace a two-factor code once.
-@Memberwise package struct RecoveryCodesDocument: APIDocument {
-    package let recoveryCodes: [String]
+@Memberwise public struct RecoveryCodesDocument: APIDocument {
+    public let recoveryCodes: [String]
 }
 
 /// An access key for S3.
-@Memberwise package struct AccessKeyDocument: ListedDocument {
-    package static let listName = "access_keys"
-    package let id: String
-    package let active: Bool
+@Memberwise public struct AccessKeyDocument: ListedDocument {
+    public static let listName = "access_keys"
+    public let id: String
+    public let active: Bool
 }
 
 /// A new access key and its secret.
-@Memberwise package struct NewAccessKeyDocument: APIDocument {
-    package let id: String
-    package let secret: String
+@Memberwise public struct NewAccessKeyDocument: APIDocument {
+    public let id: String
+    public let secret: String
 }
 
 /// A team and its members.
-@Memberwise package struct TeamDocument: ListedDocument {
-    package static let listName = "teams"
-    package let name: String
-    package let displayName: String
-    package let createdAt: String
-    package let members: [Member]
+@Memberwise public struct TeamDocument: ListedDocument {
+    public static let listName = "teams"
+    public let name: String
+    public let displayName: String
+    public let createdAt: String
+    public let members: [Member]
 
-    @Memberwise package struct Member: APIDocument {
-        package let username: String
-        package let displayName: String
-        package let role: String
+    @Memberwise public struct Member: APIDocument {
+        public let username: String
+        public let displayName: String
+        public let role: String
     }
 }
 
 /// The name of a new team or drive.
-@Memberwise package struct NameDocument: APIDocument {
-    package let name: String
+@Memberwise public struct NameDocument: APIDocument {
+    public let name: String
 }
 
 /// A user or team to share with.
-@Memberwise package struct DirectoryEntryDocument: ListedDocument {
-    package static let listName = "results"
-    package let kind: String
-    package let name: String
-    package let displayName: String
-    package let email: String
-    package let exact: Bool
+@Memberwise public struct DirectoryEntryDocument: ListedDocument {
+    public static let listName = "results"
+    public let kind: String
+    public let name: String
+    public let displayName: String
+    public let email: String
+    public let exact: Bool
 }
 
 /// The rules for all accounts.
-@Memberwise package struct PolicyDocument: APIDocument {
-    package let directory: Bool
-    package let requireTwoFactor: Bool
+@Memberwise public struct PolicyDocument: APIDocument {
+    public let directory: Bool
+    public let requireTwoFactor: Bool
 }

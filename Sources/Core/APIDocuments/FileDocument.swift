@@ -5,8 +5,8 @@ import Primitives
 ///
 /// A page may have 10,000 of these, so a member is computed only if it is wanted, and parsed only
 /// when it is read.
-package struct FileDocument: CustomJSON, Equatable {
-    package enum Field: String, CaseIterable, Sendable {
+public struct FileDocument: CustomJSON, Equatable {
+    public enum Field: String, CaseIterable, Sendable {
         case id, kind, name, path, size, owner, status, change, role
         case executable, files, folders, shared, children
         case parentID = "parent_id"
@@ -29,63 +29,63 @@ package struct FileDocument: CustomJSON, Equatable {
     private var members: [JSONValue.Member] = []
     private var wanted: Set<String>?
 
-    package var json: JSONValue { .object(self.members) }
+    public var json: JSONValue { .object(self.members) }
 
     /// Creates an empty document that takes only the members with these names, or all for `nil`.
-    package init(only wanted: Set<String>?) {
+    public init(only wanted: Set<String>?) {
         self.wanted = wanted
         self.members.reserveCapacity(min(wanted?.count ?? .max, 20))
     }
 
-    package init(_ members: KeyValuePairs<Field, JSONValue>) {
+    public init(_ members: KeyValuePairs<Field, JSONValue>) {
         self.members = members.map { .init($0.rawValue, $1) }
     }
 
     /// Returns `nil` unless the value has an `id` and a `kind`.
-    package init?(json: JSONValue) {
+    public init?(json: JSONValue) {
         guard case .object(let members) = json else { return nil }
         self.members = members
         guard self[.id] != nil, self[.kind] != nil else { return nil }
     }
 
-    package mutating func add(_ field: Field, _ value: @autoclosure () -> JSONValue) {
+    public mutating func add(_ field: Field, _ value: @autoclosure () -> JSONValue) {
         let name = field.rawValue
         if self.wanted?.contains(name) ?? true { self.members.append(.init(name, value())) }
     }
 
     /// Returns a member that is a string, or `nil` if it is null or absent.
-    package subscript(field: Field) -> String? { self.value(field)?.text }
-    package func value(_ field: Field) -> JSONValue? { self.json[field.rawValue] }
-    package func size(_ field: Field) -> UInt64? { self.value(field).flatMap { UInt64(json: $0) } }
+    public subscript(field: Field) -> String? { self.value(field)?.text }
+    public func value(_ field: Field) -> JSONValue? { self.json[field.rawValue] }
+    public func size(_ field: Field) -> UInt64? { self.value(field).flatMap { UInt64(json: $0) } }
 
     /// The permanent ID, such as `ada:1k9x`.
-    package var id: String { self[.id] ?? "" }
+    public var id: String { self[.id] ?? "" }
     /// The path, starting with the drive's name or the ID of the topmost item visible to the user.
-    package var path: String { self[.path] ?? self.id }
-    package var name: String { self[.name] ?? "" }
-    package var isFolder: Bool { self[.kind] == "folder" }
+    public var path: String { self[.path] ?? self.id }
+    public var name: String { self[.name] ?? "" }
+    public var isFolder: Bool { self[.kind] == "folder" }
     /// The size, including all contents for a folder. It is 0 for a user who can only upload.
-    package var sizeBytes: UInt64 { self.size(.size) ?? 0 }
+    public var sizeBytes: UInt64 { self.size(.size) ?? 0 }
     /// The number of files in a folder, or 1 for a file.
-    package var fileCount: Int { self.isFolder ? self.count(.files) : 1 }
-    package var folderCount: Int { self.count(.folders) }
+    public var fileCount: Int { self.isFolder ? self.count(.files) : 1 }
+    public var folderCount: Int { self.count(.folders) }
     /// The user or team that owns the drive.
-    package var owner: String { self[.owner] ?? "" }
+    public var owner: String { self[.owner] ?? "" }
     /// The time of the last change, such as `2026-01-31T12:00:00.000Z`.
-    package var updated: String { self[.updatedAt] ?? "" }
+    public var updated: String { self[.updatedAt] ?? "" }
     /// The number of the last change to the item or to anything below it.
-    package var change: ChangeNumber? { self[.change].flatMap { ChangeNumber($0) } }
+    public var change: ChangeNumber? { self[.change].flatMap { ChangeNumber($0) } }
     /// Whether the item or one of its ancestors is in the trash.
-    package var isDeleted: Bool { self[.status] == "deleted" }
+    public var isDeleted: Bool { self[.status] == "deleted" }
     /// A file's current version, or `nil` for a folder.
-    package var version: String? { self[.versionID] }
+    public var version: String? { self[.versionID] }
     /// The hexadecimal SHA-256 of the SHA-256s of all 4 MiB blocks, or `nil` if unknown.
-    package var contentHash: String? { self[.contentHash] }
+    public var contentHash: String? { self[.contentHash] }
     /// The modification time on the machine that uploaded the file, or `nil` for a folder.
-    package var modified: Timestamp? { Self.time(self[.modifiedAt]) }
-    package var isExecutable: Bool { self.value(.executable) == .bool(true) }
+    public var modified: Timestamp? { Self.time(self[.modifiedAt]) }
+    public var isExecutable: Bool { self.value(.executable) == .bool(true) }
 
-    package static func time(_ text: String?) -> Timestamp? {
+    public static func time(_ text: String?) -> Timestamp? {
         text.flatMap(ISOTime.nanoseconds).map { Timestamp(milliseconds: $0 / 1_000_000) }
     }
 

@@ -1,92 +1,92 @@
 import Primitives
 
 /// An old version of a file.
-@Memberwise package struct VersionDocument: ListedDocument {
-    package static let listName = "versions"
-    package let versionID: String
-    package let size: UInt64
-    package let contentHash: String?
-    package let uploadedBy: String
-    package let uploadedAt: String
-    package let replacedAt: String
-    @Omittable package var sentBy: String?
+@Memberwise public struct VersionDocument: ListedDocument {
+    public static let listName = "versions"
+    public let versionID: String
+    public let size: UInt64
+    public let contentHash: String?
+    public let uploadedBy: String
+    public let uploadedAt: String
+    public let replacedAt: String
+    @Omittable public var sentBy: String?
 }
 
 /// A page of deleted items, newest first.
-@Memberwise package struct TrashDocument: PagedDocument {
-    package let files: [FileDocument]
-    package let nextCursor: String?
+@Memberwise public struct TrashDocument: PagedDocument {
+    public let files: [FileDocument]
+    public let nextCursor: String?
 }
 
 /// A burst of deletions that may have been a mistake.
-@Memberwise package struct MassDeletionDocument: ListedDocument {
-    package static let listName = "deletions"
-    package let drive: String
-    package let items: UInt64
-    package let since: String
-    package let until: String
-    package let deletedBy: [String]
+@Memberwise public struct MassDeletionDocument: ListedDocument {
+    public static let listName = "deletions"
+    public let drive: String
+    public let items: UInt64
+    public let since: String
+    public let until: String
+    public let deletedBy: [String]
 }
 
 /// The result of undoing a mass deletion.
-@Memberwise package struct RestorationDocument: APIDocument {
-    package let restored: Int
-    package let failed: Int
-    package let truncated: Bool
+@Memberwise public struct RestorationDocument: APIDocument {
+    public let restored: Int
+    public let failed: Int
+    public let truncated: Bool
 }
 
 /// A page of the changes that a rewind would make.
-@Memberwise package struct RewindDocument: PagedDocument {
-    package let counts: NamedValues<Int>
-    package let mayEvictHistory: Bool
-    package let total: Int
-    package let changes: [Change]
-    package let nextCursor: String?
+@Memberwise public struct RewindDocument: PagedDocument {
+    public let counts: NamedValues<Int>
+    public let mayEvictHistory: Bool
+    public let total: Int
+    public let changes: [Change]
+    public let nextCursor: String?
 
-    @Memberwise package struct Change: APIDocument {
-        package let action: String
-        package let id: String
-        package let path: String?
-        package let pastPath: String?
+    @Memberwise public struct Change: APIDocument {
+        public let action: String
+        public let id: String
+        public let path: String?
+        public let pastPath: String?
     }
 }
 
 /// The bursts of changes in a folder, oldest first.
-@Memberwise package struct RewindActivityDocument: APIDocument {
-    package let earliest: String
-    package let activity: [Burst]
+@Memberwise public struct RewindActivityDocument: APIDocument {
+    public let earliest: String
+    public let activity: [Burst]
 
-    @Memberwise package struct Burst: APIDocument {
-        package let firstAt: String
-        package let lastAt: String
-        package let changes: UInt64
+    @Memberwise public struct Burst: APIDocument {
+        public let firstAt: String
+        public let lastAt: String
+        public let changes: UInt64
     }
 }
 
 /// Who changed an item, and when.
-@Memberwise package struct ActivityDocument: ListedDocument {
-    package static let listName = "entries"
-    package let time: String
-    package let action: String
-    package let username: String
+@Memberwise public struct ActivityDocument: ListedDocument {
+    public static let listName = "entries"
+    public let time: String
+    public let action: String
+    public let username: String
 }
 
 /// A page of the audit log, newest first.
-@Memberwise package struct AuditDocument: PagedDocument {
-    package let entries: [Entry]
-    package let nextCursor: String?
+@Memberwise public struct AuditDocument: PagedDocument {
+    public let entries: [Entry]
+    public let nextCursor: String?
 
-    @Memberwise package struct Entry: APIDocument {
-        package let time: String
-        package let action: String
-        package let username: String
-        package let name: String
-        package let description: String
-        package let changes: [String]
-        package let details: NamedValues<String>
-        package let fileID: String?
-        package let count: Int
-        package let address: String
-        package let session: String
+    @Memberwise public struct Entry: APIDocument {
+        public let time: String
+        public let action: String
+        public let username: String
+        public let name: String
+        public let description: String
+        public let changes: [String]
+        public let details: NamedValues<String>
+        public let fileID: String?
+        public let count: Int
+        public let address: String
+        public let session: String
     }
 }

@@ -1,91 +1,91 @@
 import Primitives
 
 /// A resumable upload.
-@Memberwise package struct UploadDocument: ListedDocument {
-    package static let listName = "uploads"
-    package let id: String
-    package let username: String
-    package let fileID: String
-    package let name: String
-    package let parentID: String
-    package let size: UInt64
-    package let chunkSize: UInt64
-    package let chunkCount: Int
-    package let received: Int
-    package let status: String
-    package let createdAt: String
-    package let modifiedAt: String?
+@Memberwise public struct UploadDocument: ListedDocument {
+    public static let listName = "uploads"
+    public let id: String
+    public let username: String
+    public let fileID: String
+    public let name: String
+    public let parentID: String
+    public let size: UInt64
+    public let chunkSize: UInt64
+    public let chunkCount: Int
+    public let received: Int
+    public let status: String
+    public let createdAt: String
+    public let modifiedAt: String?
 }
 
 /// An upload, with the first and last number of each run of missing chunks.
-@Memberwise package struct UploadProgressDocument: APIDocument {
-    @Flattened package var upload: UploadDocument
-    package let missing: [[Int]]
-    package let file: FileDocument?
-    @Omittable package var chunks: [Chunk]?
+@Memberwise public struct UploadProgressDocument: APIDocument {
+    @Flattened public var upload: UploadDocument
+    public let missing: [[Int]]
+    public let file: FileDocument?
+    @Omittable public var chunks: [Chunk]?
 
-    @Memberwise package struct Chunk: APIDocument {
-        package let number: Int
-        package let size: UInt64
-        package let status: String
-        package let url: String?
-        package let sha256: String?
+    @Memberwise public struct Chunk: APIDocument {
+        public let number: Int
+        public let size: UInt64
+        public let status: String
+        public let url: String?
+        public let sha256: String?
     }
 }
 
 /// The response to a chunk. It has the file if that is now complete.
-@Memberwise package struct StoredChunkDocument: APIDocument {
-    package let status: String
-    package let file: FileDocument?
+@Memberwise public struct StoredChunkDocument: APIDocument {
+    public let status: String
+    public let file: FileDocument?
 }
 
 /// The result of each change in a batch.
-@Memberwise package struct BatchDocument: APIDocument {
-    package let results: [EntryResult<Change>]
+@Memberwise public struct BatchDocument: APIDocument {
+    public let results: [EntryResult<Change>]
 
-    @Memberwise package struct Change: APIDocument {
-        @Omittable package var file: FileDocument?
-        @Omittable package var deletedAt: String?
+    @Memberwise public struct Change: APIDocument {
+        @Omittable public var file: FileDocument?
+        @Omittable public var deletedAt: String?
     }
 }
 
 /// The line that precedes a file's bytes in the response to a fetch.
-@Memberwise package struct FetchedDocument: APIDocument {
-    package let versionID: String
-    package let size: UInt64
-    package let length: UInt64
+@Memberwise public struct FetchedDocument: APIDocument {
+    public let versionID: String
+    public let size: UInt64
+    public let length: UInt64
 }
 
 /// Signed URLs, with what a client needs to verify the downloads.
-@Memberwise package struct DownloadURLsDocument: APIDocument {
-    package let files: [EntryResult<Signed>]
+@Memberwise public struct DownloadURLsDocument: APIDocument {
+    public let files: [EntryResult<Signed>]
 
-    @Memberwise package struct Signed: APIDocument {
-        package let url: String
-        package let originURL: String
-        package let expiresAt: String
-        @Flattened package var content: Content
+    @Memberwise public struct Signed: APIDocument {
+        public let url: String
+        public let originURL: String
+        public let expiresAt: String
+        @Flattened public var content: Content
     }
 
-    @Memberwise package struct Content: APIDocument {
-        package let id: String
-        package let versionID: String
-        package let size: UInt64
-        package let executable: Bool
-        package let contentHash: String?
-        package let sha256: String?
+    @Memberwise public struct Content: APIDocument {
+        public let id: String
+        public let versionID: String
+        public let size: UInt64
+        public let executable: Bool
+        public let contentHash: String?
+        public let sha256: String?
     }
 }
 
 /// A page of a version's block hashes, concatenated and in Base64.
-@Memberwise package struct BlockHashesDocument: APIDocument {
-    package let versionID: String
-    package let size: UInt64
-    package let blocks: String
-    package let nextOffset: Int?
+@Memberwise public struct BlockHashesDocument: APIDocument {
+    public let versionID: String
+    public let size: UInt64
+    public let blocks: String
+    public let nextOffset: Int?
 }
 
 /// The fencing token for a writer's later changes.
-@Memberwise package struct FenceDocument: APIDocument {
-    package let token: String
+@Memberwise public struct FenceDocument: APIDocument {
+    public let token: String
 }

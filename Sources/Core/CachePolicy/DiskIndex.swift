@@ -2,11 +2,11 @@ import Primitives
 
 /// Identifies a cached block.
 public struct BlockKey: Hashable, Sendable {
-    package let chunk: ChunkName
+    public let chunk: ChunkName
     /// The index of the block within its chunk.
-    package let block: Int
+    public let block: Int
 
-    package init(chunk: ChunkName, block: Int) {
+    public init(chunk: ChunkName, block: Int) {
         self.chunk = chunk
         self.block = block
     }
@@ -18,13 +18,13 @@ public struct BlockKey: Hashable, Sendable {
 /// are remembered in a ghost queue that covers as many bytes as the disk, as in S3-FIFO (Yang et
 /// al., SOSP 2023). A block that takes longer to be requested again would not have stayed until
 /// then anyway. Eviction is by SIEVE.
-package struct DiskIndex: Sendable {
+public struct DiskIndex: Sendable {
     /// A block on disk.
-    @Memberwise package struct Entry: Equatable, Sendable {
-        @Label("_") package let key: BlockKey
-        package let sizeBytes: Int
+    @Memberwise public struct Entry: Equatable, Sendable {
+        @Label("_") public let key: BlockKey
+        public let sizeBytes: Int
         /// A hash by which the block's chunk can be found, or `nil`.
-        package private(set) var label: UInt64?
+        public private(set) var label: UInt64?
     }
 
     private struct Request: Hashable {
@@ -44,18 +44,18 @@ package struct DiskIndex: Sendable {
     private var ghosts: SieveCache<Request, Void>
     private var labels: [UInt64: BlockKey] = [:]
 
-    package init(capacityBytes: Int) {
+    public init(capacityBytes: Int) {
         self.capacityBytes = capacityBytes
         self.ghosts = SieveCache(capacityBytes: capacityBytes)
     }
 
     /// The disk space that the entries occupy.
-    package var usedBytes: Int { self.entries.sizeBytes }
-    package var count: Int { self.entries.count }
+    public var usedBytes: Int { self.entries.sizeBytes }
+    public var count: Int { self.entries.count }
 
-    package func entry(for key: BlockKey) -> Entry? { self.entries.peek(key) }
+    public func entry(for key: BlockKey) -> Entry? { self.entries.peek(key) }
 
-    package func chunk(labelled label: UInt64) -> ChunkName? { self.labels[label]?.chunk }
+    public func chunk(labelled label: UInt64) -> ChunkName? { self.labels[label]?.chunk }
 
     /// Records a request, whichever tier served it, and returns whether to add the block.
     ///
@@ -63,7 +63,7 @@ package struct DiskIndex: Sendable {
     ///   - frame: Where the request began. A scan in small ranges visits each block many times, but
     ///     at different frames.
     ///   - sizeBytes: The size of the part that was requested.
-    package mutating func noteRequest(for key: BlockKey, frame: Int, sizeBytes: Int) -> Bool {
+    public mutating func noteRequest(for key: BlockKey, frame: Int, sizeBytes: Int) -> Bool {
         guard self.entries.value(for: key) == nil else { return false }
         let request = Request(key: key, frame: frame)
         if self.ghosts.contains(request) { return true }
@@ -77,7 +77,7 @@ package struct DiskIndex: Sendable {
     /// - Parameter spareBytes: How much more of the file system the cache may use. It is negative
     ///   if the cache has to give space back.
     /// - Returns: The entries whose files must be deleted first, and whether the new one fits.
-    package mutating func insert(
+    public mutating func insert(
         _ entry: Entry, spareBytes: Int = .max
     ) -> (evicted: [Entry], isAdded: Bool) {
         let limit = self.usedBytes + min(spareBytes, self.capacityBytes - self.usedBytes)
@@ -101,7 +101,7 @@ package struct DiskIndex: Sendable {
 
     /// Removes a block and returns its entry, if it has one.
     @discardableResult
-    package mutating func remove(_ key: BlockKey) -> Entry? {
+    public mutating func remove(_ key: BlockKey) -> Entry? {
         guard let entry = self.entries.peek(key) else { return nil }
         self.entries.remove(key)
         self.removeLabel(of: entry)
@@ -109,7 +109,7 @@ package struct DiskIndex: Sendable {
     }
 
     /// Removes all entries, but remembers what was requested.
-    package mutating func removeAll() {
+    public mutating func removeAll() {
         self.entries = SieveCache(capacityBytes: .max)
         self.labels = [:]
     }

@@ -14,7 +14,7 @@ import Primitives
 /// read index. The absence of a name is cached like any other value.
 public struct FollowedCache<Name: Hashable & Sendable, Value: Sendable>: Sendable {
     /// The maximum number of cached buckets per group. Exceeding it drops all of the group's names.
-    package static var maxBuckets: Int { 16_384 }
+    public static var maxBuckets: Int { 16_384 }
     /// The maximum number of read indexes waiting for the stream to reach them. A further one
     /// replaces the latest.
     static var maxPending: Int { 16 }
@@ -71,27 +71,27 @@ public struct FollowedCache<Name: Hashable & Sendable, Value: Sendable>: Sendabl
     @usableFromInline var groups: [GroupID: Group] = [:]
     @usableFromInline var entries: SieveCache<Key, Entry>
 
-    package init(capacityBytes: Int) {
+    public init(capacityBytes: Int) {
         self.entries = SieveCache(capacityBytes: capacityBytes)
     }
 
-    package var sizeBytes: Int { self.entries.sizeBytes }
+    public var sizeBytes: Int { self.entries.sizeBytes }
 
     // MARK: Invalidations
 
     /// Returns the log index through which all of a group's invalidations are known.
-    package func through(_ group: GroupID) -> LogIndex {
+    public func through(_ group: GroupID) -> LogIndex {
         self.groups[group]?.history.through ?? .zero
     }
 
     /// Returns the highest index known to be committed. A later read index below it proves that the
     /// group was restored from a snapshot.
-    package func committed(_ group: GroupID) -> LogIndex {
+    public func committed(_ group: GroupID) -> LogIndex {
         max(self.through(group), self.groups[group]?.lastRead ?? .zero)
     }
 
     /// Drops a group's values and position, because its indexes may now stand for other entries.
-    package mutating func forget(_ group: GroupID) {
+    public mutating func forget(_ group: GroupID) {
         self.groups[group] = Group(generation: (self.groups[group]?.generation ?? 0) + 1)
     }
 
@@ -99,7 +99,7 @@ public struct FollowedCache<Name: Hashable & Sendable, Value: Sendable>: Sendabl
     ///
     /// - Returns: Whether the replica reset an established stream, which invalidates older values.
     @discardableResult
-    package mutating func apply(_ update: InvalidationUpdate, of group: GroupID) -> Bool {
+    public mutating func apply(_ update: InvalidationUpdate, of group: GroupID) -> Bool {
         let wasFollowing = self.through(group) > .zero
         guard let invalidated = self.groups[group, default: Group()].history.record(update) else {
             return false
@@ -121,7 +121,7 @@ public struct FollowedCache<Name: Hashable & Sendable, Value: Sendable>: Sendabl
     }
 
     /// Records a read index: at the time `asked`, the group had committed at most `index`.
-    package mutating func confirmed(_ index: LogIndex, askedAt asked: Instant, of group: GroupID) {
+    public mutating func confirmed(_ index: LogIndex, askedAt asked: Instant, of group: GroupID) {
         var state = self.groups[group] ?? Group()
         if state.pending.count == Self.maxPending { state.pending.removeLast() }
         state.pending.append((index, asked))
@@ -168,7 +168,7 @@ public struct FollowedCache<Name: Hashable & Sendable, Value: Sendable>: Sendabl
     ///
     /// - Parameter readAt: A lower bound on the applied index of the state that was read.
     /// - Returns: Whether this value or a newer one is now cached.
-    package mutating func admit(
+    public mutating func admit(
         _ value: Value, of name: Name, _ hashes: HashedName, in group: GroupID,
         readAt: LogIndex, sizeBytes: Int
     ) -> Bool {

@@ -6,10 +6,10 @@ import Primitives
 /// was read. A value that was read before the history begins can't be checked, and isn't cached.
 public struct InvalidationHistory: Sendable {
     /// The maximum number of names retained. They must span the duration of the slowest cache fill.
-    package static let capacity = 16_384
+    public static let capacity = 16_384
 
     /// The index after which all invalidations, up to `through`, are retained.
-    package private(set) var floor = LogIndex.zero
+    public private(set) var floor = LogIndex.zero
     /// The last log index through which all invalidations are known.
     public private(set) var through = LogIndex.zero
     /// The index of the last reset. Values read before it are invalid.
@@ -19,7 +19,7 @@ public struct InvalidationHistory: Sendable {
     private var latest: [NameHash: LogIndex] = [:]
     private var order = Fifo<InvalidatedName>()
 
-    package init(capacity: Int = InvalidationHistory.capacity) {
+    public init(capacity: Int = InvalidationHistory.capacity) {
         invariant(capacity > 0, "the capacity must be positive")
         self.capacity = capacity
     }
@@ -28,7 +28,7 @@ public struct InvalidationHistory: Sendable {
     /// order.
     ///
     /// - Returns: The newly invalidated names, or `nil` if the update adds nothing.
-    package mutating func record(_ update: InvalidationUpdate) -> [InvalidatedName]? {
+    public mutating func record(_ update: InvalidationUpdate) -> [InvalidatedName]? {
         switch update {
         case .reset(let index):
             guard index > self.through else { return nil }
@@ -69,7 +69,7 @@ public struct InvalidationHistory: Sendable {
 
     /// Returns whether a value read at `index` or later may be cached: the history must reach back
     /// to that index and show no later invalidation.
-    package func admits(_ name: HashedName, readAt index: LogIndex) -> Bool {
+    public func admits(_ name: HashedName, readAt index: LogIndex) -> Bool {
         index >= self.floor && !self.wasInvalidated(name.name, after: index)
             && !self.wasInvalidated(name.bucket, after: index)
     }

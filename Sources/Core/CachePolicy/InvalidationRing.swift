@@ -5,36 +5,36 @@ import Primitives
 /// The replica appends every applied entry in order, once its effects are readable. Entries without
 /// names, such as no-ops, only advance `through`. A slow edge causes no backpressure: if it
 /// requests evicted entries, it gets a reset.
-package struct InvalidationRing: Sendable {
+public struct InvalidationRing: Sendable {
     /// The maximum number of names retained.
-    package static let capacity = 65_536
+    public static let capacity = 65_536
 
     /// The index after which all invalidations, up to `through`, are retained.
-    package private(set) var floor: LogIndex
+    public private(set) var floor: LogIndex
     /// The last applied index.
-    package private(set) var through: LogIndex
+    public private(set) var through: LogIndex
     private let capacity: Int
     /// The names in log order. Those before `start` are evicted and await removal.
     private var invalidated: [InvalidatedName] = []
     private var start = 0
 
     /// Creates an empty ring for a state machine at `index`.
-    package init(at index: LogIndex, capacity: Int = InvalidationRing.capacity) {
+    public init(at index: LogIndex, capacity: Int = InvalidationRing.capacity) {
         invariant(capacity > 0, "the capacity must be positive")
         self.floor = index
         self.through = index
         self.capacity = capacity
     }
 
-    package var count: Int { self.invalidated.count - self.start }
+    public var count: Int { self.invalidated.count - self.start }
 
     /// Clears the ring, after the state machine was replaced by one at `index`.
-    package mutating func restart(at index: LogIndex) {
+    public mutating func restart(at index: LogIndex) {
         self = Self(at: index, capacity: self.capacity)
     }
 
     /// Appends the next applied entry and the names that it invalidated.
-    package mutating func append(_ hashes: [NameHash], at index: LogIndex) {
+    public mutating func append(_ hashes: [NameHash], at index: LogIndex) {
         invariant(index == self.through.next, "entries must be appended without gaps")
         self.through = index
         let isTooLarge = hashes.count > min(InvalidationUpdate.maxNames, self.capacity)
@@ -46,7 +46,7 @@ package struct InvalidationRing: Sendable {
     }
 
     /// Advances to `index` without recording names, for use when no edge follows the group.
-    package mutating func skip(to index: LogIndex) {
+    public mutating func skip(to index: LogIndex) {
         self.restart(at: index)
     }
 
@@ -64,7 +64,7 @@ package struct InvalidationRing: Sendable {
 
     /// Returns the next update for an edge that is current through `after`, or `nil` if there is
     /// nothing new. An update contains as many whole entries as fit.
-    package func invalidations(after: LogIndex) -> InvalidationUpdate? {
+    public func invalidations(after: LogIndex) -> InvalidationUpdate? {
         guard after < self.through else { return nil }
         guard after >= self.floor, !RarePath.invalidationReset.isForced else {
             return .reset(self.through)

@@ -2,7 +2,7 @@ import Primitives
 import Wire
 
 /// A message from a replica to the edges that follow its group's invalidations.
-@Wire package enum InvalidationUpdate: WireMessage, Equatable {
+@Wire public enum InvalidationUpdate: WireMessage, Equatable {
     /// All names invalidated by the entries in `after + 1...through`, in log order.
     @Tag(1) @Limit(Self.maxNames) case names([InvalidatedName], after: LogIndex, through: LogIndex)
     /// The replica no longer has invalidations that far back. The edge must drop all values that it
@@ -11,7 +11,7 @@ import Wire
 
     /// The maximum number of names per message, at 17 bytes each. An entry with more invalidates
     /// everything.
-    package static let maxNames = 4_096
+    public static let maxNames = 4_096
 
     private var isWellFormed: Bool {
         guard case .names(let names, let after, let through) = self else { return true }
@@ -21,9 +21,9 @@ import Wire
 }
 
 /// A name and the log entry that invalidated it.
-@Wire package struct InvalidatedName: WireMessage, Hashable {
-    package let index: LogIndex
-    package let hash: NameHash
+@Wire public struct InvalidatedName: WireMessage, Hashable {
+    public let index: LogIndex
+    public let hash: NameHash
 }
 
 extension NameHash {

@@ -4,16 +4,16 @@ import Primitives
 ///
 /// The cache gets what the rest of the process leaves free. Measuring that, instead of adding up
 /// budgets, also accounts for libraries, connections and fragmentation.
-package struct MemoryGovernor: Sendable {
-    @Memberwise package struct Decision: Equatable, Sendable {
+public struct MemoryGovernor: Sendable {
+    @Memberwise public struct Decision: Equatable, Sendable {
         /// The cache's new capacity, or `nil` to keep it.
-        package var capacityBytes: Int?
+        public var capacityBytes: Int?
         /// Whether the allocator should then return its free memory to the system.
-        package var releasesFreeMemory: Bool
+        public var releasesFreeMemory: Bool
     }
 
     /// The time between two measurements.
-    package static let period: Duration = .milliseconds(250)
+    public static let period: Duration = .milliseconds(250)
     /// The number of measurements between two releases, unless the cache shrinks. A release blocks
     /// the allocator for some milliseconds.
     private static let releaseInterval = 40
@@ -27,7 +27,7 @@ package struct MemoryGovernor: Sendable {
     private let minCapacityBytes: Int
     private var samplesSinceRelease = 0
 
-    package init(limitBytes: Int) {
+    public init(limitBytes: Int) {
         self.targetBytes = limitBytes / 16 * 13
         self.highBytes = limitBytes / 16 * 14
         self.minCapacityBytes = limitBytes / 8
@@ -36,7 +36,7 @@ package struct MemoryGovernor: Sendable {
     /// - Parameters:
     ///   - residentBytes: The memory of the whole process.
     ///   - cachedBytes: The part of it that the cache uses.
-    package mutating func measured(residentBytes: Int, cachedBytes: Int) -> Decision {
+    public mutating func measured(residentBytes: Int, cachedBytes: Int) -> Decision {
         let capacity = max(self.minCapacityBytes, cachedBytes + self.targetBytes - residentBytes)
         self.samplesSinceRelease += 1
         // Memory that a burst has freed stays resident, and would keep the cache from growing back.

@@ -6,11 +6,11 @@ import Primitives
 /// buffers and messages small, and don't reveal keys to other nodes.
 public struct NameHash: Hashable, Sendable, CustomStringConvertible {
     public let rawValue: UInt64
-    package init(rawValue: UInt64) { self.rawValue = rawValue }
+    public init(rawValue: UInt64) { self.rawValue = rawValue }
 
     /// The wildcard for all names of a group, used when slots move or an entry invalidates too many
     /// names.
-    package static let everything = NameHash(rawValue: 0)
+    public static let everything = NameHash(rawValue: 0)
 
     /// Creates the hash of a bucket.
     @inlinable
@@ -38,7 +38,7 @@ public struct HashedName: Hashable, Sendable {
     /// The bucket's hash. Invalidating a bucket invalidates all names in it.
     public let bucket: NameHash
 
-    package init(name: NameHash, bucket: NameHash) {
+    public init(name: NameHash, bucket: NameHash) {
         self.name = name
         self.bucket = bucket
     }

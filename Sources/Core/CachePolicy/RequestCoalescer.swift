@@ -5,19 +5,19 @@ import Primitives
 ///
 /// A waiter can't use a request that is already in flight, since its result may be stale. It shares
 /// the next one with all others that join meanwhile, so it waits for at most two requests.
-package struct RequestCoalescer<Waiter: Sendable>: Sendable {
+public struct RequestCoalescer<Waiter: Sendable>: Sendable {
     /// Whether a caller is running rounds. It continues until no waiter is left.
     private var isRunning = false
     /// The waiters of the request in flight.
     private var served: [Waiter] = []
     private var waiting: [Waiter] = []
 
-    package init() {}
+    public init() {}
 
     /// Adds a waiter.
     ///
     /// - Returns: Whether the caller must start running rounds, because no other caller is.
-    package mutating func join(_ waiter: Waiter) -> Bool {
+    public mutating func join(_ waiter: Waiter) -> Bool {
         self.waiting.append(waiter)
         defer { self.isRunning = true }
         return !self.isRunning
@@ -26,7 +26,7 @@ package struct RequestCoalescer<Waiter: Sendable>: Sendable {
     /// Starts the next round.
     ///
     /// - Returns: `false` if no waiter is left, in which case the caller stops.
-    package mutating func begin() -> Bool {
+    public mutating func begin() -> Bool {
         invariant(self.isRunning && self.served.isEmpty, "only one request may be in flight")
         swap(&self.served, &self.waiting)
         self.isRunning = !self.served.isEmpty
@@ -36,7 +36,7 @@ package struct RequestCoalescer<Waiter: Sendable>: Sendable {
     /// Ends the current round, whether its request succeeded or failed.
     ///
     /// - Returns: The waiters to resume with the result.
-    package mutating func end() -> [Waiter] {
+    public mutating func end() -> [Waiter] {
         defer { self.served = [] }
         return self.served
     }

@@ -23,14 +23,14 @@ public struct SieveCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
     }
 
     /// The maximum total size of the entries. Lowering it below `sizeBytes` evicts entries.
-    package var capacityBytes: Int {
+    public var capacityBytes: Int {
         didSet {
             invariant(self.capacityBytes >= 0, "the capacity must not be negative")
             while self.sizeBytes > self.capacityBytes { self.evict() }
         }
     }
     /// The current total size of the entries.
-    package private(set) var sizeBytes = 0
+    public private(set) var sizeBytes = 0
 
     @usableFromInline var entries: [Entry?] = []
     private var free: [Int] = []
@@ -39,12 +39,12 @@ public struct SieveCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
     private var oldest = -1
     private var hand = -1
 
-    package init(capacityBytes: Int) {
+    public init(capacityBytes: Int) {
         invariant(capacityBytes >= 0, "the capacity must not be negative")
         self.capacityBytes = capacityBytes
     }
 
-    package var count: Int { self.indexes.count }
+    public var count: Int { self.indexes.count }
 
     /// Returns the value for `key` and marks it as visited.
     @inlinable
@@ -55,7 +55,7 @@ public struct SieveCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
     }
 
     /// Returns the value for `key` without marking it.
-    package func peek(_ key: Key) -> Value? {
+    public func peek(_ key: Key) -> Value? {
         self.indexes[key].flatMap { self.entries[$0]?.value }
     }
 
@@ -65,7 +65,7 @@ public struct SieveCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
 
     /// Adds or replaces an entry, evicting others as needed. An entry larger than the whole cache
     /// isn't stored.
-    package mutating func insert(_ value: Value, for key: Key, sizeBytes: Int) {
+    public mutating func insert(_ value: Value, for key: Key, sizeBytes: Int) {
         self.remove(key)
         guard sizeBytes <= self.capacityBytes else { return }
         while self.sizeBytes + sizeBytes > self.capacityBytes { self.evict() }
@@ -94,7 +94,7 @@ public struct SieveCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
 
     /// Evicts one entry and returns its value, or `nil` if the cache is empty.
     @discardableResult
-    package mutating func evict() -> Value? {
+    public mutating func evict() -> Value? {
         var index = self.hand >= 0 ? self.hand : self.oldest
         while index >= 0, self.entries[index]?.isVisited == true {
             self.entries[index]?.isVisited = false

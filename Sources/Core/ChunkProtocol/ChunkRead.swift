@@ -1,7 +1,7 @@
 import Primitives
 
 /// The reason why a copy of a chunk, or one of its frames, could not be read.
-package enum ChunkError: Error, Equatable, Sendable {
+public enum ChunkError: Error, Equatable, Sendable {
     /// The store does not have the chunk.
     case missing(ChunkName)
     /// A stored frame does not match its checksum.
@@ -14,7 +14,7 @@ package enum ChunkError: Error, Equatable, Sendable {
     case unreachable(ChunkName, NodeID)
 
     /// The reader's next step. A new error case does not compile until it is handled here.
-    package var remedy: Remedy {
+    public var remedy: Remedy {
         switch self {
         case .missing, .checksumMismatch, .notAuthentic: .readAnotherCopyAndRepair
         case .device, .unreachable: .readAnotherCopy
@@ -22,7 +22,7 @@ package enum ChunkError: Error, Equatable, Sendable {
     }
 
     /// What a reader does after an error.
-    package enum Remedy: Equatable, Sendable {
+    public enum Remedy: Equatable, Sendable {
         /// The failure may be transient. The store is deprioritized meanwhile.
         case readAnotherCopy
         /// The copy is permanently bad and must be reported for repair. The store itself is
@@ -32,7 +32,7 @@ package enum ChunkError: Error, Equatable, Sendable {
 }
 
 extension ChunkError: CustomStringConvertible {
-    package var description: String {
+    public var description: String {
         switch self {
         case .missing: "chunk not found"
         case .checksumMismatch(_, let frame): "checksum mismatch in frame \(frame)"
@@ -44,19 +44,19 @@ extension ChunkError: CustomStringConvertible {
 }
 
 /// A node that may have a copy, with what is needed to rank it.
-package struct CopyCandidate: Equatable, Sendable {
-    package let node: NodeID
-    package var isLocal = false
+public struct CopyCandidate: Equatable, Sendable {
+    public let node: NodeID
+    public var isLocal = false
     /// Whether the node is believed to be running.
-    package var isLive = true
+    public var isLive = true
     /// Whether the node received a copy when the chunk was written, and should still have it.
-    package var isLikely = true
+    public var isLikely = true
     /// Whether the node recently failed or was slow.
-    package var isSuspect = false
+    public var isSuspect = false
     /// A running estimate of the node's latency, or `nil` without recent samples.
-    package var expectedMicroseconds: Int?
+    public var expectedMicroseconds: Int?
 
-    package init(node: NodeID) { self.node = node }
+    public init(node: NodeID) { self.node = node }
 
     /// The latency assumed for a store without samples. It lies between that of a local store and a
     /// loaded one, so that an unknown store is tried before one that is known to be slow.
@@ -88,15 +88,15 @@ package struct CopyCandidate: Equatable, Sendable {
 /// frames from the best copy. If that fails or returns bad frames, it requests the missing ones
 /// from the next copy. If it is slow, it sends a hedged request to another (Dean and Barroso, "The
 /// Tail at Scale", 2013).
-package struct ChunkRead: Sendable {
+public struct ChunkRead: Sendable {
     /// A request for the caller to send.
-    @Memberwise package struct Request: Equatable, Sendable {
-        @Label("_") package let node: NodeID
-        @Label("_") package let frames: Range<Int>
+    @Memberwise public struct Request: Equatable, Sendable {
+        @Label("_") public let node: NodeID
+        @Label("_") public let frames: Range<Int>
     }
 
     /// The state of the read.
-    package enum Outcome: Equatable, Sendable {
+    public enum Outcome: Equatable, Sendable {
         case undecided
         /// Every frame was received.
         case complete
@@ -117,12 +117,12 @@ package struct ChunkRead: Sendable {
     /// The frames not yet received, in ascending order.
     private var missing: [Int]
     private var errors: [NodeID: ChunkError] = [:]
-    package private(set) var outcome: Outcome = .undecided
+    public private(set) var outcome: Outcome = .undecided
     /// The copies found to be bad, in order of discovery. The caller reports them for repair.
-    package private(set) var badCopies: [NodeID] = []
+    public private(set) var badCopies: [NodeID] = []
 
     /// Creates a read. `copies` lists the nodes that may have the chunk, best first (see `ranked`).
-    package init(_ frames: Range<Int>, copies: [NodeID]) {
+    public init(_ frames: Range<Int>, copies: [NodeID]) {
         var seen: [NodeID] = []
         for node in copies where !seen.contains(node) { seen.append(node) }
         self.untried = seen.reversed()
@@ -132,23 +132,23 @@ package struct ChunkRead: Sendable {
     }
 
     /// Returns the nodes in the order in which to try them.
-    package static func ranked(_ copies: [CopyCandidate]) -> [NodeID] {
+    public static func ranked(_ copies: [CopyCandidate]) -> [NodeID] {
         copies.sorted { $0.isBetter(than: $1) }.map(\.node)
     }
 
     /// Whether an untried copy remains for a hedged request.
-    package var canHedge: Bool { self.outcome == .undecided && !self.untried.isEmpty }
+    public var canHedge: Bool { self.outcome == .undecided && !self.untried.isEmpty }
 
-    package func isWaiting(for node: NodeID) -> Bool {
+    public func isWaiting(for node: NodeID) -> Bool {
         self.waiting.contains { $0.request.node == node }
     }
 
     /// Starts the read and returns the first request.
-    package mutating func start() -> Request? { self.requestUncovered() }
+    public mutating func start() -> Request? { self.requestUncovered() }
 
     /// Returns a hedged request for the frames pending from `node`, or `nil` if no copy is left.
     /// Call it when the node's latency exceeds the 95th percentile and the hedge budget allows.
-    package mutating func markLate(_ node: NodeID) -> Request? {
+    public mutating func markLate(_ node: NodeID) -> Request? {
         guard self.outcome == .undecided,
             let late = self.waiting.first(where: { $0.request.node == node })?.request
         else { return nil }
@@ -157,7 +157,7 @@ package struct ChunkRead: Sendable {
 
     /// Treats the request to `node` as failed, although its response is still accepted. Returns a
     /// replacement request, or `nil` if a hedged request already covers its frames.
-    package mutating func markOverdue(_ node: NodeID) -> Request? {
+    public mutating func markOverdue(_ node: NodeID) -> Request? {
         guard let index = self.waiting.firstIndex(where: { $0.request.node == node }) else {
             return nil
         }
@@ -167,7 +167,7 @@ package struct ChunkRead: Sendable {
 
     /// Records a response in which all frames except `bad` were verified. Returns the request for
     /// any frames that are still missing.
-    package mutating func answered(by node: NodeID, bad: [(frame: Int, error: ChunkError)])
+    public mutating func answered(by node: NodeID, bad: [(frame: Int, error: ChunkError)])
         -> Request?
     {
         guard self.outcome == .undecided, let request = self.endWaiting(for: node) else {
@@ -180,7 +180,7 @@ package struct ChunkRead: Sendable {
     }
 
     /// Records that a copy could not be read at all, and returns a replacement request.
-    package mutating func failed(_ node: NodeID, _ error: ChunkError) -> Request? {
+    public mutating func failed(_ node: NodeID, _ error: ChunkError) -> Request? {
         guard self.outcome == .undecided, self.endWaiting(for: node) != nil else { return nil }
         self.record(error, of: node)
         return self.advance()

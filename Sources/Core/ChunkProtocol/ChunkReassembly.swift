@@ -1,11 +1,11 @@
 /// Reassembles a chunk from copies that may each have corrupt frames.
-package struct ChunkReassembly: Sendable {
+public struct ChunkReassembly: Sendable {
     /// The chunk's frames as written. Empty until the first copy is added.
-    package private(set) var frames: [SealedFrame] = []
+    public private(set) var frames: [SealedFrame] = []
     /// The encrypted bytes of each frame received so far.
     private var received: [[UInt8]?] = []
 
-    package init() {}
+    public init() {}
 
     /// Adds the intact frames of one copy.
     ///
@@ -14,7 +14,7 @@ package struct ChunkReassembly: Sendable {
     ///
     /// - Parameter bad: The indexes of the frames that are missing from `body`.
     /// - Returns: The chunk's encrypted bytes, or `nil` if frames are still missing.
-    package mutating func add(
+    public mutating func add(
         _ frames: [SealedFrame], bad: [UInt16], body: [[UInt8]]
     ) -> [[UInt8]]? {
         if self.frames.isEmpty {

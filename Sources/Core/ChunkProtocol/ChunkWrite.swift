@@ -6,12 +6,12 @@ import Primitives
 /// A chunk is durable once enough *distinct nodes* store it: its homes, or the next nodes in the
 /// partition's handoff order if a home refuses, fails or is slow. A slow home is not abandoned. The
 /// first responses count, and a surplus copy is harmless.
-package struct ChunkWrite: Sendable {
+public struct ChunkWrite: Sendable {
     /// The nodes to which the caller must send the encrypted chunk.
-    package typealias Sends = [NodeID]
+    public typealias Sends = [NodeID]
 
     /// The state of the write.
-    package enum Outcome: Equatable, Sendable {
+    public enum Outcome: Equatable, Sendable {
         case undecided
         /// Enough nodes store the chunk durably. `standIns` are the holders that are not homes; the
         /// commit lists them, so its row doubles as the repair record.
@@ -29,7 +29,7 @@ package struct ChunkWrite: Sendable {
     /// The spares not yet tried, the next one last.
     private var untried: [NodeID]
     /// The nodes with a request in flight.
-    package private(set) var waiting: [NodeID] = []
+    public private(set) var waiting: [NodeID] = []
     /// The slow nodes for which a replacement was already started.
     private var late: [NodeID] = []
     private var holders: [NodeID] = []
@@ -41,7 +41,7 @@ package struct ChunkWrite: Sendable {
     /// - Parameters:
     ///   - set: The nodes to write to. One copy is required for each of `set.nodes`.
     ///   - homes: The partition's homes in the layout.
-    package init(_ set: WriteSet, homes: [NodeID]) {
+    public init(_ set: WriteSet, homes: [NodeID]) {
         invariant(!set.nodes.isEmpty, "a write needs at least one copy")
         self.homes = homes
         self.first = set.nodes
@@ -49,16 +49,16 @@ package struct ChunkWrite: Sendable {
         self.untried = set.spares.filter { !set.nodes.contains($0) }.reversed()
     }
 
-    package private(set) var outcome: Outcome = .undecided
+    public private(set) var outcome: Outcome = .undecided
 
     /// Starts the write and returns the initial targets.
-    package mutating func start() -> Sends {
+    public mutating func start() -> Sends {
         self.waiting = self.first
         return self.first
     }
 
     /// Records that `node` has stored the chunk durably.
-    package mutating func stored(by node: NodeID) -> Sends {
+    public mutating func stored(by node: NodeID) -> Sends {
         guard self.waiting.contains(node) else { return [] }
         self.waiting.removeAll { $0 == node }
         self.holders.append(node)
@@ -68,7 +68,7 @@ package struct ChunkWrite: Sendable {
 
     /// Records that `node` refused, disconnected or timed out. It may have the chunk, but is not
     /// counted.
-    package mutating func failed(_ node: NodeID) -> Sends {
+    public mutating func failed(_ node: NodeID) -> Sends {
         guard self.waiting.contains(node) else { return [] }
         self.waiting.removeAll { $0 == node }
         let wasReplaced = self.late.contains(node)
@@ -78,13 +78,13 @@ package struct ChunkWrite: Sendable {
     }
 
     /// Records that `node` refused because its disk is full.
-    package mutating func refusedFull(_ node: NodeID) -> Sends {
+    public mutating func refusedFull(_ node: NodeID) -> Sends {
         if self.waiting.contains(node) { self.fullCount += 1 }
         return self.failed(node)
     }
 
     /// Records that `node` is taking more than twice its 99th percentile latency, and adds a spare.
-    package mutating func markLate(_ node: NodeID) -> Sends {
+    public mutating func markLate(_ node: NodeID) -> Sends {
         guard self.waiting.contains(node), !self.late.contains(node) else { return [] }
         self.late.append(node)
         return self.takeSpares(1)

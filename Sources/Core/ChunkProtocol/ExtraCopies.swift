@@ -5,16 +5,16 @@ import Primitives
 ///
 /// If all stores are slow, more copies make them slower, so these have a budget. A store that is
 /// stuck, or far behind the others, is replaced regardless.
-package struct ExtraCopies: Sendable {
+public struct ExtraCopies: Sendable {
     /// The progress of one write.
-    package struct Attempt: Sendable {
+    public struct Attempt: Sendable {
         let began: Instant
         /// How long the latest durable copy took, or `nil` if there is none.
         var latency: Duration?
 
-        package init(at now: Instant) { self.began = now }
+        public init(at now: Instant) { self.began = now }
 
-        package mutating func stored(at now: Instant) { self.latency = now - self.began }
+        public mutating func stored(at now: Instant) { self.latency = now - self.began }
     }
 
     /// A store that has stored nothing for this long is stuck, whatever the others do.
@@ -30,18 +30,18 @@ package struct ExtraCopies: Sendable {
     /// When each store was first sent a chunk since it last stored one.
     private var silentSince: [NodeID: Instant] = [:]
 
-    package init() {}
+    public init() {}
 
-    package mutating func writeBegan() { self.budget.requestBegan() }
+    public mutating func writeBegan() { self.budget.requestBegan() }
 
-    package mutating func sent(to node: NodeID, at now: Instant) {
+    public mutating func sent(to node: NodeID, at now: Instant) {
         if self.silentSince[node] == nil { self.silentSince[node] = now }
     }
 
-    package mutating func stored(by node: NodeID) { self.silentSince[node] = nil }
+    public mutating func stored(by node: NodeID) { self.silentSince[node] = nil }
 
     /// Returns whether a node's copy may be sent elsewhere now, and spends the budget if necessary.
-    package mutating func allowsReplacing(
+    public mutating func allowsReplacing(
         _ node: NodeID, hasRefused: Bool, in write: ChunkWrite, _ attempt: Attempt, at now: Instant
     ) -> Bool {
         guard write.canReplace(node) else { return true }

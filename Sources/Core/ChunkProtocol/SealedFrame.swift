@@ -4,28 +4,28 @@ import Primitives
 /// checksum.
 ///
 /// Lengths vary because a frame may be compressed before it is encrypted.
-@Memberwise package struct SealedFrame: Equatable, Sendable {
+@Memberwise public struct SealedFrame: Equatable, Sendable {
     /// The encrypted length, including the authentication tag.
-    package let sealedBytes: UInt32
+    public let sealedBytes: UInt32
     /// The CRC-32C of the encrypted bytes, computed once, on the node that encrypts them.
-    package let checksum: UInt32
+    public let checksum: UInt32
 
     /// The valid lengths: from one byte to a full frame, plus the tag.
-    package static let lengths: ClosedRange<UInt32> =
+    public static let lengths: ClosedRange<UInt32> =
         UInt32(
             SealedLayout.tagBytes + 1)...UInt32(
             SealedLayout.frameBytes + SealedLayout.tagBytes)
 
-    package init(_ sealed: UnsafeRawBufferPointer) {
+    public init(_ sealed: UnsafeRawBufferPointer) {
         self.init(sealedBytes: UInt32(sealed.count), checksum: CRC32C.of(sealed))
     }
 
-    package func encode(into writer: inout ByteWriter) {
+    public func encode(into writer: inout ByteWriter) {
         writer.write(self.checksum)
         writer.write(self.sealedBytes)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatError) {
+    public init(from reader: inout ByteReader) throws(FormatError) {
         self.checksum = try reader.read()
         self.sealedBytes = try reader.read()
         guard Self.lengths.contains(self.sealedBytes) else {
@@ -36,15 +36,15 @@ import Primitives
 
 extension Array<SealedFrame> {
     /// The total encrypted length.
-    package var sealedBytes: Int { self.reduce(0) { $0 + Int($1.sealedBytes) } }
+    public var sealedBytes: Int { self.reduce(0) { $0 + Int($1.sealedBytes) } }
 
     /// The checksum of the whole encrypted chunk, from those of its frames.
-    package var checksum: UInt32 {
+    public var checksum: UInt32 {
         UInt32(self.reduce(UInt64(0)) { StableHash.mix($0 ^ UInt64($1.checksum)) } >> 32)
     }
 
     /// Splits an encrypted chunk into its frames. If it is too short, so are the last frames.
-    package func slices(of sealed: [UInt8]) -> [ArraySlice<UInt8>] {
+    public func slices(of sealed: [UInt8]) -> [ArraySlice<UInt8>] {
         var rest = sealed[...]
         return self.map { frame in
             defer { rest = rest.dropFirst(Int(frame.sealedBytes)) }
@@ -53,7 +53,7 @@ extension Array<SealedFrame> {
     }
 
     /// Returns the byte range of consecutive frames within the encrypted chunk.
-    package func sealedRange(ofFrames run: Range<Int>) -> Range<Int> {
+    public func sealedRange(ofFrames run: Range<Int>) -> Range<Int> {
         let start = self[..<run.lowerBound].reduce(0) { $0 + Int($1.sealedBytes) }
         return start..<self[run].reduce(start) { $0 + Int($1.sealedBytes) }
     }

@@ -3,32 +3,32 @@
 /// Each frame is compressed if that pays off, encrypted separately and followed by its tag, so a
 /// range read touches only the frames that it covers. Their `SealedFrame`s give their offsets in
 /// the encrypted chunk.
-package struct SealedLayout: Equatable, Sendable {
+public struct SealedLayout: Equatable, Sendable {
     /// The plaintext size of a frame. Only the last may be shorter.
-    package static let frameBytes = 65_536
+    public static let frameBytes = 65_536
     /// The size of the AES-256-GCM authentication tag after each frame.
-    package static let tagBytes = 16
+    public static let tagBytes = 16
     /// The maximum plaintext size of a chunk.
-    package static let maxChunkBytes = 16 << 20
+    public static let maxChunkBytes = 16 << 20
 
-    package let plainBytes: Int
+    public let plainBytes: Int
 
     /// Returns `nil` unless `plainBytes` is in 1...`maxChunkBytes`. An empty object has no chunk.
-    package init?(plainBytes: Int) {
+    public init?(plainBytes: Int) {
         guard (1...Self.maxChunkBytes).contains(plainBytes) else { return nil }
         self.plainBytes = plainBytes
     }
 
-    package var frameCount: Int { (self.plainBytes + Self.frameBytes - 1) / Self.frameBytes }
+    public var frameCount: Int { (self.plainBytes + Self.frameBytes - 1) / Self.frameBytes }
 
     /// Returns the plaintext range of a frame within the chunk.
-    package func plainRange(ofFrame index: Int) -> Range<Int> {
+    public func plainRange(ofFrame index: Int) -> Range<Int> {
         let start = index * Self.frameBytes
         return start..<min(start + Self.frameBytes, self.plainBytes)
     }
 
     /// Returns the frames that cover the plaintext `range`, which is clamped to the chunk.
-    package func frames(covering range: Range<Int>) -> Range<Int> {
+    public func frames(covering range: Range<Int>) -> Range<Int> {
         let inside = range.clamped(to: 0..<self.plainBytes)
         guard !inside.isEmpty else { return 0..<0 }
         return inside.lowerBound / Self.frameBytes..<(inside.upperBound - 1) / Self.frameBytes + 1

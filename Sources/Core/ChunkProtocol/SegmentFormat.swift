@@ -36,29 +36,29 @@ import Primitives
 ///     16 + 18n     4  CRC-32C of the segment number (8), record offset (8) and header
 ///
 /// A segment's file name is its number as 16 hexadecimal digits, followed by `.segment`.
-package enum SegmentFormat {
+public enum SegmentFormat {
     /// The maximum size of a segment.
-    package static let segmentBytes: UInt64 = 256 << 20
+    public static let segmentBytes: UInt64 = 256 << 20
     /// The alignment of records, in bytes.
-    package static let alignment = 4096
-    package static let version: UInt16 = 1
-    package static let chunkMagic: UInt32 = 0x6863_4648
-    package static let tombstoneMagic: UInt32 = 0x6274_4648
-    package static let maxFrames = 256
+    public static let alignment = 4096
+    public static let version: UInt16 = 1
+    public static let chunkMagic: UInt32 = 0x6863_4648
+    public static let tombstoneMagic: UInt32 = 0x6274_4648
+    public static let maxFrames = 256
     /// The maximum number of tombstones per record, chosen so that the record fits in one block.
-    package static let maxTombstones = 200
+    public static let maxTombstones = 200
 
     private static let fixedChunkBytes = 40
     private static let fixedTombstoneBytes = 16
     private static let tombstoneBytes = 18
 
     /// The header of a record.
-    package enum Header: Equatable, Sendable {
+    public enum Header: Equatable, Sendable {
         case chunk(Record)
         case tombstones(Tombstones)
 
         /// The size of the record, including padding.
-        package var recordBytes: Int {
+        public var recordBytes: Int {
             switch self {
             case .chunk(let record): record.recordBytes
             case .tombstones: SegmentFormat.alignment
@@ -67,17 +67,16 @@ package enum SegmentFormat {
     }
 
     /// The header of a chunk record.
-    package struct Record: Equatable, Sendable {
-        package let name: ChunkName
+    public struct Record: Equatable, Sendable {
+        public let name: ChunkName
         /// The slot of the chunk's bucket, which determines the group that counts its references.
-        package let slot: Slot
+        public let slot: Slot
         /// The time the chunk was stored, by the store's wall clock.
-        package let storedAt: Timestamp
-        package let frames: [SealedFrame]
-        package let sealedBytes: Int
+        public let storedAt: Timestamp
+        public let frames: [SealedFrame]
+        public let sealedBytes: Int
 
-        package init(chunk name: ChunkName, slot: Slot, storedAt: Timestamp, frames: [SealedFrame])
-        {
+        public init(chunk name: ChunkName, slot: Slot, storedAt: Timestamp, frames: [SealedFrame]) {
             self.name = name
             self.slot = slot
             self.storedAt = storedAt
@@ -85,51 +84,51 @@ package enum SegmentFormat {
             self.sealedBytes = frames.sealedBytes
         }
 
-        package var headerBytes: Int {
+        public var headerBytes: Int {
             SegmentFormat.headerBytes(frameCount: self.frames.count)
         }
         /// The size of the record, including padding.
-        package var recordBytes: Int {
+        public var recordBytes: Int {
             SegmentFormat.recordBytes(
                 frameCount: self.frames.count, sealedBytes: self.sealedBytes)
         }
     }
 
     /// A record of deletions.
-    package struct Tombstones: Equatable, Sendable {
-        @Memberwise package struct Chunk: Equatable, Sendable {
-            package let name: ChunkName
-            package let slot: Slot
+    public struct Tombstones: Equatable, Sendable {
+        @Memberwise public struct Chunk: Equatable, Sendable {
+            public let name: ChunkName
+            public let slot: Slot
         }
 
-        package let deletedAt: Timestamp
-        package let chunks: [Chunk]
+        public let deletedAt: Timestamp
+        public let chunks: [Chunk]
 
         /// Creates a record of 1...`maxTombstones` deletions.
-        package init(deletedAt: Timestamp, chunks: [Chunk]) {
+        public init(deletedAt: Timestamp, chunks: [Chunk]) {
             self.deletedAt = deletedAt
             self.chunks = chunks
         }
     }
 
     /// Rounds `offset` up to a multiple of `alignment`.
-    package static func alignedUp(_ offset: UInt64) -> UInt64 {
+    public static func alignedUp(_ offset: UInt64) -> UInt64 {
         let alignment = UInt64(Self.alignment)
         return (offset + alignment - 1) / alignment * alignment
     }
 
     /// Returns the size of a chunk record's header.
-    package static func headerBytes(frameCount: Int) -> Int {
+    public static func headerBytes(frameCount: Int) -> Int {
         Self.fixedChunkBytes + 8 * frameCount + 4
     }
 
     /// Returns the size of a chunk record, including padding.
-    package static func recordBytes(frameCount: Int, sealedBytes: Int) -> Int {
+    public static func recordBytes(frameCount: Int, sealedBytes: Int) -> Int {
         Int(Self.alignedUp(UInt64(Self.headerBytes(frameCount: frameCount) + sealedBytes)))
     }
 
     /// The maximum size of a header of either kind.
-    package static let maxHeaderBytes = max(
+    public static let maxHeaderBytes = max(
         Self.headerBytes(frameCount: Self.maxFrames),
         Self.fixedTombstoneBytes + Self.tombstoneBytes * Self.maxTombstones + 4)
 }
@@ -138,7 +137,7 @@ package enum SegmentFormat {
 
 extension SegmentFormat {
     /// Encodes the header of a chunk record that will be written at `offset` in `segment`.
-    package static func header(of record: Record, segment: UInt64, offset: UInt64) -> [UInt8] {
+    public static func header(of record: Record, segment: UInt64, offset: UInt64) -> [UInt8] {
         var writer = ByteWriter(capacity: record.headerBytes)
         writer.write(Self.chunkMagic)
         writer.write(Self.version)
@@ -155,7 +154,7 @@ extension SegmentFormat {
     }
 
     /// Encodes a padded tombstone record that will be written at `offset` in `segment`.
-    package static func record(
+    public static func record(
         of tombstones: Tombstones, segment: UInt64, offset: UInt64
     ) -> [UInt8] {
         invariant(
@@ -184,7 +183,7 @@ extension SegmentFormat {
     ///
     /// - Throws: `FormatError.truncated` if `bytes` ends within the header, or another
     ///   `FormatError` if the header is corrupt or was written for a different location.
-    package static func readHeader(
+    public static func readHeader(
         _ bytes: ArraySlice<UInt8>, segment: UInt64, offset: UInt64
     ) throws(FormatError) -> Header {
         var reader = ByteReader(bytes)

@@ -7,29 +7,29 @@ import Primitives
 import Wire
 
 /// The kinds of calls that a store serves. The values must never change.
-package enum StoreCallKind {
-    package static let putChunk: UInt16 = 0x0201
-    package static let readChunk: UInt16 = 0x0202
-    package static let status: UInt16 = 0x0204
-    package static let copyChunk: UInt16 = 0x0205
+public enum StoreCallKind {
+    public static let putChunk: UInt16 = 0x0201
+    public static let readChunk: UInt16 = 0x0202
+    public static let status: UInt16 = 0x0204
+    public static let copyChunk: UInt16 = 0x0205
     /// Returns a `ScrubStatus`. The head `[1]` starts a scrub first.
-    package static let scrub: UInt16 = 0x0206
+    public static let scrub: UInt16 = 0x0206
 }
 
 /// A request to store a chunk, whose encrypted frames follow as the call's body. The store verifies
 /// each checksum before writing, and responds once the chunk is durable.
-@Wire package struct PutChunkRequest: WireMessage, Equatable {
-    package let name: ChunkName
+@Wire public struct PutChunkRequest: WireMessage, Equatable {
+    public let name: ChunkName
     /// The slot of the chunk's bucket, which the store records in order to find the chunk's group.
-    package let slot: Slot
-    @Limit(1...SegmentFormat.maxFrames) package let frames: [SealedFrame]
+    public let slot: Slot
+    @Limit(1...SegmentFormat.maxFrames) public let frames: [SealedFrame]
 
     /// The length of the body.
-    package var sealedBytes: Int { self.frames.sealedBytes }
+    public var sealedBytes: Int { self.frames.sealedBytes }
 }
 
 /// The response to a `PutChunkRequest`.
-@Wire package enum PutChunkResponse: WireMessage, Equatable {
+@Wire public enum PutChunkResponse: WireMessage, Equatable {
     /// The chunk is durable.
     @Tag(1) case stored
     /// A frame was corrupted in transit.
@@ -43,18 +43,18 @@ package enum StoreCallKind {
 }
 
 /// A request for a range of a chunk's frames.
-@Wire package struct ReadChunkRequest: WireMessage, Equatable {
-    package let name: ChunkName
-    package let firstFrame: UInt16
-    package let frameCount: UInt16
+@Wire public struct ReadChunkRequest: WireMessage, Equatable {
+    public let name: ChunkName
+    public let firstFrame: UInt16
+    public let frameCount: UInt16
 
-    package init(name: ChunkName, frames: Range<Int>) {
+    public init(name: ChunkName, frames: Range<Int>) {
         self.name = name
         self.firstFrame = UInt16(frames.lowerBound)
         self.frameCount = UInt16(frames.count)
     }
 
-    package var frames: Range<Int> {
+    public var frames: Range<Int> {
         Int(self.firstFrame)..<Int(self.firstFrame) + Int(self.frameCount)
     }
 
@@ -62,7 +62,7 @@ package enum StoreCallKind {
 }
 
 /// The response to a `ReadChunkRequest`. With `.found`, the encrypted frames follow as its body.
-@Wire package enum ReadChunkResponse: WireMessage, Equatable {
+@Wire public enum ReadChunkResponse: WireMessage, Equatable {
     /// The encrypted size of the whole chunk and of each requested frame. A frame that failed its
     /// checksum has length 0 and is omitted from the body.
     @Tag(1) @Limit(SegmentFormat.maxFrames)
@@ -77,12 +77,12 @@ package enum StoreCallKind {
 }
 
 /// A request for a whole chunk as stored, from which another store creates its copy.
-@Wire package struct CopyChunkRequest: WireMessage, Equatable {
-    package let name: ChunkName
+@Wire public struct CopyChunkRequest: WireMessage, Equatable {
+    public let name: ChunkName
 }
 
 /// The response to a `CopyChunkRequest`.
-@Wire package enum CopyChunkResponse: WireMessage, Equatable {
+@Wire public enum CopyChunkResponse: WireMessage, Equatable {
     /// All frames as written, and the ascending indexes of those that are now corrupt. The body
     /// contains the others, concatenated.
     @Tag(1) @Limit(SegmentFormat.maxFrames, SegmentFormat.maxFrames)
@@ -92,17 +92,17 @@ package enum StoreCallKind {
 }
 
 /// A store's usage and capacity.
-@Wire package struct StoreStatus: WireMessage, Equatable {
-    package var chunks: UInt64
-    package var sealedBytes: UInt64
-    package var segments: UInt32
-    package var freeBytes: UInt64
+@Wire public struct StoreStatus: WireMessage, Equatable {
+    public var chunks: UInt64
+    public var sealedBytes: UInt64
+    public var segments: UInt32
+    public var freeBytes: UInt64
     /// The total size of the disk, including space used by others.
-    package var diskBytes: UInt64
+    public var diskBytes: UInt64
 }
 
 extension PutChunkResponse: CustomStringConvertible {
-    package var description: String {
+    public var description: String {
         switch self {
         case .stored: "stored"
         case .checksumMismatch(let frame): "checksum mismatch in frame \(frame)"

@@ -8,19 +8,19 @@ import Wire
 /// used, because they are unsafe across a leader change without extra rules (Ongaro, raft-dev, July
 /// 2015). Each configuration entry holds the complete configuration, so it can be read without
 /// earlier ones.
-package struct Configuration: Hashable, Sendable {
+public struct Configuration: Hashable, Sendable {
     /// The voters, sorted. In a joint configuration, the new voters.
-    package let voters: [NodeID]
+    public let voters: [NodeID]
     /// The old voters of a joint configuration, sorted. Otherwise empty.
-    package let outgoingVoters: [NodeID]
+    public let outgoingVoters: [NodeID]
     /// The non-voting members, sorted. A voter that is being demoted is listed both here and in
     /// `outgoingVoters` until the change completes.
-    package let learners: [NodeID]
+    public let learners: [NodeID]
 
     /// The maximum number of members, including learners.
-    package static let maxMembers = 64
+    public static let maxMembers = 64
 
-    package init(
+    public init(
         voters: some Sequence<NodeID>, outgoingVoters: some Sequence<NodeID> = [],
         learners: some Sequence<NodeID> = []
     ) {
@@ -31,27 +31,27 @@ package struct Configuration: Hashable, Sendable {
 
     /// The configuration of a replica that has not received one yet. Such a replica accepts entries
     /// and responds to vote requests, but never campaigns.
-    package static let unknown = Configuration(voters: [])
+    public static let unknown = Configuration(voters: [])
 
     /// Whether a change of voters is in progress.
-    package var isJoint: Bool { !self.outgoingVoters.isEmpty }
+    public var isJoint: Bool { !self.outgoingVoters.isEmpty }
 
-    package var quorum: Quorum { Quorum(voters: self.voters, leaving: self.outgoingVoters) }
+    public var quorum: Quorum { Quorum(voters: self.voters, leaving: self.outgoingVoters) }
 
     /// All members, sorted and without duplicates.
-    package var members: [NodeID] {
+    public var members: [NodeID] {
         Set(self.voters + self.outgoingVoters + self.learners).sorted()
     }
 
     /// Whether there is a voter, no voter is also a learner, and the group is within `maxMembers`.
-    package var isWellFormed: Bool {
+    public var isWellFormed: Bool {
         !self.voters.isEmpty && self.members.count <= Self.maxMembers
             && self.learners.allSatisfy { !self.voters.contains($0) }
     }
 
     /// Returns the next configuration on the way to the given membership: a joint configuration if
     /// the voters change, otherwise the final one.
-    package func step(toVoters voters: [NodeID], learners: [NodeID]) -> Configuration {
+    public func step(toVoters voters: [NodeID], learners: [NodeID]) -> Configuration {
         let goal = Configuration(voters: voters, learners: learners)
         return goal.voters == self.voters
             ? goal
@@ -60,14 +60,14 @@ package struct Configuration: Hashable, Sendable {
     }
 
     /// The configuration that follows a joint one.
-    package var withoutOutgoing: Configuration {
+    public var withoutOutgoing: Configuration {
         Configuration(voters: self.voters, learners: self.learners)
     }
 }
 
 extension Configuration: CustomStringConvertible {
     /// The format used in logs and test scripts: `1,2,4 out=1,2,3 learn=5`.
-    package var description: String {
+    public var description: String {
         func list(_ nodes: [NodeID]) -> String { nodes.map(\.description).joined(separator: ",") }
         var words = [self.voters.isEmpty ? "none" : list(self.voters)]
         if self.isJoint { words.append("out=" + list(self.outgoingVoters)) }
@@ -81,14 +81,14 @@ extension Configuration: CustomStringConvertible {
 extension Configuration: WireMessage {
     private static let version: UInt8 = 1
 
-    package func encode(into writer: inout ByteWriter) {
+    public func encode(into writer: inout ByteWriter) {
         writer.write(Self.version)
         for nodes in [self.voters, self.outgoingVoters, self.learners] {
             writer.writeArray(nodes) { $0.write($1.rawValue) }
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatError) {
+    public init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         try reader.readVersion(Self.version)
         self.init(

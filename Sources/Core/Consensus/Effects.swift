@@ -1,42 +1,42 @@
 import Primitives
 
 /// The work that a replica asks its caller to perform, in the order of the fields.
-package struct Effects: Sendable {
+public struct Effects: Sendable {
     /// Heartbeats and their responses. Send them first; they must not wait behind data or disk I/O.
     /// The caller may coalesce the heartbeats of many groups.
-    package var heartbeats: [Outgoing] = []
+    public var heartbeats: [Outgoing] = []
     /// Messages to send in order, before the write, so that a leader replicates in parallel with
     /// its own disk write (Raft thesis §10.2.1).
-    package var messages: [Outgoing] = []
+    public var messages: [Outgoing] = []
     /// The write to make durable, in order with earlier writes. Report it with
     /// `RaftInput.persisted`.
-    package var write: LogWrite?
+    public var write: LogWrite?
     /// Requests for entries that a follower needs but that are no longer in memory. Read them from
     /// storage, and complete each request exactly once with `RaftInput.loaded`.
-    package var loads: [LoadRequest] = []
+    public var loads: [LoadRequest] = []
     /// Entries that are committed and locally durable. Apply them in order and report them with
     /// `RaftInput.applied`. Store a configuration in the same write as its applied index.
-    package var apply: [Entry] = []
+    public var apply: [Entry] = []
     /// The results of proposals, in the order they were proposed.
-    package var proposals: [ProposalResult] = []
+    public var proposals: [ProposalResult] = []
     /// The results of read index requests.
-    package var reads: [ReadIndexResult] = []
+    public var reads: [ReadIndexResult] = []
     /// The current role, term and leader, if any of them changed.
-    package var roleChange: RoleChange?
+    public var roleChange: RoleChange?
     /// Followers that need entries which have been compacted. Repeated with every periodic
     /// heartbeat, until the follower has a snapshot from which replication can resume.
-    package var snapshotsNeeded: [NodeID] = []
+    public var snapshotsNeeded: [NodeID] = []
     /// A snapshot offered by the leader that is ahead of the local log. Fetch it, unless a fetch is
     /// in progress, then call `RaftReplica.restart(installing:)`. The leader repeats the offer for
     /// as long as it is needed.
-    package var snapshotOffered: OfferedSnapshot?
+    public var snapshotOffered: OfferedSnapshot?
     /// Evidence that the local log or a peer's is corrupt. The replica ignored the input that
     /// revealed it. The caller must stop the group and treat its storage as corrupt.
-    package var errors: [ReplicaError] = []
+    public var errors: [ReplicaError] = []
 
-    package init() {}
+    public init() {}
 
-    package var isEmpty: Bool {
+    public var isEmpty: Bool {
         self.heartbeats.isEmpty && self.messages.isEmpty && self.write == nil
             && self.loads.isEmpty && self.apply.isEmpty && self.proposals.isEmpty
             && self.reads.isEmpty && self.roleChange == nil && self.snapshotsNeeded.isEmpty
@@ -45,50 +45,50 @@ package struct Effects: Sendable {
 }
 
 /// A message and its destination.
-@Memberwise package struct Outgoing: Hashable, Sendable {
-    package let to: NodeID
-    package let message: RaftMessage
+@Memberwise public struct Outgoing: Hashable, Sendable {
+    public let to: NodeID
+    public let message: RaftMessage
     /// Whether the message may be delayed by up to a heartbeat interval, so that it can be batched
     /// with others to the same node.
-    package private(set) var canWait: Bool = false
+    public private(set) var canWait: Bool = false
 }
 
 /// State to persist, and the messages that must wait until it is durable.
-@Memberwise package struct LogWrite: Sendable {
+@Memberwise public struct LogWrite: Sendable {
     /// Consecutive entries, which replace all stored entries from the first one's index on.
-    package let entries: [Entry]
-    package let hardState: HardState?
+    public let entries: [Entry]
+    public let hardState: HardState?
     /// Votes, acknowledgements and vote requests, to send once this and all earlier writes are
     /// durable. If they were sent earlier, a crash could make the replica vote twice or lose an
     /// entry that counted towards a commit (thesis §3.8).
-    package let messages: [Outgoing]
+    public let messages: [Outgoing]
     /// The token to pass to `RaftInput.persisted` after sending the messages.
-    package let token: WriteToken
+    public let token: WriteToken
 
     /// Whether there is nothing to write, so that the messages only wait for earlier writes.
-    package var isEmpty: Bool { self.entries.isEmpty && self.hardState == nil }
+    public var isEmpty: Bool { self.entries.isEmpty && self.hardState == nil }
 }
 
 /// A snapshot offer and its sender.
-@Memberwise package struct OfferedSnapshot: Hashable, Sendable {
-    package let offer: SnapshotOffer
-    package let from: NodeID
+@Memberwise public struct OfferedSnapshot: Hashable, Sendable {
+    public let offer: SnapshotOffer
+    public let from: NodeID
 }
 
 /// A request to read entries from storage on behalf of a follower.
-@Memberwise package struct LoadRequest: Hashable, Sendable {
-    package let peer: NodeID
+@Memberwise public struct LoadRequest: Hashable, Sendable {
+    public let peer: NodeID
     /// The first index to load. The result also includes the anchor that precedes it.
-    package let from: LogIndex
+    public let from: LogIndex
     /// The last index to load. Entries up to here are applied and durable, so they can't change and
     /// a late result is still correct. Later entries may be replaced.
-    package let through: LogIndex
+    public let through: LogIndex
     /// The size at which the result may be cut short. It always includes at least one entry.
-    package let limitBytes: Int
+    public let limitBytes: Int
 }
 
 /// The reason why a replica refused a request.
-package enum RaftRefusal: Hashable, Sendable {
+public enum RaftRefusal: Hashable, Sendable {
     /// This replica is not the leader. `hint` is the last known one.
     case notLeader(hint: NodeID?)
     /// Leadership is being transferred to the given node.
@@ -105,33 +105,33 @@ package enum RaftRefusal: Hashable, Sendable {
 }
 
 /// The result of `RaftInput.propose` or `RaftInput.changeConfiguration`.
-package struct ProposalResult: Hashable, Sendable {
-    package enum Outcome: Hashable, Sendable {
+public struct ProposalResult: Hashable, Sendable {
+    public enum Outcome: Hashable, Sendable {
         /// The payloads were appended in `term`, starting at `first`. A payload took effect if the
         /// entry that is eventually applied at its index has this term. Otherwise it never will.
         case appended(term: Term, first: LogIndex)
         case refused(RaftRefusal)
     }
 
-    package let ticket: UInt64
-    package let outcome: Outcome
+    public let ticket: UInt64
+    public let outcome: Outcome
 }
 
 /// The result of `RaftInput.readIndex`.
-package struct ReadIndexResult: Hashable, Sendable {
-    package enum Outcome: Hashable, Sendable {
+public struct ReadIndexResult: Hashable, Sendable {
+    public enum Outcome: Hashable, Sendable {
         /// The read index. A state machine that has applied it reflects every write that was
         /// acknowledged before the request.
         case ready(LogIndex)
         case refused(RaftRefusal)
     }
 
-    package let ticket: UInt64
-    package let outcome: Outcome
+    public let ticket: UInt64
+    public let outcome: Outcome
 }
 
 /// The role of a replica (thesis §3.3).
-package enum RaftRole: Hashable, Sendable {
+public enum RaftRole: Hashable, Sendable {
     /// Follows the leader, if one is known.
     case follower
     /// Checks whether it could win an election before disrupting the group (PreVote, thesis §9.6).
@@ -145,14 +145,14 @@ package enum RaftRole: Hashable, Sendable {
 }
 
 /// A replica's role, term and leader after a change.
-package struct RoleChange: Hashable, Sendable {
-    package let role: RaftRole
-    package let term: Term
-    package let leader: NodeID?
+public struct RoleChange: Hashable, Sendable {
+    public let role: RaftRole
+    public let term: Term
+    public let leader: NodeID?
 }
 
 /// Evidence that a log is corrupt.
-package enum ReplicaError: Hashable, Sendable {
+public enum ReplicaError: Hashable, Sendable {
     /// Both logs have an entry at this position, but their chain hashes differ.
     case diverged(at: LogPosition, peer: NodeID, ours: UInt64, theirs: UInt64)
     /// A leader sent entries that would replace committed ones.
@@ -166,7 +166,7 @@ package enum ReplicaError: Hashable, Sendable {
 }
 
 extension RaftRole: CustomStringConvertible {
-    package var description: String {
+    public var description: String {
         switch self {
         case .follower: "follower"
         case .preCandidate: "pre-candidate"
@@ -177,7 +177,7 @@ extension RaftRole: CustomStringConvertible {
 }
 
 extension ReplicaError: CustomStringConvertible {
-    package var description: String {
+    public var description: String {
         switch self {
         case .diverged(let position, let peer, let ours, let theirs):
             "the log differs from node \(peer)'s at \(position) (hash \(ours), theirs \(theirs))"

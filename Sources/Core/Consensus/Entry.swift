@@ -5,36 +5,36 @@ import Wire
 ///
 /// Positions are ordered by term first, so the log with the greater last position is the more
 /// up-to-date one (thesis §3.6.1).
-@Wire package struct LogPosition: WireMessage, Hashable, Comparable, CustomStringConvertible {
-    package let term: Term
-    package let index: LogIndex
+@Wire public struct LogPosition: WireMessage, Hashable, Comparable, CustomStringConvertible {
+    public let term: Term
+    public let index: LogIndex
 
     /// The position before the first entry.
-    package static let zero = LogPosition(term: .zero, index: .zero)
+    public static let zero = LogPosition(term: .zero, index: .zero)
 
-    package static func < (a: Self, b: Self) -> Bool {
+    public static func < (a: Self, b: Self) -> Bool {
         (a.term, a.index) < (b.term, b.index)
     }
 
-    package var description: String { "\(self.term)/\(self.index)" }
+    public var description: String { "\(self.term)/\(self.index)" }
 }
 
 /// A position and the chain hash of the log through it. A log can continue from an anchor without
 /// the preceding entries.
-@Wire package struct LogAnchor: WireMessage, Hashable, CustomStringConvertible {
-    package let position: LogPosition
-    package let chain: UInt64
+@Wire public struct LogAnchor: WireMessage, Hashable, CustomStringConvertible {
+    public let position: LogPosition
+    public let chain: UInt64
 
     /// The anchor before the first entry.
-    package static let zero = LogAnchor(position: .zero, chain: 0)
+    public static let zero = LogAnchor(position: .zero, chain: 0)
 
-    package var index: LogIndex { self.position.index }
-    package var term: Term { self.position.term }
-    package var description: String { self.position.description }
+    public var index: LogIndex { self.position.index }
+    public var term: Term { self.position.term }
+    public var description: String { self.position.description }
 }
 
 /// The kind of an entry. Raw values are persisted and must never change.
-package enum EntryKind: UInt8, Sendable {
+public enum EntryKind: UInt8, Sendable {
     /// The first entry of a leader's term, which commits the entries of earlier terms (thesis
     /// §3.6.2, §6.4).
     case noop = 0
@@ -45,21 +45,21 @@ package enum EntryKind: UInt8, Sendable {
 }
 
 /// A Raft log entry.
-package struct Entry: Hashable, Sendable {
-    package let term: Term
-    package let index: LogIndex
-    package let kind: EntryKind
-    package let payload: [UInt8]
+public struct Entry: Hashable, Sendable {
+    public let term: Term
+    public let index: LogIndex
+    public let kind: EntryKind
+    public let payload: [UInt8]
     /// The hash of this entry and the previous entry's chain hash. Logs with the same chain hash at
     /// an index are identical up to it. Different hashes at the same position indicate a faulty
     /// disk or replica.
-    package let chain: UInt64
+    public let chain: UInt64
 
     /// The maximum payload size of the format. `RaftSettings` sets a lower limit for proposals.
-    package static let maxPayloadBytes = 8 << 20
+    public static let maxPayloadBytes = 8 << 20
 
     /// Creates an entry with a precomputed chain hash.
-    package init(term: Term, index: LogIndex, kind: EntryKind, payload: [UInt8], chain: UInt64) {
+    public init(term: Term, index: LogIndex, kind: EntryKind, payload: [UInt8], chain: UInt64) {
         self.term = term
         self.index = index
         self.kind = kind
@@ -68,7 +68,7 @@ package struct Entry: Hashable, Sendable {
     }
 
     /// Creates the entry that follows `previous`, and computes its chain hash.
-    package init(after previous: LogAnchor, term: Term, kind: EntryKind, payload: [UInt8]) {
+    public init(after previous: LogAnchor, term: Term, kind: EntryKind, payload: [UInt8]) {
         let index = previous.index.next
         self.init(
             term: term, index: index, kind: kind, payload: payload,
@@ -76,11 +76,11 @@ package struct Entry: Hashable, Sendable {
                 after: previous.chain, term: term, index: index, kind: kind, payload: payload))
     }
 
-    package var position: LogPosition { LogPosition(term: self.term, index: self.index) }
-    package var anchor: LogAnchor { LogAnchor(position: self.position, chain: self.chain) }
+    public var position: LogPosition { LogPosition(term: self.term, index: self.index) }
+    public var anchor: LogAnchor { LogAnchor(position: self.position, chain: self.chain) }
 
     /// The configuration in the entry, or `nil` if it is of another kind.
-    package var configuration: Configuration? {
+    public var configuration: Configuration? {
         guard self.kind == .configuration else { return nil }
         do throws(FormatError) { return try Configuration(decoding: self.payload) } catch {
             brokenInvariant("a configuration entry that passed validation cannot be decoded")
@@ -88,10 +88,10 @@ package struct Entry: Hashable, Sendable {
     }
 
     /// The size that counts towards byte limits: the payload plus a fixed overhead.
-    package var sizeBytes: Int { self.payload.count + 32 }
+    public var sizeBytes: Int { self.payload.count + 32 }
 
     /// Returns whether the entry directly follows `previous` and has the right chain hash.
-    package func follows(_ previous: LogAnchor) -> Bool {
+    public func follows(_ previous: LogAnchor) -> Bool {
         self.index == previous.index.next && self.term >= previous.term
             && self.chain
                 == Self.chain(

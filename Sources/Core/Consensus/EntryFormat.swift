@@ -4,7 +4,7 @@ import Wire
 /// The encoding of an entry in messages and storage: term u64, kind u8, chain u64, payload length,
 /// payload. The index is implied by the message or the row's key.
 extension Entry {
-    package func encode(into writer: inout ByteWriter) {
+    public func encode(into writer: inout ByteWriter) {
         writer.write(self.term.rawValue)
         writer.write(self.kind.rawValue)
         writer.write(self.chain)
@@ -14,7 +14,7 @@ extension Entry {
     /// Decodes the entry at `index`. Use `follows(_:)` to verify its chain hash.
     ///
     /// - Throws: `FormatError` if the input is truncated, or the term, kind or payload is invalid.
-    package init(at index: LogIndex, from reader: inout ByteReader) throws(FormatError) {
+    public init(at index: LogIndex, from reader: inout ByteReader) throws(FormatError) {
         let term = try reader.readTerm()
         let kindOffset = reader.offset
         guard let kind = EntryKind(rawValue: try reader.read()) else {
@@ -31,7 +31,7 @@ extension Entry {
 }
 
 extension ByteReader {
-    package mutating func readPosition() throws(FormatError) -> LogPosition {
+    public mutating func readPosition() throws(FormatError) -> LogPosition {
         LogPosition(term: try self.readTerm(), index: try self.readIndex())
     }
 }

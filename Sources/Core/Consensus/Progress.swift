@@ -1,9 +1,9 @@
 import Primitives
 
 /// A leader's replication state for one follower.
-package struct Progress: Sendable {
+public struct Progress: Sendable {
     /// How the leader replicates to the follower.
-    package enum State: Sendable, Equatable {
+    public enum State: Sendable, Equatable {
         /// The leader is looking for the point where the logs match, with one append per round
         /// trip. Entered at the start of a term, after a rejection, and when the follower was
         /// unreachable.
@@ -15,19 +15,19 @@ package struct Progress: Sendable {
         case snapshot
     }
 
-    package internal(set) var state: State = .probe
+    public internal(set) var state: State = .probe
     /// The highest index known to be durable on the follower and to match the leader's log.
-    package internal(set) var match: LogIndex = .zero
+    public internal(set) var match: LogIndex = .zero
     /// The index of the next entry to send.
-    package internal(set) var next: LogIndex
+    public internal(set) var next: LogIndex
     /// Whether the follower has responded since the last quorum check (CheckQuorum).
-    package internal(set) var isRecentlyActive = false
+    public internal(set) var isRecentlyActive = false
     /// The value of `isRecentlyActive` at the last quorum check.
     var wasActiveBefore = false
 
     /// Whether the follower last reported, in this term, that it would accept a leadership
     /// transfer. Initially `false`.
-    package internal(set) var mayTakeOver = false
+    public internal(set) var mayTakeOver = false
 
     /// The commit index in the last append sent.
     var sentCommit: LogIndex = .zero

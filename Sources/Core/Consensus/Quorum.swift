@@ -2,13 +2,13 @@ import Primitives
 
 /// The voters of a configuration. In a joint configuration, every decision needs a majority of both
 /// the new and the old voters (Raft thesis §4.3).
-package struct Quorum: Hashable, Sendable {
+public struct Quorum: Hashable, Sendable {
     /// The new voters, sorted.
-    package let incoming: [NodeID]
+    public let incoming: [NodeID]
     /// The old voters of a joint configuration, sorted. Otherwise empty.
-    package let outgoing: [NodeID]
+    public let outgoing: [NodeID]
 
-    package init(
+    public init(
         voters incoming: some Sequence<NodeID>, leaving outgoing: some Sequence<NodeID> = []
     ) {
         self.incoming = Set(incoming).sorted()
@@ -16,16 +16,16 @@ package struct Quorum: Hashable, Sendable {
     }
 
     /// All voters, sorted and without duplicates.
-    package var members: [NodeID] {
+    public var members: [NodeID] {
         self.outgoing.isEmpty ? self.incoming : Set(self.incoming + self.outgoing).sorted()
     }
 
-    package func contains(_ node: NodeID) -> Bool {
+    public func contains(_ node: NodeID) -> Bool {
         self.incoming.contains(node) || self.outgoing.contains(node)
     }
 
     /// Returns the highest value that a quorum has reached, given each voter's `value`.
-    package func reached<Value: Comparable>(_ value: (NodeID) -> Value) -> Value {
+    public func reached<Value: Comparable>(_ value: (NodeID) -> Value) -> Value {
         let incoming = Self.reached(by: self.incoming, value)
         guard !self.outgoing.isEmpty else { return incoming }
         return min(incoming, Self.reached(by: self.outgoing, value))
@@ -40,7 +40,7 @@ package struct Quorum: Hashable, Sendable {
     }
 
     /// The state of a vote.
-    package enum Verdict: Sendable {
+    public enum Verdict: Sendable {
         case won
         case lost
         case open
@@ -48,7 +48,7 @@ package struct Quorum: Hashable, Sendable {
 
     /// Returns the result of an election so far. `answer` returns a voter's vote, or `nil` if it
     /// has not voted.
-    package func verdict(_ answer: (NodeID) -> Bool?) -> Verdict {
+    public func verdict(_ answer: (NodeID) -> Bool?) -> Verdict {
         let incoming = Self.verdict(of: self.incoming, answer)
         guard !self.outgoing.isEmpty else { return incoming }
         switch (incoming, Self.verdict(of: self.outgoing, answer)) {

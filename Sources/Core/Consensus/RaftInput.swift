@@ -1,7 +1,7 @@
 import Primitives
 
 /// An input to `RaftReplica.step(_:)`.
-package enum RaftInput: Sendable {
+public enum RaftInput: Sendable {
     /// Advances the logical clock by one tick.
     case tick
     /// Makes a leader send its heartbeats now, so that the node can coalesce those of all its
@@ -51,7 +51,7 @@ package enum RaftInput: Sendable {
 }
 
 /// A replica's willingness to become the leader.
-package enum Candidacy: Hashable, Sendable {
+public enum Candidacy: Hashable, Sendable {
     /// Campaigns after an election timeout, or when leadership is transferred to it.
     case eager
     /// Campaigns only after several election timeouts without a leader. Another replica would be a
@@ -63,16 +63,16 @@ package enum Candidacy: Hashable, Sendable {
 }
 
 /// The identifier of an `Effects.write`. Writes are numbered in the order they are emitted.
-package struct WriteToken: Hashable, Sendable {
-    package let number: UInt64
+public struct WriteToken: Hashable, Sendable {
+    public let number: UInt64
 
-    package init(number: UInt64) { self.number = number }
+    public init(number: UInt64) { self.number = number }
 }
 
 /// The result of a `LoadRequest`.
-@Memberwise package struct LoadedEntries: Sendable {
+@Memberwise public struct LoadedEntries: Sendable {
     /// The result of reading entries from storage.
-    package enum Outcome: Sendable {
+    public enum Outcome: Sendable {
         /// The anchor before the first requested entry, and consecutive entries from there, up to
         /// at most the last requested one.
         case entries(previous: LogAnchor, [Entry])
@@ -82,7 +82,7 @@ package struct WriteToken: Hashable, Sendable {
         case failed
     }
 
-    package let peer: NodeID
-    package let from: LogIndex
-    package let outcome: Outcome
+    public let peer: NodeID
+    public let from: LogIndex
+    public let outcome: Outcome
 }

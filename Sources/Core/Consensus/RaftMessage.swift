@@ -2,14 +2,14 @@ import Primitives
 import Wire
 
 /// A message between the replicas of a group. The transport's envelope identifies the group.
-@Memberwise package struct RaftMessage: Hashable, Sendable {
+@Memberwise public struct RaftMessage: Hashable, Sendable {
     /// The sender's current term.
-    package let term: Term
-    package let from: NodeID
-    package let body: Body
+    public let term: Term
+    public let from: NodeID
+    public let body: Body
 
     /// The type and payload of a message.
-    package enum Body: Hashable, Sendable {
+    public enum Body: Hashable, Sendable {
         /// Asks whether the receiver would vote for the sender in the next term (Raft thesis §9.6).
         case preVoteRequest(VoteRequest)
         case preVoteResponse(PreVoteResponse)
@@ -35,7 +35,7 @@ import Wire
 
     /// Whether this is a heartbeat or its response. These are coalesced across all groups that two
     /// nodes share, and never wait behind data.
-    package var isHeartbeat: Bool {
+    public var isHeartbeat: Bool {
         switch self.body {
         case .heartbeat, .heartbeatResponse: true
         case .preVoteRequest, .preVoteResponse, .voteRequest, .voteResponse, .append,
@@ -47,99 +47,99 @@ import Wire
 }
 
 /// How far the sender's log reaches. A starting replica exchanges these with the voters.
-@Memberwise package struct LogSummary: Hashable, Sendable {
-    package let committed: LogPosition
-    package let last: LogPosition
-    package let wantsReply: Bool
+@Memberwise public struct LogSummary: Hashable, Sendable {
+    public let committed: LogPosition
+    public let last: LogPosition
+    public let wantsReply: Bool
 }
 
 /// A candidate's request for a vote or pre-vote (Raft thesis §3.4, §9.6).
-@Memberwise package struct VoteRequest: Hashable, Sendable {
+@Memberwise public struct VoteRequest: Hashable, Sendable {
     /// The position of the candidate's last entry.
-    package let last: LogPosition
+    public let last: LogPosition
     /// Whether the election is a leadership transfer, in which voters respond despite having an
     /// active leader.
-    package let isTransfer: Bool
+    public let isTransfer: Bool
 }
 
 /// The response to a pre-vote request (Raft thesis §9.6).
-@Memberwise package struct PreVoteResponse: Hashable, Sendable {
+@Memberwise public struct PreVoteResponse: Hashable, Sendable {
     /// The term in which the pre-candidate would campaign.
-    package let campaignTerm: Term
-    package let granted: Bool
+    public let campaignTerm: Term
+    public let granted: Bool
 }
 
 /// The response to a vote request.
-package struct VoteResponse: Hashable, Sendable {
-    package let granted: Bool
+public struct VoteResponse: Hashable, Sendable {
+    public let granted: Bool
 
-    package init(granted: Bool) { self.granted = granted }
+    public init(granted: Bool) { self.granted = granted }
 }
 
 /// An AppendEntries request (Raft thesis §3.5).
-@Memberwise package struct Append: Hashable, Sendable {
-    package let previous: LogAnchor
+@Memberwise public struct Append: Hashable, Sendable {
+    public let previous: LogAnchor
     /// Consecutive entries that directly follow `previous`: at most `RaftSettings.maxAppendBytes`,
     /// or a single entry.
-    package let entries: [Entry]
+    public let entries: [Entry]
     /// The leader's commit index.
-    package let commit: LogIndex
+    public let commit: LogIndex
 
     /// The index through which both logs match once the append is accepted.
-    package var last: LogIndex { self.entries.last?.index ?? self.previous.index }
+    public var last: LogIndex { self.entries.last?.index ?? self.previous.index }
 }
 
 /// A response stating that the follower's log is durable and matches the leader's through `match`.
-package struct AppendAccepted: Hashable, Sendable {
-    package let match: LogIndex
+public struct AppendAccepted: Hashable, Sendable {
+    public let match: LogIndex
 
-    package init(match: LogIndex) { self.match = match }
+    public init(match: LogIndex) { self.match = match }
 }
 
 /// A response stating that the follower lacks the entry that precedes an append.
-@Memberwise package struct AppendRejected: Hashable, Sendable {
+@Memberwise public struct AppendRejected: Hashable, Sendable {
     /// The index of the entry before the rejected append, which identifies the append.
-    package let previous: LogIndex
+    public let previous: LogIndex
     /// The follower's highest position at or below `previous` whose term is at most that of the
     /// append's previous entry. Later entries can't match, so the leader can skip whole terms.
-    package let hint: LogPosition
+    public let hint: LogPosition
     /// Whether the follower's storage has lost entries, including any that it acknowledged after
     /// `hint`.
-    package private(set) var hasLostEntries: Bool = false
+    public private(set) var hasLostEntries: Bool = false
 }
 
 /// A message by which the leader maintains its leadership.
-@Memberwise package struct Heartbeat: Hashable, Sendable {
+@Memberwise public struct Heartbeat: Hashable, Sendable {
     /// The commit index, capped at the receiver's match index.
-    package let commit: LogIndex
+    public let commit: LogIndex
     /// The leader's chain hash at `commit`, or `nil` if that entry is not in memory. If the
     /// receiver's hash differs, one of the logs is corrupt.
-    package private(set) var chain: UInt64?
+    public private(set) var chain: UInt64?
     /// The highest read position awaiting confirmation.
-    package let readPosition: UInt64
+    public let readPosition: UInt64
     /// Whether the leader is waiting for the response, because a read or a lagging log depends on
     /// it. Otherwise the response may be delayed until there is something else to send.
-    package private(set) var isUrgent: Bool = true
+    public private(set) var isUrgent: Bool = true
 }
 
 /// A follower's acknowledgement of a heartbeat.
-@Memberwise package struct HeartbeatResponse: Hashable, Sendable {
+@Memberwise public struct HeartbeatResponse: Hashable, Sendable {
     /// The read position of the heartbeat.
-    package let readPosition: UInt64
+    public let readPosition: UInt64
     /// Whether the sender would campaign immediately on `timeoutNow`.
-    package let mayTakeOver: Bool
+    public let mayTakeOver: Bool
 }
 
 /// A snapshot that can be fetched from the sender.
-@Wire package struct SnapshotOffer: WireMessage, Hashable {
+@Wire public struct SnapshotOffer: WireMessage, Hashable {
     /// The snapshot's ID at the sender.
-    package let snapshot: SnapshotID
+    public let snapshot: SnapshotID
     /// The last entry included in the snapshot.
-    package let anchor: LogAnchor
+    public let anchor: LogAnchor
 }
 
 /// An identifier that is unique among all snapshots that a node has ever created.
-@Wire package struct SnapshotID: WireMessage, Hashable, CustomStringConvertible {
-    @Label("_") package let rawValue: UInt64
-    package var description: String { "\(self.rawValue)" }
+@Wire public struct SnapshotID: WireMessage, Hashable, CustomStringConvertible {
+    @Label("_") public let rawValue: UInt64
+    public var description: String { "\(self.rawValue)" }
 }

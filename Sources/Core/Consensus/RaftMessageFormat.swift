@@ -7,7 +7,7 @@ extension RaftMessage: WireMessage {
     private static let version: UInt8 = 1
 
     /// The maximum number of entries in one append.
-    package static let maxEntries = 65_536
+    public static let maxEntries = 65_536
 
     private enum Kind: UInt8 {
         case preVoteRequest = 1
@@ -25,7 +25,7 @@ extension RaftMessage: WireMessage {
         case logSummary = 13
     }
 
-    package func encode(into writer: inout ByteWriter) {
+    public func encode(into writer: inout ByteWriter) {
         writer.write(Self.version)
         writer.write(self.kind.rawValue)
         writer.write(self.term.rawValue)
@@ -90,7 +90,7 @@ extension RaftMessage: WireMessage {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatError) {
+    public init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(Self.version)
         let kindOffset = reader.offset
         guard let kind = Kind(rawValue: try reader.read()) else {

@@ -29,7 +29,7 @@ extension RaftReplica {
 
     /// The number of ticks, at least 1, until a tick does more than advance counters. The caller
     /// may deliver this many ticks at once without missing a deadline.
-    package var ticksUntilDue: Int {
+    public var ticksUntilDue: Int {
         switch self.role {
         case .follower, .preCandidate, .candidate:
             return max(1, self.electionTimer.timeoutTicks - self.electionTimer.elapsedTicks)

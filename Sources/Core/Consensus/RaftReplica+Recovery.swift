@@ -46,7 +46,7 @@ import Primitives
 /// an operator.
 extension RaftReplica {
     /// Whether the log is missing entries that this replica once had.
-    package var isRecovering: Bool { self.recoveryTarget != nil }
+    public var isRecovering: Bool { self.recoveryTarget != nil }
 
     /// Whether a leader may rely on entries that the log no longer has.
     var mayHaveLostEntries: Bool {

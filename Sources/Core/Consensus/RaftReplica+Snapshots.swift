@@ -1,16 +1,16 @@
 import Primitives
 
 /// The state from which a new replica starts after a snapshot is installed.
-package struct SnapshotRestart: Hashable, Sendable {
-    package let hardState: HardState
-    package let log: RestoredLog
-    package let applied: LogIndex
+public struct SnapshotRestart: Hashable, Sendable {
+    public let hardState: HardState
+    public let log: RestoredLog
+    public let applied: LogIndex
 }
 
 /// Log compaction and snapshot installation (thesis §5).
 extension RaftReplica {
     /// Returns whether a snapshot at `anchor` is ahead of the local log.
-    package func needsSnapshot(at anchor: LogAnchor) -> Bool {
+    public func needsSnapshot(at anchor: LogAnchor) -> Bool {
         anchor.index > self.commit && self.log.anchor(at: anchor.index) != anchor
     }
 
@@ -24,7 +24,7 @@ extension RaftReplica {
     ///
     /// - Returns: The new replica's initial state, or `nil` if the log has caught up and the
     ///   snapshot should be discarded.
-    package func restart(installing anchor: LogAnchor) -> SnapshotRestart? {
+    public func restart(installing anchor: LogAnchor) -> SnapshotRestart? {
         guard self.needsSnapshot(at: anchor) else { return nil }
         invariant(
             !self.log.hasUnwritten && !self.log.hasWritesInFlight
@@ -41,7 +41,7 @@ extension RaftReplica {
     }
 
     /// Whether every write is reported and every committed, durable entry is applied.
-    package var isIdle: Bool {
+    public var isIdle: Bool {
         !self.log.hasUnwritten && !self.log.hasWritesInFlight
             && self.applied == self.applying
             && (self.applying >= min(self.commit, self.log.persisted) || !self.hasState)
@@ -51,7 +51,7 @@ extension RaftReplica {
     ///
     /// The log is still valid, so the replica keeps accepting entries and voting, but it stops
     /// applying, leading and campaigning. A new replica replaces it once a snapshot is installed.
-    package mutating func loseState() {
+    public mutating func loseState() {
         self.hasState = false
         switch self.role {
         case .follower: break

@@ -1,7 +1,7 @@
 import Primitives
 
 /// What a starting replica has learned from the other voters about their logs.
-package struct StartupSurvey: Sendable {
+public struct StartupSurvey: Sendable {
     /// The voters that haven't answered.
     var silent: [NodeID] = []
     /// Ticks since the start.

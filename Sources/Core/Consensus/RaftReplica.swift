@@ -44,38 +44,38 @@ import Primitives
 ///   the log ended (`HardState.recoveryTarget`).
 /// - A replica that lost its storage never rejoins under its old ID, because it could vote twice.
 /// - No input is stepped between a `drain` and queueing its `write`.
-package struct RaftReplica: Sendable {
+public struct RaftReplica: Sendable {
     let settings: RaftSettings
     /// The current configuration, from the last applied configuration entry.
-    package internal(set) var members: Configuration
+    public internal(set) var members: Configuration
     private(set) var quorum: Quorum
     /// The other members, sorted. Broadcasts go out in this order.
     private(set) var peers: [NodeID]
 
-    package internal(set) var term: Term
+    public internal(set) var term: Term
     var vote: NodeID?
-    package internal(set) var role: RaftRole = .follower
+    public internal(set) var role: RaftRole = .follower
     /// The leader of the current term, if known.
-    package internal(set) var leader: NodeID?
+    public internal(set) var leader: NodeID?
 
     var log: RaftLog
     /// The position where the log ended before storage lost entries, or `nil` once it has
     /// recovered.
-    package internal(set) var recoveryTarget: LogPosition?
+    public internal(set) var recoveryTarget: LogPosition?
     /// Whether the state machine is valid. After `loseState()`, the replica neither applies entries
     /// nor leads.
-    package internal(set) var hasState = true
+    public internal(set) var hasState = true
     /// The highest index known to be committed.
-    package internal(set) var commit: LogIndex
+    public internal(set) var commit: LogIndex
     /// The highest index reported as applied.
-    package internal(set) var applied: LogIndex
+    public internal(set) var applied: LogIndex
     /// The highest index emitted in `Effects.apply`.
     var applying: LogIndex
 
     var electionTimer = ElectionTimer()
     var candidacy = Candidacy.eager
     /// The caller passes it on to the replica that replaces this one after a snapshot.
-    package var survey = StartupSurvey()
+    public var survey = StartupSurvey()
     var generator: SeededGenerator
 
     /// The responses in the current pre-vote or election.
@@ -94,7 +94,7 @@ package struct RaftReplica: Sendable {
     /// Creates a replica from its persisted state. On first start, pass `.initial` and `.empty`.
     ///
     /// - Parameter applied: The state machine's durable applied index.
-    package init(
+    public init(
         settings: RaftSettings, hardState: HardState, log: RestoredLog, applied: LogIndex
     ) {
         settings.check()
@@ -122,10 +122,10 @@ package struct RaftReplica: Sendable {
         self.resetElectionTimer()
     }
 
-    package var node: NodeID { self.settings.node }
+    public var node: NodeID { self.settings.node }
 
     /// Handles one input.
-    package mutating func step(_ input: RaftInput) {
+    public mutating func step(_ input: RaftInput) {
         switch input {
         case .started: self.startSurvey()
         case .tick: self.tick()
@@ -149,7 +149,7 @@ package struct RaftReplica: Sendable {
     }
 
     /// Returns and clears the effects accumulated since the last call.
-    package mutating func drain() -> Effects {
+    public mutating func drain() -> Effects {
         if self.role == .leader {
             self.startReadRound()
             self.sendAppends()

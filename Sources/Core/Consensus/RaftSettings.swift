@@ -1,53 +1,53 @@
 import Primitives
 
 /// The settings of one replica. The caller defines the length of a tick.
-package struct RaftSettings: Sendable {
-    package var node: NodeID
+public struct RaftSettings: Sendable {
+    public var node: NodeID
     /// The group's configuration at the applied index that the replica starts from. Later
     /// configurations come from the log.
-    package var members: Configuration
+    public var members: Configuration
     /// The seed for randomized election timeouts. It must differ between the replicas of a group.
-    package var seed: UInt64
+    public var seed: UInt64
 
     /// The heartbeat interval.
-    package var heartbeatTicks = 5
+    public var heartbeatTicks = 5
     /// The minimum election timeout; the maximum is twice as long. A leader steps down after this
     /// long without contact with a quorum.
-    package var electionTicks = 50
+    public var electionTicks = 50
     /// The maximum delay of the first campaign after `RaftInput.forgetLeader`.
-    package var fastElectionTicks = 3
+    public var fastElectionTicks = 3
 
     /// The maximum size of the entries in one append. A single entry may exceed it.
-    package var maxAppendBytes = 1 << 20
+    public var maxAppendBytes = 1 << 20
     /// The maximum number of appends in flight to one follower.
-    package var maxInflightAppends = 256
-    package var maxInflightBytes = 8 << 20
+    public var maxInflightAppends = 256
+    public var maxInflightBytes = 8 << 20
     /// The maximum payload size of a proposed entry.
-    package var maxEntryBytes = 1 << 20
+    public var maxEntryBytes = 1 << 20
     /// The maximum size of unapplied entries. A leader refuses proposals beyond it, so that the log
     /// stops growing without a quorum. A follower drops appends while more than this is committed
     /// but not applied.
-    package var maxUnappliedBytes = 64 << 20
+    public var maxUnappliedBytes = 64 << 20
     /// The maximum size of the entries emitted for applying but not yet reported as applied. The
     /// last entry may exceed it.
-    package var maxApplyingBytes = 4 << 20
+    public var maxApplyingBytes = 4 << 20
     /// The maximum size of the entries in memory. Applied entries are cached for followers that lag
     /// slightly.
-    package var maxCachedBytes = 16 << 20
+    public var maxCachedBytes = 16 << 20
     /// The maximum number of pending read index requests.
-    package var maxWaitingReads = 65_536
+    public var maxWaitingReads = 65_536
     /// The maximum number of concurrent heartbeat rounds for reads. Further reads share the next
     /// round.
-    package var maxReadRounds = 16
+    public var maxReadRounds = 16
 
-    package init(node: NodeID, members: Configuration, seed: UInt64) {
+    public init(node: NodeID, members: Configuration, seed: UInt64) {
         self.node = node
         self.members = members
         self.seed = seed
     }
 
     /// Creates settings for a group with a fixed set of voters and no learners.
-    package init(node: NodeID, voters: [NodeID], seed: UInt64) {
+    public init(node: NodeID, voters: [NodeID], seed: UInt64) {
         self.init(node: node, members: Configuration(voters: voters), seed: seed)
     }
 

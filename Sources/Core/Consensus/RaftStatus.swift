@@ -1,64 +1,64 @@
 import Primitives
 
 /// A summary of a replica's state, for monitoring.
-package struct RaftStatus: Sendable {
-    package let node: NodeID
-    package let members: Configuration
-    package let role: RaftRole
-    package let term: Term
-    package let vote: NodeID?
-    package let leader: NodeID?
-    package let truncated: LogIndex
-    package let applied: LogIndex
-    package let commit: LogIndex
-    package let persisted: LogIndex
-    package let last: LogAnchor
+public struct RaftStatus: Sendable {
+    public let node: NodeID
+    public let members: Configuration
+    public let role: RaftRole
+    public let term: Term
+    public let vote: NodeID?
+    public let leader: NodeID?
+    public let truncated: LogIndex
+    public let applied: LogIndex
+    public let commit: LogIndex
+    public let persisted: LogIndex
+    public let last: LogAnchor
     /// The position where the log ended before storage lost entries, or `nil` once it has
     /// recovered.
-    package let recoveryTarget: LogPosition?
+    public let recoveryTarget: LogPosition?
     /// The size of the unapplied entries.
-    package let unappliedBytes: Int
+    public let unappliedBytes: Int
     /// Whether the log has an unapplied configuration.
-    package let isChanging: Bool
+    public let isChanging: Bool
     /// The target of a leadership transfer in progress, during which proposals are refused.
-    package let transferTarget: NodeID?
+    public let transferTarget: NodeID?
     /// The followers, sorted. Empty unless this replica is the leader.
-    package let peers: [Peer]
+    public let peers: [Peer]
 
     /// The replication progress of one peer.
-    package struct Peer: Sendable {
-        package let node: NodeID
-        package let state: Progress.State
-        package let match: LogIndex
-        package let next: LogIndex
+    public struct Peer: Sendable {
+        public let node: NodeID
+        public let state: Progress.State
+        public let match: LogIndex
+        public let next: LogIndex
         /// Whether it responded within the last two election timeouts.
-        package let isRecentlyActive: Bool
+        public let isRecentlyActive: Bool
         /// Whether it is recently active and last reported that it would take over.
-        package let mayTakeOver: Bool
+        public let mayTakeOver: Bool
     }
 }
 
 extension RaftStatus {
     /// The voting members, sorted.
-    package var voters: [NodeID] { self.members.quorum.members }
+    public var voters: [NodeID] { self.members.quorum.members }
 }
 
 extension RaftReplica {
     /// Returns the chain hash at `index`, or `nil` if that entry is not in memory.
-    package func chain(at index: LogIndex) -> UInt64? { self.log.anchor(at: index)?.chain }
+    public func chain(at index: LogIndex) -> UInt64? { self.log.anchor(at: index)?.chain }
 
     /// The position that the next proposed entry would get, or `nil` unless this replica leads.
-    package var nextPosition: LogPosition? {
+    public var nextPosition: LogPosition? {
         self.role == .leader ? LogPosition(term: self.term, index: self.log.last.index.next) : nil
     }
 
-    package var hasUncommittedEntries: Bool { self.log.last.index > self.commit }
+    public var hasUncommittedEntries: Bool { self.log.last.index > self.commit }
 
     /// The entries after the applied index, whether or not they are committed.
-    package var unappliedEntries: [Entry] { self.log.entries(after: self.applied) }
+    public var unappliedEntries: [Entry] { self.log.entries(after: self.applied) }
 
     /// The number and the size of `unappliedEntries`.
-    package var unappliedSize: (count: Int, bytes: Int) {
+    public var unappliedSize: (count: Int, bytes: Int) {
         let last = self.log.last.index
         return (
             Int(last.rawValue - self.applied.rawValue),
@@ -66,7 +66,7 @@ extension RaftReplica {
         )
     }
 
-    package var status: RaftStatus {
+    public var status: RaftStatus {
         RaftStatus(
             node: self.node, members: self.members, role: self.role, term: self.term,
             vote: self.vote,

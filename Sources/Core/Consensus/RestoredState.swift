@@ -1,31 +1,31 @@
 import Primitives
 
 /// The state that a replica must persist besides its log (Raft thesis figure 3.1).
-@Memberwise package struct HardState: Hashable, Sendable {
-    package let term: Term
+@Memberwise public struct HardState: Hashable, Sendable {
+    public let term: Term
     /// The candidate that the replica voted for in `term`.
-    package let vote: NodeID?
+    public let vote: NodeID?
     /// The highest index known to be committed. It is only written along with other changes; a
     /// stale value at startup costs only a repeated message.
-    package let commit: LogIndex
+    public let commit: LogIndex
     /// The position where the log ended before storage lost entries, or `nil` if the log is intact.
     /// See `RaftReplica+Recovery.swift`.
-    package private(set) var recoveryTarget: LogPosition?
+    public private(set) var recoveryTarget: LogPosition?
 
     /// The hard state of a new replica.
-    package static let initial = HardState(term: .zero, vote: nil, commit: .zero)
+    public static let initial = HardState(term: .zero, vote: nil, commit: .zero)
 }
 
 /// The log as read from storage at startup.
-@Memberwise package struct RestoredLog: Hashable, Sendable {
+@Memberwise public struct RestoredLog: Hashable, Sendable {
     /// The last compacted entry, or zero if there is none.
-    package let truncated: LogAnchor
+    public let truncated: LogAnchor
     /// The entry before the first of `entries`. It lies between `truncated` and the last applied
     /// entry, inclusive.
-    package let before: LogAnchor
+    public let before: LogAnchor
     /// All stored entries after `before`. The caller must have verified that they are consecutive.
-    package let entries: [Entry]
+    public let entries: [Entry]
 
     /// The log of a new replica.
-    package static let empty = RestoredLog(truncated: .zero, before: .zero, entries: [])
+    public static let empty = RestoredLog(truncated: .zero, before: .zero, entries: [])
 }

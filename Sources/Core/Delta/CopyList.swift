@@ -1,22 +1,22 @@
 import Primitives
 
 /// The byte ranges of a target file that can be copied from a source file.
-package struct CopyList: Sendable {
+public struct CopyList: Sendable {
     /// A byte range of the target file, and where its content comes from.
-    @Memberwise package struct Segment: Equatable, Sendable {
-        package var target: Range<UInt64>
+    @Memberwise public struct Segment: Equatable, Sendable {
+        public var target: Range<UInt64>
         /// The offset of the same content in the source file, or `nil` for a gap between copies.
-        package var source: UInt64?
+        public var source: UInt64?
     }
 
     /// Sorted by target, and without overlaps.
     private var copies: [(target: Range<UInt64>, source: UInt64)] = []
 
-    package init() {}
+    public init() {}
 
     /// Adds a copy, and joins it to the previous one if it continues it. Whatever lies before the
     /// end of the previous copy's target is left out.
-    package mutating func append(from source: UInt64, to target: UInt64, count: Int) {
+    public mutating func append(from source: UInt64, to target: UInt64, count: Int) {
         let end = target + UInt64(count)
         let start = max(target, self.copies.last?.target.upperBound ?? 0)
         guard start < end else { return }
@@ -33,7 +33,7 @@ package struct CopyList: Sendable {
     /// Splits a range of the target file into copies and gaps, in order.
     ///
     /// - Parameter maxCopies: After this many copies, the rest of the range is one gap.
-    package func segments(of range: Range<UInt64>, maxCopies: Int = .max) -> [Segment] {
+    public func segments(of range: Range<UInt64>, maxCopies: Int = .max) -> [Segment] {
         var (low, high) = (0, self.copies.count)
         while low < high {
             let middle = (low + high) / 2

@@ -9,18 +9,18 @@ import Primitives
 ///     0x01...0x40             that many literal bytes follow
 ///     0x41 + w                a count of 2^w bytes, and that many literal bytes
 ///     0x45 + 4 * v + w        copy from the base: an offset of 2^v bytes, and a count of 2^w bytes
-package struct Patch: Equatable, Sendable {
-    package enum Operation: Equatable, Sendable {
+public struct Patch: Equatable, Sendable {
+    public enum Operation: Equatable, Sendable {
         /// Copies a byte range of the base.
         case copy(Range<UInt64>)
         case literal(ArraySlice<UInt8>)
     }
 
-    package static let mediaType = "application/x-rdiff-delta"
+    public static let mediaType = "application/x-rdiff-delta"
     /// The limit on a patch's copies, each of which can cost an edge a read.
-    package static let maxCopies = 1024
+    public static let maxCopies = 1024
     /// The limit on all of a patch's operations.
-    package static let maxOperations = 4 * Self.maxCopies
+    public static let maxOperations = 4 * Self.maxCopies
 
     private static let magic: UInt32 = 0x7273_0236
     private static let end: UInt8 = 0x00
@@ -30,10 +30,10 @@ package struct Patch: Equatable, Sendable {
 
     private let operations: [Operation]
 
-    package init(_ operations: [Operation]) { self.operations = operations }
+    public init(_ operations: [Operation]) { self.operations = operations }
 
     /// Creates the patch that builds `bytes`, which lie at `offset` in the target of `copies`.
-    package init(building bytes: [UInt8], at offset: UInt64, from copies: CopyList) {
+    public init(building bytes: [UInt8], at offset: UInt64, from copies: CopyList) {
         let range = offset..<offset + UInt64(bytes.count)
         self.operations = copies.segments(of: range, maxCopies: Self.maxCopies).map { segment in
             let count = segment.target.count
@@ -43,16 +43,16 @@ package struct Patch: Equatable, Sendable {
     }
 
     /// Parses a patch one command at a time, so that an edge needn't buffer it.
-    package struct Parser: Sendable {
+    public struct Parser: Sendable {
         /// A command. It never builds zero bytes.
-        package enum Command: Equatable, Sendable {
+        public enum Command: Equatable, Sendable {
             case copy(Range<UInt64>)
             /// The caller must take this many bytes from the input before the next command.
             case literal(count: UInt64)
         }
 
         /// The most that `next` reads: the magic number, and a copy with two numbers of 8 bytes.
-        package static let maxCommandBytes = 21
+        public static let maxCommandBytes = 21
 
         private let baseBytes: UInt64
         private var leftBytes: UInt64
@@ -62,7 +62,7 @@ package struct Patch: Equatable, Sendable {
         /// - Parameters:
         ///   - baseBytes: The size of the base, within which every copy must lie.
         ///   - outputBytes: The exact size of the content that the patch must build.
-        package init(baseBytes: UInt64, outputBytes: UInt64) {
+        public init(baseBytes: UInt64, outputBytes: UInt64) {
             self.baseBytes = baseBytes
             self.leftBytes = outputBytes
         }
@@ -71,7 +71,7 @@ package struct Patch: Equatable, Sendable {
         ///
         /// - Throws: `FormatError` if the patch is malformed, doesn't fit the sizes, or exceeds
         ///   `maxCopies` or `maxOperations`.
-        package mutating func next(from reader: inout ByteReader) throws(FormatError) -> Command? {
+        public mutating func next(from reader: inout ByteReader) throws(FormatError) -> Command? {
             if self.commandCount == 0, try reader.readBigEndian(UInt32.self) != Patch.magic {
                 throw .invalid(field: "magic number", offset: 0)
             }
@@ -113,7 +113,7 @@ package struct Patch: Equatable, Sendable {
     }
 
     /// The patch in its shortest encoding.
-    package var encoded: [UInt8] {
+    public var encoded: [UInt8] {
         var writer = ByteWriter()
         writer.writeBigEndian(Self.magic)
         for operation in self.operations {

@@ -2,17 +2,17 @@ internal import CChecksum
 import Primitives
 
 /// The pieces of a remote file, indexed for a search at every byte offset of a local file.
-package struct PieceIndex: Sendable {
+public struct PieceIndex: Sendable {
     /// A piece of the remote file.
-    @Memberwise package struct Piece: Equatable, Sendable {
-        package let offset: UInt64
-        package let sum: PieceSum
+    @Memberwise public struct Piece: Equatable, Sendable {
+        public let offset: UInt64
+        public let sum: PieceSum
     }
 
     /// A place in the local file that has the content of a piece.
-    package struct Match: Equatable, Sendable {
-        package let localOffset: UInt64
-        package let piece: Piece
+    public struct Match: Equatable, Sendable {
+        public let localOffset: UInt64
+        public let piece: Piece
     }
 
     /// With this many bits, one offset in 256 passes the filter by chance.
@@ -21,7 +21,7 @@ package struct PieceIndex: Sendable {
     /// matched by chance. Otherwise a crafted file could cost a hash at every offset.
     private static let maxWastedPasses = 8
 
-    package let pieceBytes: Int
+    public let pieceBytes: Int
     private let pieces: [Piece]
     /// The position in `pieces` of the first piece with each sum.
     private let positions: [PieceSum: Int]
@@ -32,7 +32,7 @@ package struct PieceIndex: Sendable {
     private let leaving: [UInt32]
 
     /// - Parameter pieces: In the order of their offsets. A short piece is never found.
-    package init(_ pieces: [Piece], pieceBytes: Int) {
+    public init(_ pieces: [Piece], pieceBytes: Int) {
         self.pieceBytes = pieceBytes
         self.pieces = pieces
         self.positions = Dictionary(zip(pieces.lazy.map(\.sum), 0...)) { first, _ in first }
@@ -58,7 +58,7 @@ package struct PieceIndex: Sendable {
     ///
     /// - Parameter offset: The offset of `bytes` in the local file.
     /// - Returns: Matches that don't overlap, in the order of their local offsets.
-    package func search(_ bytes: [UInt8], at offset: UInt64, sha256: PieceSum.Hash) -> [Match] {
+    public func search(_ bytes: [UInt8], at offset: UInt64, sha256: PieceSum.Hash) -> [Match] {
         bytes.withUnsafeBufferPointer { bytes in
             var matches: [Match] = []
             var (start, next) = (0, 0)
@@ -78,7 +78,7 @@ package struct PieceIndex: Sendable {
     }
 
     /// Returns the copies that build the local file from the remote one, for an upload.
-    package func copiesFromRemote(_ matches: [Match]) -> CopyList {
+    public func copiesFromRemote(_ matches: [Match]) -> CopyList {
         var copies = CopyList()
         for match in matches {
             copies.append(from: match.piece.offset, to: match.localOffset, count: self.pieceBytes)
@@ -87,7 +87,7 @@ package struct PieceIndex: Sendable {
     }
 
     /// Returns the copies that build the remote file from the local one, for a download.
-    package func copiesFromLocal(_ matches: [Match]) -> CopyList {
+    public func copiesFromLocal(_ matches: [Match]) -> CopyList {
         let offsets = Dictionary(matches.lazy.map { ($0.piece.sum, $0.localOffset) }) { first, _ in
             first
         }

@@ -12,20 +12,20 @@ import Primitives
 ///
 /// Two different pieces can have the same sums, so whatever is assembled from pieces must be
 /// verified by a full hash.
-package struct PieceSum: Hashable, Sendable {
+public struct PieceSum: Hashable, Sendable {
     /// A function that computes SHA-256, which cores can't import.
-    package typealias Hash = (UnsafeRawBufferPointer) -> [UInt8]
+    public typealias Hash = (UnsafeRawBufferPointer) -> [UInt8]
 
     /// The size of the encoding: `weak` and `strong`, both big-endian.
-    package static let encodedBytes = 12
+    public static let encodedBytes = 12
     /// The piece sizes that an edge offers. Only powers of two are valid, so that no piece spans
     /// two blocks.
-    package static let pieceSizes = (4 << 10)...(4 << 20)
+    public static let pieceSizes = (4 << 10)...(4 << 20)
 
     /// The piece's CRC-32C, which can be computed over a rolling window.
-    package let weak: UInt32
+    public let weak: UInt32
     /// The first eight bytes of the piece's SHA-256, as a big-endian number.
-    package let strong: UInt64
+    public let strong: UInt64
 
     init(weak: UInt32, strong: UInt64) {
         self.weak = weak
@@ -33,11 +33,11 @@ package struct PieceSum: Hashable, Sendable {
     }
 
     /// Creates the sums of a piece from its CRC-32C and SHA-256.
-    package init(crc32c: UInt32, sha256: [UInt8]) {
+    public init(crc32c: UInt32, sha256: [UInt8]) {
         self.init(weak: crc32c, strong: Self.strong(ofDigest: sha256))
     }
 
-    package func encode(into writer: inout ByteWriter) {
+    public func encode(into writer: inout ByteWriter) {
         writer.writeBigEndian(self.weak)
         writer.writeBigEndian(self.strong)
     }
@@ -45,7 +45,7 @@ package struct PieceSum: Hashable, Sendable {
     /// Decodes consecutive sums.
     ///
     /// - Throws: `FormatError.truncated` if the last sum is incomplete.
-    package static func decode(_ bytes: [UInt8]) throws(FormatError) -> [Self] {
+    public static func decode(_ bytes: [UInt8]) throws(FormatError) -> [Self] {
         var reader = ByteReader(bytes)
         var sums: [Self] = []
         sums.reserveCapacity(bytes.count / Self.encodedBytes)
@@ -59,7 +59,7 @@ package struct PieceSum: Hashable, Sendable {
     ///
     /// Each piece costs its sums, and each edit costs about one piece. The total is smallest at
     /// the square root of `encodedBytes * searchedBytes / editCount`.
-    package static func pieceBytes(searchedBytes: UInt64, editCount: Int) -> Int {
+    public static func pieceBytes(searchedBytes: UInt64, editCount: Int) -> Int {
         let best = Double(Self.encodedBytes) * Double(searchedBytes) / Double(max(1, editCount))
         var size = Self.pieceSizes.lowerBound
         while size < Self.pieceSizes.upperBound,

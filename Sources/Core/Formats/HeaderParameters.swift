@@ -1,11 +1,11 @@
 /// A header value with its parameters (RFC 9110 §5.6.6), as browsers write them in forms: inside a
 /// quoted value, a quote is `%22` or `\"`.
-package struct HeaderParameters {
+public struct HeaderParameters {
     /// The value before the first parameter, in lower case.
     let value: String
     private var parameters: [(name: String, value: String)] = []
 
-    package init(_ text: String) {
+    public init(_ text: String) {
         var rest = Substring(text).utf8
         self.value = Self.trimmed(Self.takePiece(of: &rest)).lowercased()
         while !rest.isEmpty {
@@ -18,7 +18,7 @@ package struct HeaderParameters {
     }
 
     /// Returns the value of a parameter, given its name in lower case.
-    package subscript(_ name: String) -> String? {
+    public subscript(_ name: String) -> String? {
         self.parameters.first { $0.name == name }?.value
     }
 

@@ -5,7 +5,7 @@ extension ISOTime {
     /// `+01:00`.
     ///
     /// - Returns: Nanoseconds since 1970, clamped to 64 bits, or `nil` if the text is malformed.
-    package static func nanoseconds(of text: String) -> Int64? {
+    public static func nanoseconds(of text: String) -> Int64? {
         var rest = Array(text.utf8)[...]
         func number(_ digits: Int, then mark: UInt8?) -> Int? {
             guard rest.count >= digits + (mark == nil ? 0 : 1),

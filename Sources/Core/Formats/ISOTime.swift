@@ -1,9 +1,9 @@
 import Primitives
 
 /// ISO 8601 timestamps in UTC.
-package enum ISOTime {
+public enum ISOTime {
     /// Formats a time as `2026-11-20T09:00:00.000Z`.
-    package static func text(_ time: Timestamp) -> String {
+    public static func text(_ time: Timestamp) -> String {
         let at = CalendarTime(time)
         var text = Self.seconds(at)
         text.append(UInt8(ascii: "."))
@@ -13,7 +13,7 @@ package enum ISOTime {
     }
 
     /// Formats nanoseconds since 1970 as `2026-11-20T09:00:00.123456789Z`.
-    package static func text(nanoseconds: Int64) -> String {
+    public static func text(nanoseconds: Int64) -> String {
         var (seconds, rest) = nanoseconds.quotientAndRemainder(dividingBy: 1_000_000_000)
         if rest < 0 { (seconds, rest) = (seconds - 1, rest + 1_000_000_000) }
         var text = Self.seconds(CalendarTime(Timestamp(milliseconds: seconds * 1_000)))
@@ -26,7 +26,7 @@ package enum ISOTime {
     }
 
     /// Formats a time as `2026-11-20T09:00:00Z`.
-    package static func textInSeconds(_ time: Timestamp) -> String {
+    public static func textInSeconds(_ time: Timestamp) -> String {
         String(decoding: Self.seconds(CalendarTime(time)) + [UInt8(ascii: "Z")], as: UTF8.self)
     }
 

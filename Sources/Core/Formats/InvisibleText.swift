@@ -1,8 +1,8 @@
 /// Detects text that renders as blank.
-package enum InvisibleText {
+public enum InvisibleText {
     /// Returns whether `text` is non-empty and consists only of whitespace and invisible
     /// characters.
-    package static func matches(_ text: String) -> Bool {
+    public static func matches(_ text: String) -> Bool {
         !text.isEmpty
             && text.unicodeScalars.allSatisfy {
                 $0.properties.isWhitespace || $0.properties.isDefaultIgnorableCodePoint

@@ -6,7 +6,7 @@ extension JSONValue {
     ///
     /// - Parameter maxValues: The maximum number of values. Each takes about 50 bytes of memory,
     ///   but as few as 2 bytes of input.
-    package init?(_ document: [UInt8], maxValues: Int = 1 << 20) {
+    public init?(_ document: [UInt8], maxValues: Int = 1 << 20) {
         var reader = JSONReader(bytes: document, maxValues: maxValues)
         guard let value = reader.readValue(depth: 0), reader.isAtEnd else { return nil }
         self = value

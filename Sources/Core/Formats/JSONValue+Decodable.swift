@@ -1,6 +1,6 @@
 extension JSONValue {
     /// Decodes a `Decodable` value. Returns `nil` if a member is missing or has the wrong type.
-    package func decode<Value: Decodable>(as type: Value.Type) -> Value? {
+    public func decode<Value: Decodable>(as type: Value.Type) -> Value? {
         do { return try self.read(type) } catch { return nil }
     }
 

@@ -2,7 +2,7 @@ extension JSONValue {
     /// Encodes an `Encodable` value, with object members sorted by name.
     ///
     /// - Throws: An error if the value contains a floating-point number, which is unsupported.
-    package init(encoding value: some Encodable) throws {
+    public init(encoding value: some Encodable) throws {
         let node = JSONNode()
         try node.write(value)
         self = node.value

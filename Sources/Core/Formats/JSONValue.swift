@@ -4,7 +4,7 @@
 // archives incrementally. Nothing here performs I/O.
 
 /// A JSON value (RFC 8259).
-package enum JSONValue: Equatable, Sendable {
+public enum JSONValue: Equatable, Sendable {
     case null
     case bool(Bool)
     /// A number in its textual form, so that no precision is lost.
@@ -14,37 +14,37 @@ package enum JSONValue: Equatable, Sendable {
     /// An object's members, in document order.
     case object([Member])
 
-    package struct Member: Equatable, Sendable {
-        package let name: String
-        package let value: JSONValue
+    public struct Member: Equatable, Sendable {
+        public let name: String
+        public let value: JSONValue
 
-        package init(_ name: String, _ value: JSONValue) {
+        public init(_ name: String, _ value: JSONValue) {
             self.name = name
             self.value = value
         }
     }
 
-    package static func integer(_ value: some BinaryInteger) -> JSONValue {
+    public static func integer(_ value: some BinaryInteger) -> JSONValue {
         .number(String(value))
     }
 
     /// Returns the named member, or `nil` if it is absent or this is not an object.
-    package subscript(_ name: String) -> JSONValue? {
+    public subscript(_ name: String) -> JSONValue? {
         guard case .object(let members) = self else { return nil }
         return members.first { $0.name == name }?.value
     }
 
     /// The names of an object's members, or `nil` for other values.
-    package var names: [String]? {
+    public var names: [String]? {
         if case .object(let members) = self { members.map(\.name) } else { nil }
     }
 
-    package var text: String? {
+    public var text: String? {
         if case .text(let text) = self { text } else { nil }
     }
 
     /// Returns the number as an integer, or `nil` if it has a fraction or exponent, or doesn't fit.
-    package func integer<Integer: FixedWidthInteger>(as type: Integer.Type) -> Integer? {
+    public func integer<Integer: FixedWidthInteger>(as type: Integer.Type) -> Integer? {
         if case .number(let digits) = self { Integer(digits) } else { nil }
     }
 }
@@ -52,11 +52,11 @@ package enum JSONValue: Equatable, Sendable {
 extension JSONValue: ExpressibleByDictionaryLiteral, ExpressibleByArrayLiteral,
     ExpressibleByStringLiteral, ExpressibleByBooleanLiteral
 {
-    package init(dictionaryLiteral members: (String, JSONValue)...) {
+    public init(dictionaryLiteral members: (String, JSONValue)...) {
         self = .object(members.map { Member($0, $1) })
     }
 
-    package init(arrayLiteral elements: JSONValue...) { self = .array(elements) }
-    package init(stringLiteral text: String) { self = .text(text) }
-    package init(booleanLiteral value: Bool) { self = .bool(value) }
+    public init(arrayLiteral elements: JSONValue...) { self = .array(elements) }
+    public init(stringLiteral text: String) { self = .text(text) }
+    public init(booleanLiteral value: Bool) { self = .bool(value) }
 }

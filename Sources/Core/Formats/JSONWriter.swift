@@ -2,14 +2,14 @@ import Primitives
 
 extension JSONValue {
     /// The compact UTF-8 encoding.
-    package var bytes: [UInt8] {
+    public var bytes: [UInt8] {
         var bytes: [UInt8] = []
         self.write(to: &bytes)
         return bytes
     }
 
     /// The compact encoding, followed by a line feed.
-    package var line: [UInt8] { self.bytes + [UInt8(ascii: "\n")] }
+    public var line: [UInt8] { self.bytes + [UInt8(ascii: "\n")] }
 
     private func write(to bytes: inout [UInt8]) {
         switch self {

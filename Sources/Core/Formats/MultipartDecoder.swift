@@ -1,7 +1,7 @@
 import Primitives
 
 /// The reason why a multipart body can't be decoded.
-package enum MultipartError: Error, Equatable, Sendable {
+public enum MultipartError: Error, Equatable, Sendable {
     case malformed
     /// The body exceeds one of the limits of `MultipartDecoder`.
     case tooLarge
@@ -10,8 +10,8 @@ package enum MultipartError: Error, Equatable, Sendable {
 }
 
 /// Decodes a multipart body (RFC 2046 §5.1) incrementally, in bounded memory.
-package struct MultipartDecoder: Sendable {
-    package enum Subtype: String, Sendable {
+public struct MultipartDecoder: Sendable {
+    public enum Subtype: String, Sendable {
         /// A browser form (RFC 7578): fields, then parts named `file`, which are streamed.
         case formData = "multipart/form-data"
         /// Small files (RFC 2387), which are buffered. Each part needs a `Content-Length`, and its
@@ -20,7 +20,7 @@ package struct MultipartDecoder: Sendable {
     }
 
     /// One unit of decoded input.
-    package enum Event: Equatable, Sendable {
+    public enum Event: Equatable, Sendable {
         /// A form field. The name is in lower case.
         case field(name: String, value: [UInt8])
         /// The start of a form's file. `fileBytes` and `fileEnded` follow.
@@ -34,10 +34,10 @@ package struct MultipartDecoder: Sendable {
         case needsMore
     }
 
-    package struct Part: Equatable, Sendable {
+    public struct Part: Equatable, Sendable {
         /// The part's headers, keyed by name in lower case.
-        package let headers: [String: String]
-        package let bytes: [UInt8]
+        public let headers: [String: String]
+        public let bytes: [UInt8]
     }
 
     private enum State {
@@ -55,9 +55,9 @@ package struct MultipartDecoder: Sendable {
     }
 
     /// The limit for everything between two files of a form (Amazon S3, "POST Object": 20 KB).
-    package static let maxFieldsBytes = 20 << 10
+    public static let maxFieldsBytes = 20 << 10
     /// The limit for the content of a `related` part.
-    package static let maxPartBytes = 16 << 20
+    public static let maxPartBytes = 16 << 20
     private static let maxPartHeadBytes = 16 << 10
     /// RFC 2046 §5.1.1.
     private static let boundaryBytes = 1...70
@@ -75,7 +75,7 @@ package struct MultipartDecoder: Sendable {
     private var headBytes = 0
 
     /// Returns `nil` unless `contentType` names `subtype` and a valid boundary.
-    package init?(_ subtype: Subtype, contentType: ArraySlice<UInt8>) {
+    public init?(_ subtype: Subtype, contentType: ArraySlice<UInt8>) {
         guard let text = String(validating: contentType, as: UTF8.self) else { return nil }
         let type = HeaderParameters(text)
         guard type.value == subtype.rawValue, let boundary = type["boundary"],
@@ -86,7 +86,7 @@ package struct MultipartDecoder: Sendable {
     }
 
     /// Adds input, after `next` has returned `needsMore`.
-    package mutating func take(_ bytes: [UInt8]) {
+    public mutating func take(_ bytes: [UInt8]) {
         self.bytes.removeFirst(self.position)
         self.position = 0
         self.bytes += bytes
@@ -96,7 +96,7 @@ package struct MultipartDecoder: Sendable {
     ///
     /// - Throws: `MultipartError` if the body is malformed, exceeds a limit, or is a form without
     ///   a file.
-    package mutating func next() throws(MultipartError) -> Event {
+    public mutating func next() throws(MultipartError) -> Event {
         while true {
             guard self.headBytes <= self.maxHeadBytes else { throw .tooLarge }
             switch self.state {

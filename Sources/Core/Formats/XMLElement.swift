@@ -1,32 +1,32 @@
 import Primitives
 
 /// The expanded name of an element or attribute (Namespaces in XML 1.0).
-@Memberwise package struct XMLName: Hashable, Sendable {
+@Memberwise public struct XMLName: Hashable, Sendable {
     /// The namespace, or an empty string if there is none.
-    @Label("_") package let space: String
-    @Label("_") package let local: String
+    @Label("_") public let space: String
+    @Label("_") public let local: String
 }
 
 /// A parsed XML element and its content.
-package struct XMLElement: Equatable, Sendable {
-    package enum Content: Equatable, Sendable {
+public struct XMLElement: Equatable, Sendable {
+    public enum Content: Equatable, Sendable {
         /// Text, with references resolved.
         case text(String)
         case element(XMLElement)
     }
 
-    package struct Attribute: Equatable, Sendable {
-        package let name: XMLName
-        package let value: String
+    public struct Attribute: Equatable, Sendable {
+        public let name: XMLName
+        public let value: String
     }
 
-    package let fullName: XMLName
-    package internal(set) var attributes: [Attribute] = []
+    public let fullName: XMLName
+    public internal(set) var attributes: [Attribute] = []
     /// The text and child elements, in document order.
-    package internal(set) var contents: [Content] = []
+    public internal(set) var contents: [Content] = []
 
     /// The reason why a document can't be parsed.
-    package enum Failure: Error, Equatable, Sendable {
+    public enum Failure: Error, Equatable, Sendable {
         case malformed(offset: Int)
         case tooDeep(limit: Int)
         case tooManyElements(limit: Int)
@@ -35,21 +35,21 @@ package struct XMLElement: Equatable, Sendable {
     }
 
     /// The maximum nesting depth. S3 documents have five levels.
-    package static let depthLimit = 32
+    public static let depthLimit = 32
     /// The default limit on elements, enough for a page of 1,000 entries with 100 elements each.
-    package static let elementLimit = 1 << 17
+    public static let elementLimit = 1 << 17
     /// The maximum length of a name or namespace. A namespace is declared once, but is written out
     /// with every element that uses it.
-    package static let maxNameBytes = 256
+    public static let maxNameBytes = 256
     /// The maximum number of attributes per element, including the namespace declarations in scope.
-    package static let maxAttributes = 64
+    public static let maxAttributes = 64
 
     /// Parses a document and returns its root element.
     ///
     /// - Parameter elementLimit: The maximum total number of elements and attributes. Each takes
     ///   about 100 bytes of memory, but as few as 4 bytes of input.
     /// - Throws: `Failure` if the document is malformed or exceeds a limit.
-    package static func read(
+    public static func read(
         _ document: [UInt8], elementLimit: Int = XMLElement.elementLimit
     ) throws(Failure) -> XMLElement {
         var reader = XMLReader(document)
@@ -68,24 +68,24 @@ package struct XMLElement: Equatable, Sendable {
     }
 
     /// The local name.
-    package var name: String { self.fullName.local }
+    public var name: String { self.fullName.local }
 
     /// The concatenated text directly inside the element.
-    package var text: String {
+    public var text: String {
         var text = ""
         for case .text(let part) in self.contents { text += part }
         return text
     }
 
-    package var children: [XMLElement] {
+    public var children: [XMLElement] {
         self.contents.compactMap { if case .element(let child) = $0 { child } else { nil } }
     }
 
-    package func all(_ name: String) -> [XMLElement] { self.children.filter { $0.name == name } }
+    public func all(_ name: String) -> [XMLElement] { self.children.filter { $0.name == name } }
 
     /// Returns the first child with the given local name, in any namespace.
-    package func first(_ name: String) -> XMLElement? { self.first { $0.local == name } }
-    package func first(_ name: XMLName) -> XMLElement? { self.first { $0 == name } }
+    public func first(_ name: String) -> XMLElement? { self.first { $0.local == name } }
+    public func first(_ name: XMLName) -> XMLElement? { self.first { $0 == name } }
 
     private func first(where isWanted: (XMLName) -> Bool) -> XMLElement? {
         for case .element(let child) in self.contents where isWanted(child.fullName) {
@@ -96,7 +96,7 @@ package struct XMLElement: Equatable, Sendable {
 }
 
 extension XMLElement.Failure: CustomStringConvertible {
-    package var description: String {
+    public var description: String {
         switch self {
         case .malformed(let offset): "syntax error at byte \(offset)"
         case .tooDeep(let limit): "elements are nested more than \(limit) levels deep"

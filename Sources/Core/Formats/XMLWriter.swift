@@ -2,9 +2,9 @@
 ///
 /// To stream a long document, `open` its root element, call `takeBytes()` whenever enough has
 /// accumulated, and finally `close` the root.
-package struct XMLWriter {
+public struct XMLWriter: Sendable {
     /// How to write the characters that XML 1.0 forbids (§2.2), mostly control characters.
-    package enum InvalidCharacters: Sendable {
+    public enum InvalidCharacters: Sendable {
         /// As character references, like Amazon S3. Strict parsers reject these, so clients that
         /// list such keys ask for `encoding-type=url`.
         case reference
@@ -13,9 +13,9 @@ package struct XMLWriter {
     }
 
     /// Pairs of a prefix and its namespace.
-    package typealias Prefixes = KeyValuePairs<String, String>
+    public typealias Prefixes = KeyValuePairs<String, String>
 
-    package private(set) var bytes: [UInt8]
+    public private(set) var bytes: [UInt8]
     private let invalidCharacters: InvalidCharacters
     private let prefixes: Prefixes
 
@@ -25,7 +25,7 @@ package struct XMLWriter {
     ///
     /// - Parameter prefixes: The namespace prefixes that `open` declares and that elements with an
     ///   `XMLName` use. The prefix `x` is reserved.
-    package init(
+    public init(
         hasDeclaration: Bool = true, invalidCharacters: InvalidCharacters = .reference,
         prefixes: Prefixes = [:]
     ) {
@@ -35,7 +35,7 @@ package struct XMLWriter {
     }
 
     /// Returns what `content` writes as a well-formed string without an XML declaration.
-    package static func fragment(_ content: (inout XMLWriter) -> Void) -> String {
+    public static func fragment(_ content: (inout XMLWriter) -> Void) -> String {
         var xml = XMLWriter(hasDeclaration: false, invalidCharacters: .replace)
         content(&xml)
         return String(decoding: xml.bytes, as: UTF8.self)
@@ -44,7 +44,7 @@ package struct XMLWriter {
     // MARK: Streaming
 
     /// Writes the start tag of the root element, which declares the writer's prefixes.
-    package mutating func open(_ name: StaticString) {
+    public mutating func open(_ name: StaticString) {
         self.append("<")
         self.append(name)
         for (prefix, space) in self.prefixes { self.attribute("xmlns:\(prefix)", space) }
@@ -52,14 +52,14 @@ package struct XMLWriter {
     }
 
     /// Writes an end tag.
-    package mutating func close(_ name: StaticString) {
+    public mutating func close(_ name: StaticString) {
         self.append("</")
         self.append(name)
         self.append(">")
     }
 
     /// Removes and returns the bytes written so far.
-    package mutating func takeBytes() -> [UInt8] {
+    public mutating func takeBytes() -> [UInt8] {
         defer { self.bytes = [] }
         return self.bytes
     }
@@ -71,7 +71,7 @@ package struct XMLWriter {
     /// - Parameters:
     ///   - namespace: The default namespace to declare.
     ///   - attributes: Literal attributes, written without escaping.
-    package mutating func element(
+    public mutating func element(
         _ name: StaticString, namespace: StaticString? = nil, attributes: StaticString? = nil,
         _ content: (inout XMLWriter) -> Void
     ) {
@@ -92,18 +92,18 @@ package struct XMLWriter {
     }
 
     /// Writes an empty-element tag, `<name/>`.
-    package mutating func element(_ name: StaticString) {
+    public mutating func element(_ name: StaticString) {
         self.append("<")
         self.append(name)
         self.append("/>")
     }
 
     /// Writes an element that contains escaped text.
-    package mutating func element(_ name: StaticString, _ text: String) {
+    public mutating func element(_ name: StaticString, _ text: String) {
         self.element(name, utf8: text.utf8)
     }
 
-    package mutating func element(_ name: StaticString, utf8 text: some Sequence<UInt8>) {
+    public mutating func element(_ name: StaticString, utf8 text: some Sequence<UInt8>) {
         self.append("<")
         self.append(name)
         self.append(">")
@@ -111,18 +111,18 @@ package struct XMLWriter {
         self.close(name)
     }
 
-    package mutating func element(_ name: StaticString, _ number: some BinaryInteger) {
+    public mutating func element(_ name: StaticString, _ number: some BinaryInteger) {
         self.element(name, utf8: "\(number)".utf8)
     }
 
-    package mutating func element(_ name: StaticString, _ flag: Bool) {
+    public mutating func element(_ name: StaticString, _ flag: Bool) {
         self.element(name, utf8: (flag ? "true" : "false").utf8)
     }
 
     // MARK: Elements with computed names
 
     /// Writes an element that contains escaped text. `name` must be a valid XML name.
-    package mutating func element(named name: String, _ text: String) {
+    public mutating func element(named name: String, _ text: String) {
         self.bytes += "<\(name)>".utf8
         self.escape(text.utf8)
         self.bytes += "</\(name)>".utf8
@@ -131,7 +131,7 @@ package struct XMLWriter {
     /// Writes an element around what `content` writes, or an empty-element tag if that is nothing.
     ///
     /// A namespace that isn't among the writer's prefixes is declared on the element.
-    package mutating func element(_ name: XMLName, _ content: (inout XMLWriter) -> Void) {
+    public mutating func element(_ name: XMLName, _ content: (inout XMLWriter) -> Void) {
         let declared = self.prefixes.first { $0.value == name.space }?.key
         let prefix = name.space.isEmpty ? nil : declared ?? "x"
         self.append("<")
@@ -142,7 +142,7 @@ package struct XMLWriter {
 
     /// Writes a parsed element with its own namespace declarations, so that it has the same
     /// meaning in any document.
-    package mutating func element(_ element: XMLElement) {
+    public mutating func element(_ element: XMLElement) {
         self.append("<")
         self.append(element.name, prefix: nil)
         // An element without a namespace must not inherit its parent's default namespace.
@@ -163,7 +163,7 @@ package struct XMLWriter {
     // MARK: Content
 
     /// Writes the text and child elements of a parsed element.
-    package mutating func contents(of element: XMLElement) {
+    public mutating func contents(of element: XMLElement) {
         for content in element.contents {
             switch content {
             case .text(let text): self.text(text)
@@ -173,10 +173,10 @@ package struct XMLWriter {
     }
 
     /// Writes escaped text.
-    package mutating func text(_ text: String) { self.escape(text.utf8) }
+    public mutating func text(_ text: String) { self.escape(text.utf8) }
 
     /// Writes markup without escaping. It must be well-formed, such as a result of `fragment`.
-    package mutating func raw(_ markup: String) { self.bytes += markup.utf8 }
+    public mutating func raw(_ markup: String) { self.bytes += markup.utf8 }
 
     private mutating func attribute(_ name: String, _ value: String) {
         self.append(" ")
@@ -240,5 +240,5 @@ package struct XMLWriter {
 
 extension String {
     /// The string escaped for XML or HTML text, or for an attribute value in double quotes.
-    package var escapedForXML: String { XMLWriter.fragment { $0.text(self) } }
+    public var escapedForXML: String { XMLWriter.fragment { $0.text(self) } }
 }

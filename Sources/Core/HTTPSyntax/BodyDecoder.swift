@@ -5,9 +5,9 @@ import Primitives
 /// The caller owns the buffer, passes it to `step`, and drops the bytes that each step consumes.
 /// When a long run of body bytes is known to follow, the caller may read it directly into its
 /// destination and report that with `consumeRun`.
-package struct BodyDecoder: Sendable {
+public struct BodyDecoder: Sendable {
     /// The result of one decoding step.
-    package enum Step: Equatable, Sendable {
+    public enum Step: Equatable, Sendable {
         /// Drop `consumed` bytes, and call again when more input has arrived.
         case needMore(consumed: Int)
         /// This range of the buffer holds body bytes. Drop everything up to its end.
@@ -41,9 +41,9 @@ package struct BodyDecoder: Sendable {
     private var excessLineBytes = 0
 
     /// The trailers of a chunked body, once it has ended. They don't affect the message's framing.
-    package private(set) var trailers = Headers.none
+    public private(set) var trailers = Headers.none
 
-    package init(_ framing: BodyFraming, limits: HeadLimits = HeadLimits()) {
+    public init(_ framing: BodyFraming, limits: HeadLimits = HeadLimits()) {
         self.limits = limits
         switch framing {
         case .none: self.state = .ended
@@ -53,12 +53,12 @@ package struct BodyDecoder: Sendable {
         }
     }
 
-    package var isEnded: Bool {
+    public var isEnded: Bool {
         if case .ended = self.state { true } else { false }
     }
 
     /// The number of body bytes known to come next, without framing in between.
-    package var run: UInt64 {
+    public var run: UInt64 {
         switch self.state {
         case .run(let remaining, _): remaining
         case .untilClose: .max
@@ -67,7 +67,7 @@ package struct BodyDecoder: Sendable {
     }
 
     /// The number of bytes left in the body, or `nil` if its length is unknown.
-    package var remaining: UInt64? {
+    public var remaining: UInt64? {
         switch self.state {
         case .run(let remaining, .bodyEnd): remaining
         case .ended: 0
@@ -76,7 +76,7 @@ package struct BodyDecoder: Sendable {
     }
 
     /// Records that the caller read `count` bytes of the run directly.
-    package mutating func consumeRun(_ count: Int) {
+    public mutating func consumeRun(_ count: Int) {
         // A close-delimited body is not counted, and outside a run `run` is zero.
         guard case .run(let remaining, let then) = self.state else { return }
         invariant(UInt64(count) <= remaining, "more bytes were consumed than the run has")
@@ -84,7 +84,7 @@ package struct BodyDecoder: Sendable {
     }
 
     /// Records the end of the peer's stream. Returns `false` if the body is truncated.
-    package mutating func streamEnded() -> Bool {
+    public mutating func streamEnded() -> Bool {
         switch self.state {
         case .untilClose, .ended:
             self.state = .ended
@@ -94,7 +94,7 @@ package struct BodyDecoder: Sendable {
     }
 
     /// Returns the next step for the buffered input, with at most `limit` body bytes.
-    package mutating func step(_ bytes: UnsafeRawBufferPointer, atMost limit: Int = .max) -> Step {
+    public mutating func step(_ bytes: UnsafeRawBufferPointer, atMost limit: Int = .max) -> Step {
         var position = 0
         while true {
             switch self.state {

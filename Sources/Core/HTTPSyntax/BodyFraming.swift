@@ -1,5 +1,5 @@
 /// How the end of a body is determined (RFC 9112 §6.3).
-package enum BodyFraming: Equatable, Sendable {
+public enum BodyFraming: Equatable, Sendable {
     /// There is no body.
     case none
     /// The body has exactly this length, which is at least 1.

@@ -1,5 +1,5 @@
 /// One range of a `Range` header (RFC 9110 §14.1.2).
-package enum ByteRangeSpecifier: Equatable, Sendable {
+public enum ByteRangeSpecifier: Equatable, Sendable {
     /// `a-` or `a-b`, where `b` is inclusive.
     case from(UInt64, through: UInt64?)
     /// `-n`: the last `n` bytes.
@@ -27,15 +27,15 @@ package enum ByteRangeSpecifier: Equatable, Sendable {
 }
 
 /// A parsed `Range` header (RFC 9110 §14.2).
-package struct RangeRequest: Equatable, Sendable {
-    package let specifiers: [ByteRangeSpecifier]
+public struct RangeRequest: Equatable, Sendable {
+    public let specifiers: [ByteRangeSpecifier]
 
     /// The maximum number of ranges. More indicate an attack or a broken client, and the header is
     /// ignored (RFC 9110 §14.2). Even a range of one byte costs a read.
-    package static let maxRanges = 64
+    public static let maxRanges = 64
 
     /// The bytes to send for content of a known size.
-    package enum Resolution: Equatable, Sendable {
+    public enum Resolution: Equatable, Sendable {
         /// A suffix of an empty representation, which no `Content-Range` can express (RFC 9110
         /// §14.1.2).
         case whole
@@ -49,7 +49,7 @@ package struct RangeRequest: Equatable, Sendable {
 
     /// Parses a header value. Returns `nil` if it is malformed or uses another unit, in which case
     /// the header must be ignored.
-    package init?(_ value: ArraySlice<UInt8>) {
+    public init?(_ value: ArraySlice<UInt8>) {
         let unit = Array("bytes=".utf8)
         guard value.count > unit.count,
             zip(value, unit).allSatisfy({ ByteClass.lowered($0) == $1 })
@@ -80,7 +80,7 @@ package struct RangeRequest: Equatable, Sendable {
     }
 
     /// Returns what to send of a representation of `size` bytes.
-    package func resolve(size: UInt64) -> Resolution {
+    public func resolve(size: UInt64) -> Resolution {
         if size == 0, self.specifiers.contains(where: \.isSatisfiableWhenEmpty) { return .whole }
         let ranges = Self.coalesced(self.specifiers.compactMap { $0.resolved(size: size) })
         guard let first = ranges.first else { return .unsatisfiable }
@@ -88,7 +88,7 @@ package struct RangeRequest: Equatable, Sendable {
     }
 
     /// The approximate overhead of one more part. Smaller gaps are cheaper to send than to skip.
-    package static let minGapBytes: UInt64 = 80
+    public static let minGapBytes: UInt64 = 80
 
     /// Coalesces ranges that overlap or nearly touch (RFC 9110 §15.3.7.2), so that no byte is sent
     /// twice.
@@ -107,13 +107,13 @@ package struct RangeRequest: Equatable, Sendable {
 }
 
 /// The value of a `Content-Range` header (RFC 9110 §14.4).
-package enum ContentRange: Equatable, Sendable, CustomStringConvertible {
+public enum ContentRange: Equatable, Sendable, CustomStringConvertible {
     /// A non-empty range of a representation of `size` bytes, where `nil` means unknown.
     case bytes(Range<UInt64>, size: UInt64?)
     /// No requested range overlaps the representation of `size` bytes.
     case unsatisfied(size: UInt64)
 
-    package var description: String {
+    public var description: String {
         switch self {
         case .bytes(let range, let size):
             "bytes \(range.lowerBound)-\(range.upperBound - 1)/\(size.map(String.init) ?? "*")"
@@ -122,7 +122,7 @@ package enum ContentRange: Equatable, Sendable, CustomStringConvertible {
     }
 
     /// Parses a header value. Returns `nil` if it is malformed or the range exceeds the size.
-    package init?(_ value: ArraySlice<UInt8>) {
+    public init?(_ value: ArraySlice<UInt8>) {
         let unit = Array("bytes ".utf8)
         guard value.starts(with: unit) else { return nil }
         let text = value.dropFirst(unit.count)

@@ -1,13 +1,13 @@
 import Primitives
 
 /// What a response allows a shared cache to do (RFC 9111 §3 and §4.2.1).
-package struct CacheControl: Equatable, Sendable {
+public struct CacheControl: Equatable, Sendable {
     /// Whether the response may be stored. `no-store` and `private` forbid that.
-    package private(set) var mayStore = true
+    public private(set) var mayStore = true
     /// How long the response may be reused without validation, or `nil` if it doesn't say.
-    package private(set) var lifetime: Duration?
+    public private(set) var lifetime: Duration?
     /// How much longer it may be reused if validation fails with an error (RFC 5861 §4).
-    package private(set) var staleIfError = Duration.zero
+    public private(set) var staleIfError = Duration.zero
 
     /// Larger numbers of seconds count as this one (§1.2.2).
     private static let maxSeconds: Int64 = 1 << 31
@@ -16,7 +16,7 @@ package struct CacheControl: Equatable, Sendable {
     /// restrictive meaning applies.
     ///
     /// - Parameter now: The response's date, from which `expires` counts.
-    package init(cacheControl: String?, expires: String?, now: Timestamp) {
+    public init(cacheControl: String?, expires: String?, now: Timestamp) {
         var (maxAge, sharedMaxAge, needsValidation): (Int64?, Int64?, Bool) = (nil, nil, false)
         var staleIfError: Int64?
         for (name, value) in Self.directives(in: cacheControl ?? "") {
@@ -39,7 +39,7 @@ package struct CacheControl: Equatable, Sendable {
     }
 
     /// Returns whether a request's `Cache-Control` asks for a validated response (§5.2.1).
-    package static func demandsValidation(_ cacheControl: String) -> Bool {
+    public static func demandsValidation(_ cacheControl: String) -> Bool {
         self.directives(in: cacheControl).contains {
             $0.name == "no-cache" || ($0.name == "max-age" && self.seconds($0.value) == 0)
         }

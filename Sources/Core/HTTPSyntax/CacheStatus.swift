@@ -1,7 +1,7 @@
 /// The value of a `Cache-Status` header: how a cache handled a request (RFC 9211).
-package enum CacheStatus: Equatable, Sendable, CustomStringConvertible {
+public enum CacheStatus: Equatable, Sendable, CustomStringConvertible {
     /// Where the first bytes of the content were cached.
-    package enum Tier: String, Sendable { case memory, disk }
+    public enum Tier: String, Sendable { case memory, disk }
 
     /// The cache asked nobody.
     case hit(Tier)
@@ -14,7 +14,7 @@ package enum CacheStatus: Equatable, Sendable, CustomStringConvertible {
     /// The response is not cacheable.
     case bypass
 
-    package var description: String {
+    public var description: String {
         switch self {
         case .hit(.memory): "Holdfast; hit; detail=memory"
         case .hit(.disk): "Holdfast; hit; detail=disk"

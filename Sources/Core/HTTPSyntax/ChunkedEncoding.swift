@@ -1,8 +1,8 @@
 /// Writes the framing of the chunked transfer coding (RFC 9112 §7.1). The caller writes the data.
-package enum ChunkedEncoding {
+public enum ChunkedEncoding {
     /// Appends the size line for a chunk of `count` bytes. `count` must not be zero, which would
     /// end the body.
-    package static func appendPrefix(ofChunk count: Int, to output: inout [UInt8]) {
+    public static func appendPrefix(ofChunk count: Int, to output: inout [UInt8]) {
         var shift = max(0, (Int.bitWidth - count.leadingZeroBitCount + 3) / 4 - 1) * 4
         while shift >= 0 {
             let digit = UInt8(count >> shift & 15)
@@ -13,10 +13,10 @@ package enum ChunkedEncoding {
     }
 
     /// The CRLF that follows each chunk's data.
-    package static let chunkEnd: [UInt8] = [ByteClass.carriageReturn, ByteClass.lineFeed]
+    public static let chunkEnd: [UInt8] = [ByteClass.carriageReturn, ByteClass.lineFeed]
 
     /// Appends the last chunk, the trailers and the final empty line.
-    package static func appendEnd(trailers: HeaderBlock = HeaderBlock(), to output: inout [UInt8]) {
+    public static func appendEnd(trailers: HeaderBlock = HeaderBlock(), to output: inout [UInt8]) {
         output.append(UInt8(ascii: "0"))
         output.append(contentsOf: Self.chunkEnd)
         output.append(contentsOf: trailers.bytes)

@@ -1,14 +1,14 @@
 import Primitives
 
 /// The validators of an existing representation (RFC 9110 §8.8).
-package struct Validators: Equatable, Sendable {
-    package var etag: ETag
-    package var lastModified: Timestamp
+public struct Validators: Equatable, Sendable {
+    public var etag: ETag
+    public var lastModified: Timestamp
 
     /// Whether `If-Modified-Since` must equal `lastModified` to yield 304.
     fileprivate var needsExactDate = false
 
-    package init(etag: ETag, lastModified: Timestamp) {
+    public init(etag: ETag, lastModified: Timestamp) {
         self.etag = etag
         self.lastModified = lastModified
     }
@@ -18,22 +18,22 @@ package struct Validators: Equatable, Sendable {
     /// counts.
     ///
     /// - Parameter changed: The time at which the server last changed the file.
-    package init(etag: ETag, changed: Timestamp) {
+    public init(etag: ETag, changed: Timestamp) {
         self.init(etag: etag, lastModified: changed)
         self.needsExactDate = true
     }
 }
 
 /// The preconditions of a request (RFC 9110 §13).
-package struct Conditions: Equatable, Sendable {
-    package var match: ETagList?
-    package var noneMatch: ETagList?
-    package var modifiedSince: Timestamp?
-    package var unmodifiedSince: Timestamp?
-    package var rangeValidator: RangeValidator?
+public struct Conditions: Equatable, Sendable {
+    public var match: ETagList?
+    public var noneMatch: ETagList?
+    public var modifiedSince: Timestamp?
+    public var unmodifiedSince: Timestamp?
+    public var rangeValidator: RangeValidator?
 
     /// The value of `If-Range` (RFC 9110 §13.1.5).
-    package enum RangeValidator: Equatable, Sendable {
+    public enum RangeValidator: Equatable, Sendable {
         case tag(ETag)
         /// A date or a malformed value. It never matches: two versions can have the same date, so a
         /// date is not a strong validator (RFC 9110 §8.8.2.2).
@@ -41,7 +41,7 @@ package struct Conditions: Equatable, Sendable {
     }
 
     /// The result of evaluating the preconditions.
-    package enum Verdict: Equatable, Sendable {
+    public enum Verdict: Equatable, Sendable {
         case proceed
         /// Respond with 304.
         case notModified
@@ -49,9 +49,9 @@ package struct Conditions: Equatable, Sendable {
         case failed
     }
 
-    package init() {}
+    public init() {}
 
-    package var isEmpty: Bool {
+    public var isEmpty: Bool {
         self.match == nil && self.noneMatch == nil && self.modifiedSince == nil
             && self.unmodifiedSince == nil && self.rangeValidator == nil
     }
@@ -61,7 +61,7 @@ package struct Conditions: Equatable, Sendable {
     /// Returns `nil` if an ETag list is malformed. Respond with 400 then, because ignoring the
     /// condition could allow a write that it was meant to prevent. Malformed dates are ignored (RFC
     /// 9110 §13.1.3).
-    package init?(_ headers: Headers) {
+    public init?(_ headers: Headers) {
         if let value = headers.joined("if-match") {
             guard let list = ETagList(value[...]) else { return nil }
             self.match = list
@@ -79,7 +79,7 @@ package struct Conditions: Equatable, Sendable {
 
     /// Evaluates the preconditions in the order of RFC 9110 §13.2.2. `current` is `nil` if there is
     /// no representation.
-    package func verdict(for method: Method, current: Validators?) -> Verdict {
+    public func verdict(for method: Method, current: Validators?) -> Verdict {
         if let match = self.match {
             if !match.matchesStrongly(current?.etag) { return .failed }
         } else if let limit = self.unmodifiedSince, let current {
@@ -97,7 +97,7 @@ package struct Conditions: Equatable, Sendable {
 
     /// Returns whether to honor the `Range` header, which requires that any `If-Range` strongly
     /// matches the current ETag (RFC 9110 §13.1.5).
-    package func honoursRange(current: Validators) -> Bool {
+    public func honoursRange(current: Validators) -> Bool {
         switch self.rangeValidator {
         case nil: true
         case .tag(let tag): tag.matchesStrongly(current.etag)

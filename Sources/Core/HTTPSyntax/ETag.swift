@@ -1,11 +1,11 @@
 /// An opaque validator for one version of a representation (RFC 9110 §8.8.3).
-package struct ETag: Hashable, Sendable, CustomStringConvertible {
+public struct ETag: Hashable, Sendable, CustomStringConvertible {
     /// The text between the quotes.
-    package let opaque: String
-    package let isWeak: Bool
+    public let opaque: String
+    public let isWeak: Bool
 
     /// Returns `nil` if `opaque` contains a quote, a space or a control character.
-    package init?(_ opaque: String, isWeak: Bool = false) {
+    public init?(_ opaque: String, isWeak: Bool = false) {
         var text = opaque
         let isValid = text.withUTF8 { bytes in
             for byte in bytes where !Self.isAllowed(byte) { return false }
@@ -21,15 +21,15 @@ package struct ETag: Hashable, Sendable, CustomStringConvertible {
         self.isWeak = isWeak
     }
 
-    package var description: String { (self.isWeak ? "W/\"" : "\"") + self.opaque + "\"" }
+    public var description: String { (self.isWeak ? "W/\"" : "\"") + self.opaque + "\"" }
 
     /// Performs strong comparison: both ETags are strong and equal (RFC 9110 §8.8.3.2).
-    package func matchesStrongly(_ other: ETag) -> Bool {
+    public func matchesStrongly(_ other: ETag) -> Bool {
         !self.isWeak && !other.isWeak && self.opaque == other.opaque
     }
 
     /// Performs weak comparison: the opaque values are equal.
-    package func matchesWeakly(_ other: ETag) -> Bool { self.opaque == other.opaque }
+    public func matchesWeakly(_ other: ETag) -> Bool { self.opaque == other.opaque }
 
     private static func isAllowed(_ byte: UInt8) -> Bool {
         byte > 0x20 && byte != ByteClass.quote && byte != 0x7f
@@ -57,7 +57,7 @@ package struct ETag: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// Parses a value that consists of exactly one ETag, or returns `nil`.
-    package static func parse(_ value: ArraySlice<UInt8>) -> ETag? {
+    public static func parse(_ value: ArraySlice<UInt8>) -> ETag? {
         var text = value.trimmingWhitespace()
         guard let tag = Self.take(from: &text), text.isEmpty else { return nil }
         return tag
@@ -65,13 +65,13 @@ package struct ETag: Hashable, Sendable, CustomStringConvertible {
 }
 
 /// The value of `If-Match` and `If-None-Match` (RFC 9110 §13.1.1).
-package enum ETagList: Equatable, Sendable {
+public enum ETagList: Equatable, Sendable {
     /// `*`, which matches any existing representation.
     case any
     case tags([ETag])
 
     /// Parses a header value, or returns `nil` if it is malformed.
-    package init?(_ value: ArraySlice<UInt8>) {
+    public init?(_ value: ArraySlice<UInt8>) {
         var text = value.trimmingWhitespace()
         if text.elementsEqual("*".utf8) {
             self = .any

@@ -2,24 +2,24 @@
 ///
 /// Each proxy appends to what it was sent. So hops are listed from the right, nearest proxy first,
 /// and only as far as the reader trusts the proxies: the rest may be a client's invention.
-package struct ForwardedHop: Equatable, Sendable {
+public struct ForwardedHop: Equatable, Sendable {
     /// The sender, such as `192.0.2.1`, `[2001:db8::1]:4711` or `unknown`.
-    package var sender: String?
-    package var scheme: String?
-    package var host: String?
-    package var port: String?
+    public var sender: String?
+    public var scheme: String?
+    public var host: String?
+    public var port: String?
 
     /// The number of hops that are read. A longer chain ends there.
     private static let maxCount = 16
 
     /// Returns the hops of the `Forwarded` header (RFC 7239 §4), nearest first. A malformed element
     /// is `nil`.
-    package static func standard(in headers: Headers) -> [ForwardedHop?] {
+    public static func standard(in headers: Headers) -> [ForwardedHop?] {
         self.list("forwarded", in: headers).map(Self.element)
     }
 
     /// Returns the hops of `X-Forwarded-For`, `-Proto`, `-Host` and `-Port`, nearest first.
-    package static func conventional(in headers: Headers) -> [ForwardedHop] {
+    public static func conventional(in headers: Headers) -> [ForwardedHop] {
         let lists = [
             self.list("x-forwarded-for", in: headers), self.list("x-forwarded-proto", in: headers),
             self.list("x-forwarded-host", in: headers), self.list("x-forwarded-port", in: headers),

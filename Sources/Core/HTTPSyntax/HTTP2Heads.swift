@@ -2,9 +2,9 @@
 ///
 /// It writes them as an HTTP/1.1 head for `RequestParser`, so that both versions have the same
 /// syntax rules and limits.
-package struct HTTP2RequestBuilder: Sendable {
+public struct HTTP2RequestBuilder: Sendable {
     /// The size of the headers so far, as SETTINGS_MAX_HEADER_LIST_SIZE counts it (§6.5.2).
-    package private(set) var sizeBytes = 0
+    public private(set) var sizeBytes = 0
 
     private let limits: HeadLimits
     private var method: [UInt8] = []
@@ -15,12 +15,12 @@ package struct HTTP2RequestBuilder: Sendable {
     private var hasLength = false
     private var refusal: HTTPRefusal?
 
-    package init(limits: HeadLimits) {
+    public init(limits: HeadLimits) {
         self.limits = limits
     }
 
     /// Adds a header. Pseudo-headers must come first.
-    package mutating func add(name: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer) {
+    public mutating func add(name: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer) {
         func isNamed(_ text: StaticString) -> Bool {
             name.equals(0..<name.count, ignoringCaseOf: text)
         }
@@ -53,7 +53,7 @@ package struct HTTP2RequestBuilder: Sendable {
     /// Returns the head. A body without a declared length counts as chunked.
     ///
     /// - Parameter hasBody: False if the headers ended the stream.
-    package func head(hasBody: Bool) -> Result<RequestHead, HTTPRefusal> {
+    public func head(hasBody: Bool) -> Result<RequestHead, HTTPRefusal> {
         if let refusal = self.refusal { return .failure(refusal) }
         var text: [UInt8] = []
         text.reserveCapacity(self.sizeBytes)
@@ -76,15 +76,15 @@ package struct HTTP2RequestBuilder: Sendable {
 }
 
 /// The headers of an HTTP/2 response before compression, starting with `:status`.
-package struct HTTP2ResponseHead: Sendable {
-    package private(set) var bytes: [UInt8] = []
+public struct HTTP2ResponseHead: Sendable {
+    public private(set) var bytes: [UInt8] = []
     /// The positions in `bytes`. Names keep their case, so the encoder must convert them.
-    package private(set) var headers: [(name: Range<Int>, value: Range<Int>)] = []
+    public private(set) var headers: [(name: Range<Int>, value: Range<Int>)] = []
 
     /// Converts a response, leaving out the headers that HTTP/2 forbids (RFC 9113 §8.2.2).
     ///
     /// - Parameter date: The current `HTTPDate`, or empty for an interim response.
-    package init(_ response: OutgoingResponse, date: [UInt8], length: UInt64?) {
+    public init(_ response: OutgoingResponse, date: [UInt8], length: UInt64?) {
         var text: [UInt8] = []
         text.reserveCapacity(response.headers.bytes.count + 96)
         text.appendHeader(":status".utf8, String(response.status.rawValue).utf8)

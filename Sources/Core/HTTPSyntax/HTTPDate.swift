@@ -1,7 +1,7 @@
 import Primitives
 
 /// The HTTP date format (RFC 9110 §5.6.7), which has a resolution of one second.
-package enum HTTPDate {
+public enum HTTPDate {
     private static let weekdays = [
         "Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday",
     ]
@@ -10,14 +10,14 @@ package enum HTTPDate {
     ]
 
     /// Formats a time as `Sun, 06 Nov 1994 08:49:37 GMT`.
-    package static func text(_ time: Timestamp) -> String {
+    public static func text(_ time: Timestamp) -> String {
         var bytes: [UInt8] = []
         Self.append(time, to: &bytes)
         return String(decoding: bytes, as: UTF8.self)
     }
 
     /// Appends the formatted time to `bytes`.
-    package static func append(_ time: Timestamp, to bytes: inout [UInt8]) {
+    public static func append(_ time: Timestamp, to bytes: inout [UInt8]) {
         let date = CalendarTime(time)
         bytes.append(contentsOf: self.weekdays[date.weekday].utf8.prefix(3))
         bytes.append(ByteClass.comma)
@@ -46,7 +46,7 @@ package enum HTTPDate {
     /// Parses an IMF-fixdate or either of the two obsolete formats. Returns `nil` for other text
     /// and for nonexistent dates. The weekday is not checked against the date. Two-digit years
     /// below 70 are in the 21st century.
-    package static func parse(_ text: ArraySlice<UInt8>) -> Timestamp? {
+    public static func parse(_ text: ArraySlice<UInt8>) -> Timestamp? {
         var words = Scanner(text)
         guard let weekday = words.word(separators: [ByteClass.space, ByteClass.comma]),
             let place = self.weekdays.firstIndex(where: {

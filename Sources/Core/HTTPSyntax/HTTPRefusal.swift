@@ -1,6 +1,6 @@
 /// The reason why an HTTP message is rejected. The connection must then be closed, because the
 /// start of the next message is unknown (RFC 9112 §9.6, §11.2).
-package enum HTTPRefusal: Error, Hashable, Sendable, CaseIterable {
+public enum HTTPRefusal: Error, Hashable, Sendable, CaseIterable {
     /// More than one empty line precedes the message (RFC 9112 §2.2 recommends skipping one).
     case emptyLines
     case malformedRequestLine
@@ -49,7 +49,7 @@ package enum HTTPRefusal: Error, Hashable, Sendable, CaseIterable {
     case trailersTooLarge
 
     /// The status with which a server responds before closing the connection.
-    package var status: Status {
+    public var status: Status {
         switch self {
         case .requestLineTooLong: .targetTooLong
         case .headTooLarge, .tooManyHeaders, .trailersTooLarge: .headTooLarge
@@ -68,7 +68,7 @@ package enum HTTPRefusal: Error, Hashable, Sendable, CaseIterable {
 }
 
 extension HTTPRefusal: CustomStringConvertible {
-    package var description: String {
+    public var description: String {
         switch self {
         case .emptyLines: "too many empty lines before the message"
         case .malformedRequestLine: "invalid request line"

@@ -1,7 +1,7 @@
 import Primitives
 
 /// The reason why a header can't be written.
-package enum HeaderError: Error, Equatable, Sendable {
+public enum HeaderError: Error, Equatable, Sendable {
     /// The name is not a token.
     case malformedName(String)
     /// The value contains a control character. A line break would allow header injection or
@@ -12,19 +12,19 @@ package enum HeaderError: Error, Equatable, Sendable {
 }
 
 /// The headers of an outgoing message, stored in wire format.
-package struct HeaderBlock: Equatable, Sendable {
+public struct HeaderBlock: Equatable, Sendable {
     /// The header lines, each with its CRLF.
-    package private(set) var bytes: [UInt8] = []
+    public private(set) var bytes: [UInt8] = []
 
     /// The headers that only the transport may write.
     private static let reserved: [StaticString] = [
         "connection", "content-length", "date", "keep-alive", "transfer-encoding",
     ]
 
-    package init() {}
+    public init() {}
 
     /// Creates an empty block with space reserved for `capacityBytes`.
-    package init(capacityBytes: Int) { self.bytes.reserveCapacity(capacityBytes) }
+    public init(capacityBytes: Int) { self.bytes.reserveCapacity(capacityBytes) }
 
     /// The headers that concern one connection or the framing (RFC 9110 §7.6.1), and those that
     /// `OutgoingRequest` writes itself.
@@ -38,7 +38,7 @@ package struct HeaderBlock: Equatable, Sendable {
     ///
     /// - Parameter isIncluded: Selects headers by their lowercase names. `Date` is among them, so
     ///   exclude it from a response, to which the transport adds its own.
-    package init(relaying headers: Headers, where isIncluded: (ArraySlice<UInt8>) -> Bool) {
+    public init(relaying headers: Headers, where isIncluded: (ArraySlice<UInt8>) -> Bool) {
         let options = (headers.joined("connection") ?? []).map(ByteClass.lowered)
             .split { $0 == ByteClass.comma || $0 == ByteClass.space || $0 == UInt8(ascii: "\t") }
         // A set, because a client chooses how many options and headers there are.
@@ -57,16 +57,16 @@ package struct HeaderBlock: Equatable, Sendable {
         }
     }
 
-    package var isEmpty: Bool { self.bytes.isEmpty }
+    public var isEmpty: Bool { self.bytes.isEmpty }
 
     /// Appends the already validated headers of another block.
-    package mutating func add(_ other: HeaderBlock) { self.bytes.append(contentsOf: other.bytes) }
+    public mutating func add(_ other: HeaderBlock) { self.bytes.append(contentsOf: other.bytes) }
 
     /// Appends a header.
     ///
     /// - Throws: `HeaderError` if the name is invalid or reserved, or the value contains a control
     ///   character.
-    package mutating func add(_ name: String, _ value: String) throws(HeaderError) {
+    public mutating func add(_ name: String, _ value: String) throws(HeaderError) {
         var value = value
         let error = value.withUTF8 { self.append(name, UnsafeRawBufferPointer($0)) }
         if let error { throw error }
@@ -75,7 +75,7 @@ package struct HeaderBlock: Equatable, Sendable {
     /// Appends a header whose value need not be UTF-8.
     ///
     /// - Throws: `HeaderError` under the same conditions as `add(_:_:)`.
-    package mutating func add(_ name: String, bytes value: ArraySlice<UInt8>) throws(HeaderError) {
+    public mutating func add(_ name: String, bytes value: ArraySlice<UInt8>) throws(HeaderError) {
         if let error = value.withUnsafeBytes({ self.append(name, $0) }) { throw error }
     }
 
@@ -126,7 +126,7 @@ package struct HeaderBlock: Equatable, Sendable {
     }
 
     /// Appends a header with a numeric value, which needs no validation.
-    package mutating func add(_ name: StaticString, number: some BinaryInteger) {
+    public mutating func add(_ name: StaticString, number: some BinaryInteger) {
         self.add(known: name, "\(number)")
     }
 
@@ -138,13 +138,13 @@ package struct HeaderBlock: Equatable, Sendable {
     }
 
     /// Appends a header with an HTTP date.
-    package mutating func add(_ name: StaticString, date: Timestamp) {
+    public mutating func add(_ name: StaticString, date: Timestamp) {
         self.begin(name)
         HTTPDate.append(date, to: &self.bytes)
         self.endLine()
     }
 
-    package mutating func add(etag: ETag) {
+    public mutating func add(etag: ETag) {
         self.begin("ETag")
         if etag.isWeak { self.bytes.append(contentsOf: "W/".utf8) }
         self.bytes.append(ByteClass.quote)
@@ -153,13 +153,13 @@ package struct HeaderBlock: Equatable, Sendable {
         self.endLine()
     }
 
-    package mutating func add(_ range: ContentRange) {
+    public mutating func add(_ range: ContentRange) {
         self.add(known: "Content-Range", range.description)
     }
 }
 
 extension HeaderError: CustomStringConvertible {
-    package var description: String {
+    public var description: String {
         switch self {
         case .malformedName(let name): "invalid header or method name '\(name)'"
         case .forbiddenByte(let name): "invalid character in the value of \(name)"

@@ -2,17 +2,17 @@ import Primitives
 
 /// Encodes non-ASCII header values as ASCII, because strict clients reject other bytes (RFC 9110
 /// §5.5).
-package enum HeaderText {
+public enum HeaderText {
     /// Returns a header value that is safe to send. ASCII is unchanged. Parameters such as
     /// `filename` are encoded per RFC 8187, and other text as encoded words (RFC 2047).
-    package static func ascii(_ text: String) -> String {
+    public static func ascii(_ text: String) -> String {
         if Self.isASCII(text) { return text }
         return Self.withExtendedParameters(text) ?? Self.encodedWords(text)
     }
 
     /// Returns the `Content-Disposition` of a download (RFC 6266), with an ASCII name for clients
     /// such as curl, which ignore `filename*`.
-    package static func attachment(named name: String) -> String {
+    public static func attachment(named name: String) -> String {
         let plain = name.map(Self.transliterated).joined()
         let encoded = PercentCoding.encode(Array(name.utf8), keepingSlashes: false)
         return "attachment; filename=\"\(plain)\"; "

@@ -15,32 +15,32 @@ struct HeaderLine: Equatable, Sendable {
 
 /// The headers or trailers of a received message, in order. Names are in lower case, and values are
 /// as sent, without surrounding whitespace. Any number of headers takes two allocations.
-package struct Headers: Sendable {
+public struct Headers: Sendable {
     /// The whole head, including the start line, with names in lower case.
     let bytes: [UInt8]
     let lines: [HeaderLine]
 
-    package static let none = Headers(bytes: [], lines: [])
+    public static let none = Headers(bytes: [], lines: [])
 
-    package var count: Int { self.lines.count }
+    public var count: Int { self.lines.count }
 
-    package func name(at index: Int) -> ArraySlice<UInt8> { self.bytes[self.lines[index].name] }
-    package func value(at index: Int) -> ArraySlice<UInt8> { self.bytes[self.lines[index].value] }
+    public func name(at index: Int) -> ArraySlice<UInt8> { self.bytes[self.lines[index].name] }
+    public func value(at index: Int) -> ArraySlice<UInt8> { self.bytes[self.lines[index].value] }
 
     /// Returns the value of the first header called `name`, which must be in lower case.
-    package func first(_ name: StaticString) -> ArraySlice<UInt8>? {
+    public func first(_ name: StaticString) -> ArraySlice<UInt8>? {
         for line in self.lines where self.isNamed(line, name) { return self.bytes[line.value] }
         return nil
     }
 
     /// Returns the value of the first header with a dynamic name, compared case-insensitively.
-    package func first(named name: String) -> ArraySlice<UInt8>? {
+    public func first(named name: String) -> ArraySlice<UInt8>? {
         for line in self.lines where self.isNamed(line, name) { return self.bytes[line.value] }
         return nil
     }
 
     /// Returns the values of all headers called `name`, in order.
-    package func all(_ name: StaticString) -> [ArraySlice<UInt8>] {
+    public func all(_ name: StaticString) -> [ArraySlice<UInt8>] {
         var values: [ArraySlice<UInt8>] = []
         for line in self.lines where self.isNamed(line, name) {
             values.append(self.bytes[line.value])
@@ -51,13 +51,13 @@ package struct Headers: Sendable {
     /// Returns the value as a string. Repeated headers are joined with commas, so that a caller
     /// expecting one value rejects them instead of overlooking one. Invalid UTF-8 is replaced;
     /// compare bytes if that matters.
-    package func text(_ name: StaticString) -> String? {
+    public func text(_ name: StaticString) -> String? {
         self.combined(name).map { String(decoding: $0, as: UTF8.self) }
     }
 
     /// Returns the values of a list-based header as one list (RFC 9110 §5.3), or `nil` if it is
     /// absent.
-    package func joined(_ name: StaticString) -> [UInt8]? {
+    public func joined(_ name: StaticString) -> [UInt8]? {
         let values = self.all(name)
         guard let first = values.first else { return nil }
         var list = Array(first)
@@ -70,13 +70,13 @@ package struct Headers: Sendable {
 
     /// Returns the values joined by commas without spaces, as in Amazon S3 signatures, or `nil` if
     /// the header is absent.
-    package func combined(_ name: StaticString) -> [UInt8]? {
+    public func combined(_ name: StaticString) -> [UInt8]? {
         let values = self.all(name)
         return values.isEmpty ? nil : Array(values.joined(separator: [ByteClass.comma]))
     }
 
     /// Returns the value as a string, or `nil` if the header is absent or empty.
-    package func nonEmptyText(_ name: StaticString) -> String? {
+    public func nonEmptyText(_ name: StaticString) -> String? {
         self.text(name).flatMap { $0.isEmpty ? nil : $0 }
     }
 
@@ -103,7 +103,7 @@ package struct Headers: Sendable {
         Headers(bytes: self.bytes, lines: self.lines.filter { !self.isNamed($0, name) })
     }
 
-    package func contains(_ name: StaticString) -> Bool {
+    public func contains(_ name: StaticString) -> Bool {
         self.lines.contains { self.isNamed($0, name) }
     }
 

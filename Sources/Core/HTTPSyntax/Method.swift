@@ -1,5 +1,5 @@
 /// A request method (RFC 9110 §9), case-sensitive.
-package enum Method: Hashable, Sendable, CustomStringConvertible {
+public enum Method: Hashable, Sendable, CustomStringConvertible {
     case get
     case head
     case put
@@ -11,7 +11,7 @@ package enum Method: Hashable, Sendable, CustomStringConvertible {
     case other(String)
 
     /// Creates a method from its name, which must be a token.
-    package init(_ text: String) {
+    public init(_ text: String) {
         switch text {
         case "GET": self = .get
         case "HEAD": self = .head
@@ -24,7 +24,7 @@ package enum Method: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    package var description: String {
+    public var description: String {
         switch self {
         case .get: "GET"
         case .head: "HEAD"
@@ -38,7 +38,7 @@ package enum Method: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// Whether the method is idempotent (RFC 9110 §9.2.2), so that a client may retry it.
-    package var isIdempotent: Bool {
+    public var isIdempotent: Bool {
         switch self {
         case .get, .head, .put, .delete, .options: true
         case .post, .patch, .other: false

@@ -1,15 +1,15 @@
 import Primitives
 
 /// The status and headers of an outgoing response, excluding the framing headers.
-@Memberwise package struct OutgoingResponse: Equatable, Sendable {
-    @Label("_") package var status: Status
-    package var headers: HeaderBlock = HeaderBlock()
+@Memberwise public struct OutgoingResponse: Equatable, Sendable {
+    @Label("_") public var status: Status
+    public var headers: HeaderBlock = HeaderBlock()
 
     /// Serializes the head, including the framing headers (RFC 9112 §4).
     ///
     /// - Parameter date: The current `HTTPDate`, which the caller formats once a second. Empty for
     ///   interim responses.
-    package func append(
+    public func append(
         to output: inout [UInt8], date: [UInt8], framing: OutgoingFraming,
         connection: ConnectionOption
     ) {
@@ -31,20 +31,20 @@ import Primitives
 }
 
 /// The request line and headers of an outgoing request, excluding the framing headers.
-package struct OutgoingRequest: Equatable, Sendable {
-    package let method: Method
+public struct OutgoingRequest: Equatable, Sendable {
+    public let method: Method
     /// The target in origin form, already percent-encoded.
-    package let target: String
+    public let target: String
     /// The value of the `Host` header.
-    package let host: String
-    package var headers: HeaderBlock
+    public let host: String
+    public var headers: HeaderBlock
     /// Whether to send `Connection: Upgrade`. `headers` must then name the protocol.
-    package var isUpgrade = false
+    public var isUpgrade = false
 
     /// Creates a request.
     ///
     /// - Throws: `HeaderError` if the method, target or host is invalid.
-    package init(
+    public init(
         _ method: Method, target: String, host: String, headers: HeaderBlock = HeaderBlock()
     ) throws(HeaderError) {
         let name = method.description
@@ -64,7 +64,7 @@ package struct OutgoingRequest: Equatable, Sendable {
     }
 
     /// Serializes the head, including the framing headers (RFC 9112 §3).
-    package func append(
+    public func append(
         to output: inout [UInt8], framing: OutgoingFraming, connection: ConnectionOption,
         expectsContinue: Bool
     ) {
@@ -81,7 +81,7 @@ package struct OutgoingRequest: Equatable, Sendable {
 }
 
 /// The framing of an outgoing body.
-package enum OutgoingFraming: Equatable, Sendable {
+public enum OutgoingFraming: Equatable, Sendable {
     /// No body and no framing header: for 1xx, 204, 304 and requests without content.
     case none
     case length(UInt64)
@@ -92,7 +92,7 @@ package enum OutgoingFraming: Equatable, Sendable {
 
 /// The value of the `Connection` header. With `implied`, it is omitted and the version's default
 /// applies.
-package enum ConnectionOption: Equatable, Sendable {
+public enum ConnectionOption: Equatable, Sendable {
     case implied
     case close
     case keepAlive

@@ -1,11 +1,11 @@
 /// A query parameter, not decoded.
-package struct QueryParameter: Equatable, Sendable {
-    package let name: ArraySlice<UInt8>
+public struct QueryParameter: Equatable, Sendable {
+    public let name: ArraySlice<UInt8>
     /// The value, or `nil` if there is no equals sign, as in `?delete`.
-    package let value: ArraySlice<UInt8>?
+    public let value: ArraySlice<UInt8>?
 
     /// Splits a query into its parameters, in order, omitting empty ones.
-    package static func split(_ query: ArraySlice<UInt8>) -> [QueryParameter] {
+    public static func split(_ query: ArraySlice<UInt8>) -> [QueryParameter] {
         query.split(separator: UInt8(ascii: "&")).map { piece in
             guard let equals = piece.firstIndex(of: UInt8(ascii: "=")) else {
                 return QueryParameter(name: piece, value: nil)

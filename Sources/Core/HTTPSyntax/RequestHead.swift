@@ -5,16 +5,16 @@
 
 /// A parsed request head (RFC 9112 §3). Its bytes are copied once, and the accessors return slices
 /// of that copy.
-package struct RequestHead: Sendable {
-    package let method: Method
-    package private(set) var headers: Headers
+public struct RequestHead: Sendable {
+    public let method: Method
+    public private(set) var headers: Headers
     /// The minor HTTP version, 0 or 1.
-    package let minorVersion: UInt8
-    package private(set) var framing: BodyFraming
+    public let minorVersion: UInt8
+    public private(set) var framing: BodyFraming
     /// Whether the client wants to keep the connection open after this request.
-    package let keepsAlive: Bool
+    public let keepsAlive: Bool
     /// Whether the client waits for `100 Continue` before sending the body (RFC 9110 §10.1.1).
-    package let expectsContinue: Bool
+    public let expectsContinue: Bool
 
     let targetRange: Range<Int>
     let pathRange: Range<Int>
@@ -22,23 +22,23 @@ package struct RequestHead: Sendable {
     private(set) var hostRange: Range<Int>?
 
     /// The target exactly as sent, which is what signatures cover.
-    package var target: ArraySlice<UInt8> { self.headers.bytes[self.targetRange] }
+    public var target: ArraySlice<UInt8> { self.headers.bytes[self.targetRange] }
 
     /// The path as sent, neither decoded nor normalized. It starts with a slash, except in `OPTIONS
     /// *`.
-    package var path: ArraySlice<UInt8> {
+    public var path: ArraySlice<UInt8> {
         self.pathRange.isEmpty ? [ByteClass.slash] : self.headers.bytes[self.pathRange]
     }
 
     /// The text after the target's first `?`, as sent, or `nil` if there is none.
-    package var query: ArraySlice<UInt8>? { self.queryRange.map { self.headers.bytes[$0] } }
+    public var query: ArraySlice<UInt8>? { self.queryRange.map { self.headers.bytes[$0] } }
 
     /// The authority of an absolute-form target, or else the `Host` header (RFC 9112 §3.2.2). It
     /// can only be `nil` in HTTP/1.0.
-    package var host: ArraySlice<UInt8>? { self.hostRange.map { self.headers.bytes[$0] } }
+    public var host: ArraySlice<UInt8>? { self.hostRange.map { self.headers.bytes[$0] } }
 
     /// The declared length of the body, or `nil` if it is chunked.
-    package var contentLength: UInt64? {
+    public var contentLength: UInt64? {
         switch self.framing {
         case .none: 0
         case .length(let length): length
@@ -46,11 +46,11 @@ package struct RequestHead: Sendable {
         }
     }
 
-    package var isChunked: Bool { self.framing == .chunked }
+    public var isChunked: Bool { self.framing == .chunked }
 
     /// Returns a copy with more headers appended, or `nil` if it would exceed the maximum head
     /// size. The names must be in lower case.
-    package func adding(_ headers: [(name: [UInt8], value: [UInt8])]) -> RequestHead? {
+    public func adding(_ headers: [(name: [UInt8], value: [UInt8])]) -> RequestHead? {
         guard let all = self.headers.adding(headers) else { return nil }
         var head = self
         head.headers = all
@@ -58,7 +58,7 @@ package struct RequestHead: Sendable {
     }
 
     /// Returns a copy that declares another length of the body, or an unknown one for `nil`.
-    package func with(contentLength: UInt64?) -> RequestHead {
+    public func with(contentLength: UInt64?) -> RequestHead {
         var head = self
         head.framing = contentLength.map { .length($0) } ?? .chunked
         return head
@@ -66,7 +66,7 @@ package struct RequestHead: Sendable {
 
     /// Returns a copy with another `Host` header, or `nil` if it is not a valid host or would
     /// exceed the maximum head size.
-    package func replacingHost(with host: [UInt8]) -> RequestHead? {
+    public func replacingHost(with host: [UInt8]) -> RequestHead? {
         guard (1...HeadLimits.maxHostBytes).contains(host.count), host.allSatisfy(ByteClass.isHost),
             let all = self.headers.removing("host").adding([(Array("host".utf8), host)])
         else { return nil }
@@ -78,9 +78,9 @@ package struct RequestHead: Sendable {
 }
 
 /// Parses successive request heads incrementally.
-package struct RequestParser: Sendable {
+public struct RequestParser: Sendable {
     /// The result of parsing the input so far.
-    package enum Outcome: Sendable {
+    public enum Outcome: Sendable {
         /// Call again with the same buffer once more input has arrived.
         case needMore
         /// The head took `consumed` bytes, and its body or the next request follows.
@@ -93,12 +93,12 @@ package struct RequestParser: Sendable {
     private var scan = HeadScanner(hasStartLine: true)
     private var line: RequestLine?
 
-    package init(limits: HeadLimits = HeadLimits()) {
+    public init(limits: HeadLimits = HeadLimits()) {
         self.limits = limits
     }
 
     /// Continues parsing. `bytes` must start where the previous message ended.
-    package mutating func parse(_ bytes: UnsafeRawBufferPointer) -> Outcome {
+    public mutating func parse(_ bytes: UnsafeRawBufferPointer) -> Outcome {
         while true {
             let step = self.scan.step(
                 bytes, startLineBytes: self.limits.startLineBytes,

@@ -1,21 +1,21 @@
 /// A parsed response head (RFC 9112 §4).
-package struct ResponseHead: Sendable {
-    package let status: Status
-    package let headers: Headers
+public struct ResponseHead: Sendable {
+    public let status: Status
+    public let headers: Headers
     /// The minor HTTP version, 0 or 1.
-    package let minorVersion: UInt8
-    package let framing: BodyFraming
+    public let minorVersion: UInt8
+    public let framing: BodyFraming
     /// Whether the server accepts another request on this connection.
-    package let keepsAlive: Bool
+    public let keepsAlive: Bool
 
     /// The value of `Content-Length`, even if no body follows, as in a response to HEAD.
-    package let contentLength: UInt64?
+    public let contentLength: UInt64?
 }
 
 /// Parses successive response heads incrementally.
-package struct ResponseParser: Sendable {
+public struct ResponseParser: Sendable {
     /// The result of parsing the input so far.
-    package enum Outcome: Sendable {
+    public enum Outcome: Sendable {
         /// Call again with the same buffer once more input has arrived.
         case needMore
         /// The head took `consumed` bytes. Another head follows an interim response.
@@ -27,12 +27,12 @@ package struct ResponseParser: Sendable {
     private var scan = HeadScanner(hasStartLine: true)
     private var line: StatusLine?
 
-    package init(limits: HeadLimits = HeadLimits()) {
+    public init(limits: HeadLimits = HeadLimits()) {
         self.limits = limits
     }
 
     /// Continues parsing. `method` is the request's, on which the framing depends.
-    package mutating func parse(_ bytes: UnsafeRawBufferPointer, respondingTo method: Method)
+    public mutating func parse(_ bytes: UnsafeRawBufferPointer, respondingTo method: Method)
         -> Outcome
     {
         while true {

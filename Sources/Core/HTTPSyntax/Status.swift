@@ -1,60 +1,60 @@
 /// An HTTP status code (RFC 9110 §15, RFC 4918 §11).
-package struct Status: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
+public struct Status: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
     /// The code, in 100...999.
-    package let rawValue: UInt16
+    public let rawValue: UInt16
 
-    package init(rawValue: UInt16) { self.rawValue = rawValue }
-    package init(_ rawValue: UInt16) { self.rawValue = rawValue }
+    public init(rawValue: UInt16) { self.rawValue = rawValue }
+    public init(_ rawValue: UInt16) { self.rawValue = rawValue }
 
-    package static let continues = Status(100)
-    package static let switchingProtocols = Status(101)
-    package static let ok = Status(200)
-    package static let created = Status(201)
-    package static let accepted = Status(202)
-    package static let noContent = Status(204)
-    package static let partialContent = Status(206)
-    package static let multiStatus = Status(207)
-    package static let found = Status(302)
-    package static let seeOther = Status(303)
-    package static let notModified = Status(304)
-    package static let badRequest = Status(400)
-    package static let unauthorized = Status(401)
-    package static let forbidden = Status(403)
-    package static let notFound = Status(404)
-    package static let methodNotAllowed = Status(405)
-    package static let requestTimeout = Status(408)
-    package static let conflict = Status(409)
-    package static let gone = Status(410)
-    package static let lengthRequired = Status(411)
-    package static let preconditionFailed = Status(412)
-    package static let contentTooLarge = Status(413)
-    package static let targetTooLong = Status(414)
-    package static let unsupportedMediaType = Status(415)
-    package static let rangeNotSatisfiable = Status(416)
-    package static let locked = Status(423)
-    package static let failedDependency = Status(424)
-    package static let tooManyRequests = Status(429)
-    package static let headTooLarge = Status(431)
-    package static let internalError = Status(500)
-    package static let notImplemented = Status(501)
-    package static let badGateway = Status(502)
-    package static let unavailable = Status(503)
-    package static let gatewayTimeout = Status(504)
-    package static let versionNotSupported = Status(505)
-    package static let insufficientStorage = Status(507)
+    public static let continues = Status(100)
+    public static let switchingProtocols = Status(101)
+    public static let ok = Status(200)
+    public static let created = Status(201)
+    public static let accepted = Status(202)
+    public static let noContent = Status(204)
+    public static let partialContent = Status(206)
+    public static let multiStatus = Status(207)
+    public static let found = Status(302)
+    public static let seeOther = Status(303)
+    public static let notModified = Status(304)
+    public static let badRequest = Status(400)
+    public static let unauthorized = Status(401)
+    public static let forbidden = Status(403)
+    public static let notFound = Status(404)
+    public static let methodNotAllowed = Status(405)
+    public static let requestTimeout = Status(408)
+    public static let conflict = Status(409)
+    public static let gone = Status(410)
+    public static let lengthRequired = Status(411)
+    public static let preconditionFailed = Status(412)
+    public static let contentTooLarge = Status(413)
+    public static let targetTooLong = Status(414)
+    public static let unsupportedMediaType = Status(415)
+    public static let rangeNotSatisfiable = Status(416)
+    public static let locked = Status(423)
+    public static let failedDependency = Status(424)
+    public static let tooManyRequests = Status(429)
+    public static let headTooLarge = Status(431)
+    public static let internalError = Status(500)
+    public static let notImplemented = Status(501)
+    public static let badGateway = Status(502)
+    public static let unavailable = Status(503)
+    public static let gatewayTimeout = Status(504)
+    public static let versionNotSupported = Status(505)
+    public static let insufficientStorage = Status(507)
 
-    package var isInterim: Bool { self.rawValue < 200 }
-    package var isSuccess: Bool { 200..<300 ~= self.rawValue }
+    public var isInterim: Bool { self.rawValue < 200 }
+    public var isSuccess: Bool { 200..<300 ~= self.rawValue }
 
     /// Whether responses of this status never carry a body (RFC 9110 §6.4.1).
-    package var forbidsBody: Bool {
+    public var forbidsBody: Bool {
         self.isInterim || self == .noContent || self == .notModified
     }
 
-    package var description: String { "\(self.rawValue) \(self.phrase)" }
+    public var description: String { "\(self.rawValue) \(self.phrase)" }
 
     /// The reason phrase. It is empty for unknown codes, which the grammar allows.
-    package var phrase: StaticString {
+    public var phrase: StaticString {
         switch self.rawValue {
         case 100: "Continue"
         case 101: "Switching Protocols"
@@ -103,5 +103,5 @@ package struct Status: RawRepresentable, Hashable, Sendable, CustomStringConvert
     }
 
     /// Whether the status is no verdict on the request, which may succeed a moment later.
-    package var isTransient: Bool { self.rawValue >= 500 || self == .tooManyRequests }
+    public var isTransient: Bool { self.rawValue >= 500 || self == .tooManyRequests }
 }

@@ -1,9 +1,9 @@
 import Primitives
 
 /// A WebSocket frame (RFC 6455). Only small, unfragmented messages are supported.
-@Memberwise package struct WebSocketFrame: Equatable, Sendable {
+@Memberwise public struct WebSocketFrame: Equatable, Sendable {
     /// Raw values are the protocol's opcodes (§5.2).
-    package enum Kind: UInt8, Sendable {
+    public enum Kind: UInt8, Sendable {
         case text = 1
         case binary = 2
         case close = 8
@@ -12,7 +12,7 @@ import Primitives
     }
 
     /// The result of parsing the input so far.
-    package enum Parsed: Equatable, Sendable {
+    public enum Parsed: Equatable, Sendable {
         case frame(WebSocketFrame, consumed: Int)
         case needMore
         /// The frame is invalid or unsupported, and the connection must be closed.
@@ -20,13 +20,13 @@ import Primitives
     }
 
     /// The maximum payload size accepted.
-    package static let payloadLimitBytes = 16 << 10
+    public static let payloadLimitBytes = 16 << 10
 
-    @Label("_") package let kind: Kind
-    @Label("_") package private(set) var payload: [UInt8] = []
+    @Label("_") public let kind: Kind
+    @Label("_") public private(set) var payload: [UInt8] = []
 
     /// The encoded frame as a server sends it, unmasked (§5.1).
-    package var bytes: [UInt8] {
+    public var bytes: [UInt8] {
         var bytes: [UInt8] = [0x80 | self.kind.rawValue]
         let count = self.payload.count
         if count < 126 {
@@ -41,14 +41,14 @@ import Primitives
     }
 
     /// Returns the encoded frame as a client sends it, masked with four random bytes (§5.3).
-    package func bytes(maskedWith mask: [UInt8]) -> [UInt8] {
+    public func bytes(maskedWith mask: [UInt8]) -> [UInt8] {
         var head = Array(self.bytes.dropLast(self.payload.count))
         head[1] |= 0x80
         return head + mask + self.payload.enumerated().map { $1 ^ mask[$0 % 4] }
     }
 
     /// Parses a frame, which must be masked if it is from a client, and only then (§5.1).
-    package static func parse(
+    public static func parse(
         _ bytes: UnsafeRawBufferPointer, isFromClient: Bool = true
     ) -> Parsed {
         guard bytes.count >= 2 else { return .needMore }

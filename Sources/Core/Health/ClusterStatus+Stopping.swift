@@ -5,7 +5,7 @@ extension ClusterStatus {
     private static let maxLagEntries: UInt64 = 1_000
 
     /// Returns what would or might become unavailable if a node stopped now.
-    package func reasonsNotToStop(_ node: UInt32) -> [String] {
+    public func reasonsNotToStop(_ node: UInt32) -> [String] {
         let roles = self.nodes.first { $0.id == node }?.roles ?? []
         let remaining = self.nodes.filter {
             $0.id != node && $0.state == .up && $0.staleSeconds == nil

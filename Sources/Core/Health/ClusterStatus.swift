@@ -1,31 +1,31 @@
 import Primitives
 
 /// The whole cluster as one node sees it. It is the JSON at `/status/cluster`.
-package struct ClusterStatus: Codable, Equatable, Sendable {
+public struct ClusterStatus: Codable, Equatable, Sendable {
     /// The node whose view this is.
-    package let node: UInt32
+    public let node: UInt32
     /// All nodes except cache nodes and removed ones, in the order of their IDs.
-    package var nodes: [Member] = []
-    package var groups: [Group] = []
+    public var nodes: [Member] = []
+    public var groups: [Group] = []
     /// The caches of edges and cache nodes, which only edges know. A cache node knows its own.
-    package var caches: [Cache] = []
+    public var caches: [Cache] = []
     /// The minimum number of copies of an acknowledged write, or `nil` if it is not known yet.
-    package var copies: Int?
+    public var copies: Int?
     /// How many nodes can fail while all are healthy, or `nil` if it is not known yet.
-    package var toleratedLosses: Int?
+    public var toleratedLosses: Int?
     /// The last complete backup, or `nil` if there has been none.
-    package var backup: Backup?
+    public var backup: Backup?
     /// The cluster's version, or `nil` if it is not known yet.
-    package var clusterVersion: Version?
+    public var clusterVersion: Version?
     /// The checks that fail, in the order of `HealthCheck`.
-    package var problems: [HealthProblem] = []
+    public var problems: [HealthProblem] = []
     /// The tenants that have used the edges the most in the last minute, heaviest first.
-    package var tenants: [TenantUsage] = []
+    public var tenants: [TenantUsage] = []
 
-    package init(node: UInt32) { self.node = node }
+    public init(node: UInt32) { self.node = node }
 
-    package struct Member: Codable, Equatable, Sendable {
-        package enum State: String, Codable, Sendable {
+    public struct Member: Codable, Equatable, Sendable {
+        public enum State: String, Codable, Sendable {
             case up
             /// It answers, but has not joined the cluster since it started.
             case joining
@@ -35,18 +35,18 @@ package struct ClusterStatus: Codable, Equatable, Sendable {
             case down
         }
 
-        package let id: UInt32
-        package let zone: String
-        package let address: String
-        package let roles: [String]
-        package let isDraining: Bool
-        package var state = State.down
+        public let id: UInt32
+        public let zone: String
+        public let address: String
+        public let roles: [String]
+        public let isDraining: Bool
+        public var state = State.down
         /// The node's last report, however old.
-        package var report: NodeReport?
+        public var report: NodeReport?
         /// The age of the report if the node missed the latest request for one, otherwise `nil`.
-        package var staleSeconds: UInt64?
+        public var staleSeconds: UInt64?
 
-        package init(id: UInt32, zone: String, address: String, roles: [String], isDraining: Bool) {
+        public init(id: UInt32, zone: String, address: String, roles: [String], isDraining: Bool) {
             self.id = id
             self.zone = zone
             self.address = address
@@ -54,69 +54,69 @@ package struct ClusterStatus: Codable, Equatable, Sendable {
             self.isDraining = isDraining
         }
 
-        package var isResponding: Bool { self.state == .up || self.state == .joining }
+        public var isResponding: Bool { self.state == .up || self.state == .joining }
     }
 
-    @Memberwise package struct Group: Codable, Equatable, Sendable {
-        package let id: UInt32
-        package var voters: [UInt32]
-        package var leader: UInt32?
+    @Memberwise public struct Group: Codable, Equatable, Sendable {
+        public let id: UInt32
+        public var voters: [UInt32]
+        public var leader: UInt32?
         /// Whether it has a leader, or an election has only just begun and can succeed.
-        package var hasQuorum = false
+        public var hasQuorum = false
 
         var majority: Int { self.voters.count / 2 + 1 }
     }
 
-    @Memberwise package struct Version: Codable, Equatable, Sendable {
-        package let current: UInt16
+    @Memberwise public struct Version: Codable, Equatable, Sendable {
+        public let current: UInt16
         /// The newest version that every node supports.
-        package let supported: UInt16
+        public let supported: UInt16
     }
 
-    @Memberwise package struct Backup: Codable, Equatable, Sendable {
+    @Memberwise public struct Backup: Codable, Equatable, Sendable {
         /// Negative if a clock that was ahead dated the backup.
-        package let ageSeconds: Int64
+        public let ageSeconds: Int64
         /// The age beyond which it is too old.
-        package let maxAgeSeconds: UInt64
+        public let maxAgeSeconds: UInt64
     }
 
     /// The cache of an edge or a cache node. The bytes are those served since its process started.
-    @Memberwise package struct Cache: Codable, Equatable, Sendable {
-        package let node: UInt32
-        package let zone: String
+    @Memberwise public struct Cache: Codable, Equatable, Sendable {
+        public let node: UInt32
+        public let zone: String
         /// Either `edge` or `cache`.
-        package let role: String
-        package let isUp: Bool
+        public let role: String
+        public let isUp: Bool
         /// The share of reads that were hits, or `nil` before the first read.
-        package var hitPercent: Int?
-        package var memoryBytes: UInt64 = 0
-        package var diskBytes: UInt64 = 0
-        package var originBytes: UInt64 = 0
-        package var diskUsedBytes: UInt64 = 0
-        package var diskLimitBytes: UInt64 = 0
+        public var hitPercent: Int?
+        public var memoryBytes: UInt64 = 0
+        public var diskBytes: UInt64 = 0
+        public var originBytes: UInt64 = 0
+        public var diskUsedBytes: UInt64 = 0
+        public var diskLimitBytes: UInt64 = 0
     }
 
-    package var isDegraded: Bool { !self.problems.isEmpty }
+    public var isDegraded: Bool { !self.problems.isEmpty }
 
     /// The reports of the nodes that respond.
-    package var reports: [NodeReport] { self.nodes.filter(\.isResponding).compactMap(\.report) }
+    public var reports: [NodeReport] { self.nodes.filter(\.isResponding).compactMap(\.report) }
 
     /// The pending copies of the data groups whose leaders have reported them.
-    package var repairs: NodeReport.Repairs {
+    public var repairs: NodeReport.Repairs {
         self.groups.compactMap { self.leaderReplica(of: $0)?.repairs }
             .reduce(into: NodeReport.Repairs()) { $0.add($1) }
     }
 
     /// The data groups that `repairs` leaves out. Group 0 has no chunks.
-    package var uncountedGroups: [UInt32] {
+    public var uncountedGroups: [UInt32] {
         self.groups.filter { $0.id != 0 && self.leaderReplica(of: $0)?.repairs == nil }.map(\.id)
     }
 
     /// Whether `repairs` is complete. A new leader first has to count its group's missing copies.
-    package var hasCountedCopies: Bool { self.uncountedGroups.isEmpty && !self.repairs.isCounting }
+    public var hasCountedCopies: Bool { self.uncountedGroups.isEmpty && !self.repairs.isCounting }
 
     /// Returns the replica of a group's leader, if that responds.
-    package func leaderReplica(of group: Group) -> NodeReport.Replica? {
+    public func leaderReplica(of group: Group) -> NodeReport.Replica? {
         self.nodes.first { $0.id == group.leader && $0.isResponding }?.report?.replica(of: group.id)
     }
 }

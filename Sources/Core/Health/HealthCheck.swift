@@ -6,7 +6,7 @@
 
 /// A named condition that needs an operator's attention. Each has a section of that name in
 /// `ops/guide/runbooks.md`, and an alert rule.
-package enum HealthCheck: String, CaseIterable, Codable, Sendable {
+public enum HealthCheck: String, CaseIterable, Codable, Sendable {
     case noQuorum = "no_quorum"
     case dataLost = "data_lost"
     case nodeDown = "node_down"
@@ -20,17 +20,17 @@ package enum HealthCheck: String, CaseIterable, Codable, Sendable {
     case scrubErrors = "scrub_errors"
     case backupTooOld = "backup_too_old"
 
-    package enum Severity: String, Codable, Sendable {
+    public enum Severity: String, Codable, Sendable {
         /// The cluster has lost some of its margin.
         case warning
         /// Some data is unavailable.
         case error
     }
 
-    package var severity: Severity { self == .noQuorum || self == .dataLost ? .error : .warning }
+    public var severity: Severity { self == .noQuorum || self == .dataLost ? .error : .warning }
 
     /// What is wrong, as a headline.
-    package var summary: String {
+    public var summary: String {
         switch self {
         case .noQuorum: "The cluster has no quorum"
         case .dataLost: "Some data is unreadable"
@@ -48,7 +48,7 @@ package enum HealthCheck: String, CaseIterable, Codable, Sendable {
     }
 
     /// What the operator should do first.
-    package var advice: String {
+    public var advice: String {
         switch self {
         case .noQuorum: "Start or reconnect the nodes that are down. Don't delete their data."
         case .dataLost: "Bring back what is missing. If that is impossible, restore a backup."
@@ -68,17 +68,17 @@ package enum HealthCheck: String, CaseIterable, Codable, Sendable {
     }
 
     /// The section of the operator's guide with the details.
-    package var runbook: String { "runbooks.md#\(self.rawValue)" }
+    public var runbook: String { "runbooks.md#\(self.rawValue)" }
 }
 
 /// A check that fails, and where.
-package struct HealthProblem: Codable, Equatable, Sendable {
-    package let check: HealthCheck
-    package let severity: HealthCheck.Severity
+public struct HealthProblem: Codable, Equatable, Sendable {
+    public let check: HealthCheck
+    public let severity: HealthCheck.Severity
     /// One phrase for each affected node, link or group.
-    package let details: [String]
+    public let details: [String]
 
-    package init(_ check: HealthCheck, _ details: [String]) {
+    public init(_ check: HealthCheck, _ details: [String]) {
         self.check = check
         self.severity = check.severity
         self.details = details

@@ -1,25 +1,25 @@
 import Primitives
 
 /// The last report of each node, from which it derives the cluster's status.
-package struct ReportTable: Sendable {
+public struct ReportTable: Sendable {
     /// How often a node asks the others for their reports.
-    package static let period: Duration = .seconds(2)
+    public static let period: Duration = .seconds(2)
     /// How long it waits for them.
-    package static let timeout: Duration = .milliseconds(1_500)
+    public static let timeout: Duration = .milliseconds(1_500)
     /// How long a node may be silent before it counts as down: two rounds.
-    package static let silenceLimit: Duration = .seconds(5)
+    public static let silenceLimit: Duration = .seconds(5)
     /// How long a group may be without a leader while most of its voters respond.
-    package static let electionLimit: Duration = .seconds(5)
+    public static let electionLimit: Duration = .seconds(5)
     private static let maxTenants = 10
 
     private var reports: [UInt32: (report: NodeReport, asked: Instant)] = [:]
     /// When each group last had a leader.
     private var lastLed: [UInt32: Instant] = [:]
 
-    package init() {}
+    public init() {}
 
     /// Records the answer to a request made at `asked`, unless a later one was answered first.
-    package mutating func record(_ report: NodeReport, asked: Instant) {
+    public mutating func record(_ report: NodeReport, asked: Instant) {
         if let known = self.reports[report.node], known.asked > asked { return }
         self.reports[report.node] = (report, asked)
     }
@@ -31,7 +31,7 @@ package struct ReportTable: Sendable {
     ///   - asked: When the latest round of requests began.
     ///   - gone: The nodes whose processes are known to have ended.
     ///   - removed: The former members, which groups count as voters until they have replaced them.
-    package mutating func evaluate(
+    public mutating func evaluate(
         _ known: ClusterStatus, asked: Instant, gone: Set<UInt32>, removed: Set<UInt32>,
         now: Instant
     ) -> ClusterStatus {

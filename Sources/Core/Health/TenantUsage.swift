@@ -2,17 +2,17 @@ import Primitives
 import Wire
 
 /// What one tenant has used recently, at one node or in the whole cluster.
-@Wire package struct TenantUsage: WireMessage, Codable, Equatable {
-    @Limit(256) package let name: String
-    package var requests: UInt64 = 0
+@Wire public struct TenantUsage: WireMessage, Codable, Equatable {
+    @Limit(256) public let name: String
+    public var requests: UInt64 = 0
     /// The bytes of request and response bodies.
-    package var bytes: UInt64 = 0
+    public var bytes: UInt64 = 0
     /// The cost of commands, queries and searches, in rows of metadata.
-    package var rows: UInt64 = 0
+    public var rows: UInt64 = 0
     /// The time spent in queues, summed over concurrent requests.
-    package var waitMilliseconds: UInt64 = 0
+    public var waitMilliseconds: UInt64 = 0
     /// How often work was refused for overload.
-    package var refusals: UInt64 = 0
+    public var refusals: UInt64 = 0
 
     private static var measures: [WritableKeyPath<Self, UInt64>] {
         [\.requests, \.bytes, \.rows, \.waitMilliseconds, \.refusals]
@@ -20,7 +20,7 @@ import Wire
 
     /// Adds up the entries of each tenant, and returns the heaviest tenants first. A tenant's
     /// weight is the sum of its shares of all measures.
-    package static func heaviest(_ count: Int, of entries: some Sequence<Self>) -> [Self] {
+    public static func heaviest(_ count: Int, of entries: some Sequence<Self>) -> [Self] {
         let measures = Self.measures
         var total = Self(name: "")
         var sums: [String: Self] = [:]

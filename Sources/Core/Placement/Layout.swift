@@ -3,20 +3,20 @@
 // reports what a new one would move, and `WriteSet` picks the nodes for a write while some homes
 // are down. Everything here is a pure function of its inputs.
 
-package import Primitives
+public import Primitives
 import Wire
 
 /// The version of a cluster's layout, counting from 1. Zero means that there is no layout yet.
-package struct LayoutVersion: RawRepresentable, WireMessage, Hashable, Comparable,
+public struct LayoutVersion: RawRepresentable, WireMessage, Hashable, Comparable,
     CustomStringConvertible
 {
-    package let rawValue: UInt64
-    package init(rawValue: UInt64) { self.rawValue = rawValue }
-    package init(_ rawValue: UInt64) { self.rawValue = rawValue }
-    package static let none = LayoutVersion(0)
-    package var next: LayoutVersion { LayoutVersion(self.rawValue + 1) }
-    package static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
-    package var description: String { "\(self.rawValue)" }
+    public let rawValue: UInt64
+    public init(rawValue: UInt64) { self.rawValue = rawValue }
+    public init(_ rawValue: UInt64) { self.rawValue = rawValue }
+    public static let none = LayoutVersion(0)
+    public var next: LayoutVersion { LayoutVersion(self.rawValue + 1) }
+    public static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
+    public var description: String { "\(self.rawValue)" }
 }
 
 /// The versioned table that assigns each partition to the nodes that store its chunks, its *homes*.
@@ -24,34 +24,34 @@ package struct LayoutVersion: RawRepresentable, WireMessage, Hashable, Comparabl
 /// A chunk's partition is derived from a hash of its name and never changes. Only this table
 /// changes, and only group 0 writes it. Each distinct set of homes is stored once, so a table of
 /// 65,536 partitions takes 64 KiB in a small cluster and 128 KiB in a large one.
-package struct Layout: Equatable, Sendable {
-    package static let partitionBitsRange = 1...20
-    package static let replicaLimit = 7
-    package static let nodeLimit = 65_536
+public struct Layout: Equatable, Sendable {
+    public static let partitionBitsRange = 1...20
+    public static let replicaLimit = 7
+    public static let nodeLimit = 65_536
     /// The maximum number of distinct home sets, so that an index into them fits in 16 bits.
-    package static let homeSetLimit = 65_536
+    public static let homeSetLimit = 65_536
 
-    package let version: LayoutVersion
+    public let version: LayoutVersion
     /// The number of homes per partition.
-    package let replicaCount: Int
+    public let replicaCount: Int
     /// The base-2 logarithm of the number of partitions.
-    package let partitionBits: Int
+    public let partitionBits: Int
     /// All nodes of the cluster, sorted by ID.
-    package let nodes: [NodeDescriptor]
+    public let nodes: [NodeDescriptor]
     /// The distinct home sets, each sorted by ID.
-    package let homeSets: [[NodeID]]
+    public let homeSets: [[NodeID]]
     /// The index into `homeSets` of each partition.
-    package let assignment: [UInt16]
+    public let assignment: [UInt16]
 
     private let positions: [NodeID: Int]
 
-    package var partitionCount: Int { 1 << self.partitionBits }
+    public var partitionCount: Int { 1 << self.partitionBits }
 
     /// Creates a layout from its table.
     ///
     /// - Throws: `LayoutError` if a count is out of range, a node is unknown or duplicated, or a
     ///   partition has no valid home set.
-    package init(
+    public init(
         version: LayoutVersion, replicaCount: Int, partitionBits: Int, nodes: [NodeDescriptor],
         homeSets: [[NodeID]], assignment: [UInt16]
     ) throws(LayoutError) {
@@ -88,26 +88,26 @@ package struct Layout: Equatable, Sendable {
         self.positions = positions
     }
 
-    package func partition(of chunk: ChunkName) -> Partition {
+    public func partition(of chunk: ChunkName) -> Partition {
         chunk.partition(partitionBits: self.partitionBits)
     }
 
     /// Returns the nodes that store the partition's chunks, sorted by ID.
-    package func homes(of partition: Partition) -> [NodeID] {
+    public func homes(of partition: Partition) -> [NodeID] {
         self.homeSets[Int(self.assignment[Int(partition.rawValue)])]
     }
 
-    package func homes(of chunk: ChunkName) -> [NodeID] {
+    public func homes(of chunk: ChunkName) -> [NodeID] {
         self.homes(of: self.partition(of: chunk))
     }
 
-    package func descriptor(of node: NodeID) -> NodeDescriptor? {
+    public func descriptor(of node: NodeID) -> NodeDescriptor? {
         self.positions[node].map { self.nodes[$0] }
     }
 }
 
 /// The reason why a layout can't be built, or why a table is invalid.
-package enum LayoutError: Error, Equatable, Sendable {
+public enum LayoutError: Error, Equatable, Sendable {
     /// There is no active node.
     case noNodes
     /// There are exactly two active nodes, which could not survive the failure of either.
@@ -128,7 +128,7 @@ package enum LayoutError: Error, Equatable, Sendable {
 }
 
 extension LayoutError: CustomStringConvertible {
-    package var description: String {
+    public var description: String {
         switch self {
         case .noNodes: "there is no active store node"
         case .twoNodes: "two store nodes cannot survive a failure; use one, or at least three"

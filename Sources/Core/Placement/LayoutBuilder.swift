@@ -11,9 +11,9 @@ internal import Primitives
 /// One line yields at most (nodes + replicas) home sets. The partitions are divided among several
 /// lines with different node orders, so that more nodes share the repair of a lost one (Cidon et
 /// al., "Copysets", 2013).
-package enum LayoutBuilder {
+public enum LayoutBuilder {
     /// The number of lines, each with a different node order.
-    package static let lineCount = 8
+    public static let lineCount = 8
     /// The factor that limits the number of home sets, after any number of rebuilds, to this times
     /// (nodes + 3). The 3 matters only in the smallest clusters.
     ///
@@ -22,7 +22,7 @@ package enum LayoutBuilder {
     /// 1 in 14,000, against 1 in 2,500 if each of 65,536 partitions had random homes. Fewer sets
     /// would lower it but slow down repair, since each of a node's sets provides two sources. A new
     /// table uses two thirds of the limit, so that a rebuild rarely has to merge sets.
-    package static let homeSetsPerNodeLimit = 12
+    public static let homeSetsPerNodeLimit = 12
     /// The number of nodes at which a single line fills the table of home sets.
     private static let activeNodeLimit = Layout.homeSetLimit - 3
     /// Small tables use fewer lines to stay above this, because rounding would unbalance them.
@@ -33,7 +33,7 @@ package enum LayoutBuilder {
     ///
     /// - Throws: `LayoutError` if there are zero, two or too many active nodes, a node is
     ///   duplicated, or a weight or `partitionBits` is out of range.
-    package static func build(
+    public static func build(
         version: LayoutVersion, nodes: [NodeDescriptor], partitionBits: Int = 16
     ) throws(LayoutError) -> Layout {
         guard Layout.partitionBitsRange.contains(partitionBits) else {
@@ -77,7 +77,7 @@ package enum LayoutBuilder {
     /// instead. That moves no extra copies, because one side has all copies on one node.
     ///
     /// - Throws: `LayoutError` under the same conditions as `build`.
-    package static func rebuild(
+    public static func rebuild(
         from old: Layout, nodes: [NodeDescriptor]
     ) throws(LayoutError) -> Layout {
         let active = nodes.filter { $0.state == .active }

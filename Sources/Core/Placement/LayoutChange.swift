@@ -1,27 +1,27 @@
-package import Primitives
+public import Primitives
 
 /// The difference between two layouts, which an operator can review before any data moves.
-package struct LayoutChange: Equatable, Sendable {
-    package let from: LayoutVersion
-    package let to: LayoutVersion
+public struct LayoutChange: Equatable, Sendable {
+    public let from: LayoutVersion
+    public let to: LayoutVersion
     /// The partitions whose homes change, in ascending order.
-    package let moves: [PartitionMove]
+    public let moves: [PartitionMove]
     /// The gains and losses of each affected node, sorted by ID.
-    package let nodes: [NodeChange]
+    public let nodes: [NodeChange]
     /// The number of partition copies to create.
-    package let copiesMoved: Int
+    public let copiesMoved: Int
     /// The minimum number of copies that must be created to balance the nodes as well as a rebuild
     /// does.
-    package let minMoves: Int
+    public let minMoves: Int
     /// `copiesMoved` as a fraction of all copies.
-    package let fractionMoved: Double
-    package let before: LayoutStatistics
-    package let after: LayoutStatistics
+    public let fractionMoved: Double
+    public let before: LayoutStatistics
+    public let after: LayoutStatistics
 
     /// Compares two layouts.
     ///
     /// - Throws: `LayoutError.differentPartitionBits` if their partition counts differ.
-    package init(from old: Layout, to new: Layout) throws(LayoutError) {
+    public init(from old: Layout, to new: Layout) throws(LayoutError) {
         guard old.partitionBits == new.partitionBits else {
             throw .differentPartitionBits(old.partitionBits, new.partitionBits)
         }
@@ -61,17 +61,17 @@ package struct LayoutChange: Equatable, Sendable {
 }
 
 /// A partition whose homes change.
-@Memberwise package struct PartitionMove: Hashable, Sendable {
-    package let partition: Partition
+@Memberwise public struct PartitionMove: Hashable, Sendable {
+    public let partition: Partition
     /// The homes that the partition loses, sorted by ID.
-    package let leaving: [NodeID]
+    public let leaving: [NodeID]
     /// The homes that the partition gains, sorted by ID.
-    package let joining: [NodeID]
+    public let joining: [NodeID]
 }
 
 /// The number of partition copies that a node gains and loses in a layout change.
-@Memberwise package struct NodeChange: Hashable, Sendable {
-    package let node: NodeID
-    package let copiesGained: Int
-    package let copiesLost: Int
+@Memberwise public struct NodeChange: Hashable, Sendable {
+    public let node: NodeID
+    public let copiesGained: Int
+    public let copiesLost: Int
 }

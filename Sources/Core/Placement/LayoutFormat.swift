@@ -1,4 +1,4 @@
-package import Primitives
+public import Primitives
 import Wire
 
 /// The encoding of a layout: format version, layout version, counts, nodes, the distinct home sets,
@@ -6,7 +6,7 @@ import Wire
 extension Layout: WireMessage {
     private static let formatVersion: UInt8 = 1
 
-    package func encode(into writer: inout ByteWriter) {
+    public func encode(into writer: inout ByteWriter) {
         writer.write(Self.formatVersion)
         writer.write(self.version.rawValue)
         writer.write(UInt8(self.replicaCount))
@@ -23,7 +23,7 @@ extension Layout: WireMessage {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatError) {
+    public init(from reader: inout ByteReader) throws(FormatError) {
         let start = reader.offset
         try reader.readVersion(Self.formatVersion)
         let version = LayoutVersion(try reader.read(UInt64.self))

@@ -1,26 +1,26 @@
-package import Primitives
+public import Primitives
 
 /// Measures of a layout's balance and durability.
-package struct LayoutStatistics: Equatable, Sendable {
+public struct LayoutStatistics: Equatable, Sendable {
     /// The number of nodes that store partitions.
-    package let nodeCount: Int
-    package let homeSetCount: Int
+    public let nodeCount: Int
+    public let homeSetCount: Int
     /// The highest number of copies per unit of weight on any node, relative to the mean. The
     /// excess over 1 is disk space that is wasted because copies don't follow the weights exactly,
     /// for example due to the zone constraint.
-    package let maxLoadByWeight: Double
+    public let maxLoadByWeight: Double
     /// The highest ratio of a node's copies to its share. Shares already account for the zone
     /// constraint, so this measures the quality of the builder.
-    package let maxLoadByShare: Double
+    public let maxLoadByShare: Double
     /// The probability that losing two random nodes at once loses data.
-    package let twoNodeLossProbability: Double
+    public let twoNodeLossProbability: Double
     /// The probability that losing three random nodes at once loses data.
-    package let threeNodeLossProbability: Double
+    public let threeNodeLossProbability: Double
 }
 
 extension Layout {
     /// The number of partitions on each node that has any, sorted by ID.
-    package var copies: [(node: NodeID, partitionCount: Int)] {
+    public var copies: [(node: NodeID, partitionCount: Int)] {
         var copies = [Int](repeating: 0, count: self.nodes.count)
         let positions = Dictionary(
             uniqueKeysWithValues: self.nodes.enumerated().map { ($0.element.id, $0.offset) })
@@ -45,7 +45,7 @@ extension Layout {
         Set(zip(self.homeSets, self.partitionsOfHomeSets).filter { $1 > 0 }.map(\.0))
     }
 
-    package var statistics: LayoutStatistics {
+    public var statistics: LayoutStatistics {
         let copies = self.copies
         let active = self.nodes.filter { $0.state == .active }
         let shares = NodeShares.shares(
@@ -75,7 +75,7 @@ extension Layout {
     /// The result is exact: the fraction of all `count`-node sets that contain a home set. The
     /// running time is proportional to the number of home sets, multiplied by the number of nodes
     /// for each step that `count` exceeds `replicaCount`.
-    package func lossProbability(ofNodes count: Int) -> Double {
+    public func lossProbability(ofNodes count: Int) -> Double {
         var fatal = self.homeSetsInUse
         let nodes = Set(fatal.joined()).sorted()
         guard count >= self.replicaCount else { return 0 }

@@ -1,21 +1,21 @@
-package import Primitives
+public import Primitives
 import Wire
 
 /// The properties of a node that placement depends on.
-@Wire package struct NodeDescriptor: WireMessage, Hashable {
-    package static let zoneLimitBytes = 64
+@Wire public struct NodeDescriptor: WireMessage, Hashable {
+    public static let zoneLimitBytes = 64
     /// The maximum weight, which keeps any product of a weight and a partition count within 64
     /// bits.
-    package static let weightLimit: UInt32 = 1_000_000
+    public static let weightLimit: UInt32 = 1_000_000
 
-    package let id: NodeID
+    public let id: NodeID
     /// The node's failure domain, such as a rack or a site. The name is opaque.
-    @Limit(Self.zoneLimitBytes) package let zone: String
+    @Limit(Self.zoneLimitBytes) public let zone: String
     /// The node's relative capacity, in 1...`weightLimit`. Layouts use its disk size in GiB.
-    @Limit(1...Self.weightLimit) package let weight: UInt32
-    package let state: NodeState
+    @Limit(1...Self.weightLimit) public let weight: UInt32
+    public let state: NodeState
 
-    package init(id: NodeID, zone: String, weight: UInt32 = 1, state: NodeState = .active) {
+    public init(id: NodeID, zone: String, weight: UInt32 = 1, state: NodeState = .active) {
         self.id = id
         self.zone = zone
         self.weight = weight
@@ -23,20 +23,20 @@ import Wire
     }
 
     /// Returns the name of a zone that contains only `node`.
-    package static func ownZone(of node: NodeID) -> String { "node-\(node)" }
+    public static func ownZone(of node: NodeID) -> String { "node-\(node)" }
 
     /// Returns a copy with a different state.
-    package func with(_ state: NodeState) -> NodeDescriptor {
+    public func with(_ state: NodeState) -> NodeDescriptor {
         NodeDescriptor(id: self.id, zone: self.zone, weight: self.weight, state: state)
     }
 
-    package func with(weight: UInt32) -> NodeDescriptor {
+    public func with(weight: UInt32) -> NodeDescriptor {
         NodeDescriptor(id: self.id, zone: self.zone, weight: weight, state: self.state)
     }
 }
 
 /// The state of a node in a layout. Raw values are persisted and must never change.
-package enum NodeState: UInt8, WireMessage, Hashable {
+public enum NodeState: UInt8, WireMessage, Hashable {
     /// Stores chunks and accepts new ones.
     case active = 1
     /// Still serves reads, but gets no partitions and is not used as a stand-in.
@@ -48,7 +48,7 @@ package enum NodeState: UInt8, WireMessage, Hashable {
     case silent = 4
 
     /// Whether the node's copies count towards replication.
-    package var isCounted: Bool {
+    public var isCounted: Bool {
         switch self {
         case .active, .draining: true
         case .removed, .silent: false

@@ -1,22 +1,22 @@
-package import Primitives
+public import Primitives
 
 /// The nodes to which the copies of a chunk are written.
-@Memberwise package struct WriteSet: Equatable, Sendable {
+@Memberwise public struct WriteSet: Equatable, Sendable {
     /// The initial targets: the live homes, followed by stand-ins for the others. The write is
     /// acknowledged once all of them, or spares in their place, have stored the chunk durably.
-    package let nodes: [NodeID]
+    public let nodes: [NodeID]
     /// The nodes to try next, in order, if one of `nodes` refuses the chunk, disconnects or is
     /// slow.
-    package let spares: [NodeID]
+    public let spares: [NodeID]
     /// The number of distinct zones among `nodes`.
-    package let zoneCount: Int
+    public let zoneCount: Int
     /// Whether too few nodes are live for full replication, as in a three-node cluster with one
     /// node down. The chunk then survives fewer failures until it is repaired.
-    package let isReduced: Bool
+    public let isReduced: Bool
 }
 
 /// The result of `Layout.chooseWriteSet(for:isLive:)`.
-package enum WriteChoice: Equatable, Sendable {
+public enum WriteChoice: Equatable, Sendable {
     case write(WriteSet)
     /// Too few nodes are live. The client gets status 503.
     case refused(liveCount: Int, neededCount: Int)
@@ -26,7 +26,7 @@ extension Layout {
     /// The minimum number of copies with which a write is acknowledged. Two suffice in a three-node
     /// cluster, so that writes continue while a node is down or removed. Larger clusters need all
     /// three.
-    package var minCopies: Int {
+    public var minCopies: Int {
         let clusterSize = self.nodes.count { $0.state != .removed }
         return clusterSize <= 3 ? min(2, self.replicaCount) : self.replicaCount
     }
@@ -34,7 +34,7 @@ extension Layout {
     /// Chooses the nodes for a write to `partition`: its live homes, plus the next stand-in from
     /// `handoffOrder` for each home that is down. They span as many zones as possible without
     /// omitting a live home.
-    package func chooseWriteSet(
+    public func chooseWriteSet(
         for partition: Partition, isLive: (NodeID) -> Bool
     ) -> WriteChoice {
         let homes = self.homes(of: partition).filter(isLive)
@@ -57,7 +57,7 @@ extension Layout {
     ///
     /// Nodes in zones with fewer live homes and earlier stand-ins come first. Ties are broken by
     /// rendezvous hashing (Thaler and Ravishankar 1998), so all nodes compute the same order.
-    package func handoffOrder(
+    public func handoffOrder(
         for partition: Partition, isLive: (NodeID) -> Bool
     ) -> [NodeID] {
         let homes = self.homes(of: partition)

@@ -1,15 +1,15 @@
-package import Primitives
+public import Primitives
 
 /// The parts of a request that a CloudFront signature is checked against.
-@Memberwise package struct CloudFrontRequest: Sendable {
-    package var method: String
+@Memberwise public struct CloudFrontRequest: Sendable {
+    public var method: String
     /// The host as sent by the client, including any port.
-    package var host: [UInt8]
+    public var host: [UInt8]
     /// The path, `/bucket/key`, not decoded.
-    package var rawPath: ArraySlice<UInt8>
+    public var rawPath: ArraySlice<UInt8>
     /// The client's address as seen by the edge.
-    package var client: IPAddress?
-    package var now: Timestamp
+    public var client: IPAddress?
+    public var now: Timestamp
 }
 
 /// An unverified CloudFront signature, from a URL's query or from cookies.
@@ -17,17 +17,17 @@ package import Primitives
 /// The signature covers the whole URL, including scheme and host, so a proxy in front of an edge
 /// must preserve the client's `Host`. An edge behind a proxy can't tell whether the client used
 /// HTTPS, so both schemes are accepted; anyone with one URL can derive the other anyway.
-package struct CloudFrontClaim: Equatable, Sendable {
+public struct CloudFrontClaim: Equatable, Sendable {
     private enum PolicyForm: Equatable, Sendable {
         case canned(expirySeconds: Int64)
         case custom([UInt8])
     }
 
     /// The ID of the signing key pair.
-    package let keyID: String
-    package let signature: [UInt8]
+    public let keyID: String
+    public let signature: [UInt8]
     /// Whether the URL declares SHA-256 as the signature's hash. A key may also require it.
-    package let usesSHA256: Bool
+    public let usesSHA256: Bool
     private let form: PolicyForm
     /// The query without the signature's parameters, or `nil` if nothing remains.
     private let ownQuery: [UInt8]?
@@ -44,7 +44,7 @@ package struct CloudFrontClaim: Equatable, Sendable {
     ///     parameter.
     /// - Returns: The claim, or `nil` if neither has a signature parameter.
     /// - Throws: `SignedURLRefusal.malformed` if a parameter is missing, repeated or invalid.
-    package static func read(
+    public static func read(
         rawQuery: [UInt8]?, cookies: [ArraySlice<UInt8>] = []
     ) throws(SignedURLRefusal) -> CloudFrontClaim? {
         var values = Values()
@@ -137,7 +137,7 @@ package struct CloudFrontClaim: Equatable, Sendable {
     // MARK: Verification
 
     /// Returns the texts that may have been signed, most likely first.
-    package func signedTexts(for request: CloudFrontRequest) -> [[UInt8]] {
+    public func signedTexts(for request: CloudFrontRequest) -> [[UInt8]] {
         switch self.form {
         case .custom(let text): [text]
         case .canned(let expirySeconds):
@@ -154,7 +154,7 @@ package struct CloudFrontClaim: Equatable, Sendable {
     /// It is derived from the signed text, so signing the same policy again doesn't restore a
     /// revoked URL. Neither does resubmitting it with `Expires` instead of a custom policy that
     /// reads like a canned one.
-    package func revocationID(
+    public func revocationID(
         for request: CloudFrontRequest, sha256: ([UInt8]) -> [UInt8]
     ) -> UInt64 {
         let text = CloudFrontPolicy.withSecureScheme(self.signedTexts(for: request)[0])
@@ -164,7 +164,7 @@ package struct CloudFrontClaim: Equatable, Sendable {
     /// Returns the policy, which is only meaningful once the signature is verified.
     ///
     /// - Throws: `SignedURLRefusal.invalidPolicy` if a custom policy is invalid.
-    package func policy() throws(SignedURLRefusal) -> CloudFrontPolicy {
+    public func policy() throws(SignedURLRefusal) -> CloudFrontPolicy {
         switch self.form {
         case .canned(let expirySeconds): CloudFrontPolicy(cannedUntil: expirySeconds)
         case .custom(let text): try CloudFrontPolicy(text)
@@ -172,7 +172,7 @@ package struct CloudFrontClaim: Equatable, Sendable {
     }
 
     /// How much of the URL's query the signature covers.
-    package enum QueryCoverage: Equatable, Sendable {
+    public enum QueryCoverage: Equatable, Sendable {
         case none
         /// The query only matches a pattern, so anyone with the URL may have written it.
         case byPattern
@@ -180,7 +180,7 @@ package struct CloudFrontClaim: Equatable, Sendable {
         case signed
     }
 
-    package func coverage(
+    public func coverage(
         of request: CloudFrontRequest, by policy: CloudFrontPolicy
     ) -> QueryCoverage {
         guard let query = self.ownQuery else { return .none }
@@ -195,7 +195,7 @@ package struct CloudFrontClaim: Equatable, Sendable {
 
     /// Returns why `policy` does not allow a request, or `nil` if it does. The signature must
     /// already be verified.
-    package func refusal(
+    public func refusal(
         of request: CloudFrontRequest, by policy: CloudFrontPolicy
     ) -> SignedURLRefusal? {
         guard ["GET", "HEAD"].contains(request.method) else { return .wrongMethod }

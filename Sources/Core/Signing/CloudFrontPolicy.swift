@@ -2,7 +2,7 @@ internal import Formats
 internal import Primitives
 
 /// The reason why a CloudFront policy is invalid.
-package enum CloudFrontPolicyError: Error, Equatable, Sendable {
+public enum CloudFrontPolicyError: Error, Equatable, Sendable {
     /// The document is not a JSON object with a single `Statement` member.
     case notAPolicy
     /// The policy does not have exactly one statement.
@@ -18,17 +18,17 @@ package enum CloudFrontPolicyError: Error, Equatable, Sendable {
 
 /// The policy of a CloudFront signed URL or cookie, which allows GET and HEAD on a resource for a
 /// limited time (Amazon CloudFront Developer Guide, "Use signed URLs").
-package struct CloudFrontPolicy: Equatable, Sendable {
-    package static let sizeLimitBytes = 4 << 10
+public struct CloudFrontPolicy: Equatable, Sendable {
+    public static let sizeLimitBytes = 4 << 10
 
     /// The resource pattern, or `nil` for a canned policy, which covers only its own URL.
-    package let resource: CloudFrontResource?
+    public let resource: CloudFrontResource?
     /// The Unix time at which the policy expires.
-    package let expirySeconds: Int64
+    public let expirySeconds: Int64
     /// The Unix time until which the policy is not yet valid.
-    package let notBeforeSeconds: Int64?
+    public let notBeforeSeconds: Int64?
     /// The network that the client must be in, if any.
-    package let network: IPNetwork?
+    public let network: IPNetwork?
 
     init(cannedUntil expirySeconds: Int64) {
         self.resource = nil
@@ -56,7 +56,7 @@ package struct CloudFrontPolicy: Equatable, Sendable {
     /// Parses a custom policy.
     ///
     /// - Throws: `SignedURLRefusal.invalidPolicy` if it is malformed or has unsupported elements.
-    package init(_ bytes: [UInt8]) throws(SignedURLRefusal) {
+    public init(_ bytes: [UInt8]) throws(SignedURLRefusal) {
         guard let document = JSONValue(bytes), Self.hasOnlyWholeNumbers(document),
             document.names?.count == 1, case .array(let statements)? = document["Statement"]
         else { throw .invalidPolicy(.notAPolicy) }
@@ -146,10 +146,10 @@ extension IPNetwork {
 /// A URL's path and query are matched separately; otherwise `…/*.jpg` would match
 /// `…/secret.txt?.jpg`. If the pattern matches the part before the query, any query is allowed.
 /// `CloudFrontClaim.coverage` determines how far it is trusted.
-package struct CloudFrontResource: Equatable, Sendable {
+public struct CloudFrontResource: Equatable, Sendable {
     private static let wildcardLimit = 32
 
-    package let text: String
+    public let text: String
     private let pattern: [UInt8]
 
     /// Returns `nil` if the pattern is empty or has too many wildcards.

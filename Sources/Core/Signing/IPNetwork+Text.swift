@@ -2,7 +2,7 @@ internal import Primitives
 
 extension IPAddress: CustomStringConvertible {
     /// The address in dotted decimal, or as eight hexadecimal groups without `::` compression.
-    package var description: String {
+    public var description: String {
         guard self.bytes.count == 16 else {
             return self.bytes.map { "\($0)" }.joined(separator: ".")
         }
@@ -13,7 +13,7 @@ extension IPAddress: CustomStringConvertible {
 
     /// The address as the system formats it: `description`, with the longest run of zero groups
     /// shortened to `::` (RFC 5952 §4).
-    package var canonicalText: String {
+    public var canonicalText: String {
         guard self.bytes.count == 16 else { return self.description }
         let groups = self.description.splitBytes(separator: ":")
         var longest = 0..<0
@@ -29,7 +29,7 @@ extension IPAddress: CustomStringConvertible {
 
 extension IPNetwork: CustomStringConvertible {
     /// The network in CIDR notation, such as `10.0.0.0/8`. A single address has no prefix length.
-    package var description: String {
+    public var description: String {
         self.prefixBits == self.address.bytes.count * 8
             ? "\(self.address)" : "\(self.address)/\(self.prefixBits)"
     }
@@ -37,7 +37,7 @@ extension IPNetwork: CustomStringConvertible {
 
 extension SignedURLMethods {
     /// The names of the HTTP methods.
-    package var names: [String] {
+    public var names: [String] {
         [("GET", SignedURLMethods.read), ("PUT", .write), ("DELETE", .delete)].compactMap {
             self.contains($1) ? $0 : nil
         }

@@ -1,19 +1,19 @@
-package import Primitives
+public import Primitives
 
 /// An IPv4 or IPv6 address.
-package struct IPAddress: Hashable, Sendable {
+public struct IPAddress: Hashable, Sendable {
     /// The 4 or 16 bytes in network order. An IPv4-mapped IPv6 address (RFC 4291 §2.5.5.2) is
     /// stored as IPv4.
-    package let bytes: [UInt8]
+    public let bytes: [UInt8]
 
     /// Parses dotted decimal, or the IPv6 forms of RFC 4291 §2.2 without a zone.
-    package init?(_ text: String) {
+    public init?(_ text: String) {
         guard let bytes = Self.readV4(text[...]) ?? Self.readV6(text) else { return nil }
         self.init(bytes: bytes)
     }
 
     /// Returns `nil` unless there are 4 or 16 bytes.
-    package init?(bytes: [UInt8]) {
+    public init?(bytes: [UInt8]) {
         guard bytes.count == 4 || bytes.count == 16 else { return nil }
         let mapped: [UInt8] = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff]
         let isMapped = bytes.count == 16 && bytes.starts(with: mapped)
@@ -77,13 +77,13 @@ package struct IPAddress: Hashable, Sendable {
 }
 
 /// A CIDR block (RFC 4632).
-package struct IPNetwork: Hashable, Sendable {
-    package let address: IPAddress
-    package let prefixBits: Int
+public struct IPNetwork: Hashable, Sendable {
+    public let address: IPAddress
+    public let prefixBits: Int
 
     /// Returns `nil` if the prefix is longer than the address or any host bit is set, so that each
     /// network has one representation.
-    package init?(address: IPAddress, prefixBits: Int) {
+    public init?(address: IPAddress, prefixBits: Int) {
         guard (0...address.bytes.count * 8).contains(prefixBits) else { return nil }
         self.address = address
         self.prefixBits = prefixBits
@@ -92,7 +92,7 @@ package struct IPNetwork: Hashable, Sendable {
     }
 
     /// Parses CIDR notation such as `10.0.0.0/8`, or a single address.
-    package init?(_ text: String) {
+    public init?(_ text: String) {
         guard let slash = text.firstByteIndex(of: "/") else {
             guard let address = IPAddress(text) else { return nil }
             self.init(address: address, prefixBits: address.bytes.count * 8)
@@ -105,7 +105,7 @@ package struct IPNetwork: Hashable, Sendable {
         self.init(address: address, prefixBits: bits)
     }
 
-    package func contains(_ other: IPAddress) -> Bool {
+    public func contains(_ other: IPAddress) -> Bool {
         guard other.bytes.count == self.address.bytes.count else { return false }
         return other.bytes.indices.allSatisfy {
             other.bytes[$0] & self.mask(at: $0) == self.address.bytes[$0]
@@ -117,13 +117,13 @@ package struct IPNetwork: Hashable, Sendable {
         return UInt8(truncatingIfNeeded: 0xff00 >> bits)
     }
 
-    package func write(to writer: inout ByteWriter) {
+    public func write(to writer: inout ByteWriter) {
         writer.write(UInt8(self.address.bytes.count == 4 ? 4 : 6))
         writer.write(UInt8(self.prefixBits))
         writer.writeRaw(self.address.bytes)
     }
 
-    package static func read(_ reader: inout ByteReader) throws(FormatError) -> IPNetwork {
+    public static func read(_ reader: inout ByteReader) throws(FormatError) -> IPNetwork {
         let at = reader.offset
         let family = try reader.read(UInt8.self)
         guard family == 4 || family == 6 else { throw .invalid(field: "network", offset: at) }

@@ -1,25 +1,25 @@
-package import Primitives
+public import Primitives
 
 /// An unverified Signature Version 2 in a URL's query (Amazon S3 Developer Guide, "Signing and
 /// authenticating REST requests"). SDKs still create these for Amazon's oldest regions.
 ///
 /// Verification needs the secret key itself, so edges delegate it to a node that may use the
 /// secret.
-package struct SigV2Claim: Equatable, Sendable {
-    package let accessKey: String
-    package let expiry: Timestamp
+public struct SigV2Claim: Equatable, Sendable {
+    public let accessKey: String
+    public let expiry: Timestamp
     /// The input to HMAC-SHA1.
-    package let stringToSign: String
-    package let signature: [UInt8]
+    public let stringToSign: String
+    public let signature: [UInt8]
 
     /// The size of an HMAC-SHA1 signature.
-    package static let signatureBytes = 20
+    public static let signatureBytes = 20
 
     /// Parses a request's signature, or returns `nil` if it has none.
     ///
     /// - Throws: `SigV4Refusal` if the query is malformed or the request is also signed another
     ///   way.
-    package static func read(_ request: SignableRequest) throws(SigV4Refusal) -> SigV2Claim? {
+    public static func read(_ request: SignableRequest) throws(SigV4Refusal) -> SigV2Claim? {
         if request.rawQuery.isEmpty { return nil }
         guard let query = QueryParameters(request.rawQuery) else { throw .malformedTarget }
         guard query.contains(Self.keyParameter) else { return nil }
@@ -49,7 +49,7 @@ package struct SigV2Claim: Equatable, Sendable {
     }
 
     /// Returns a refusal if the URL has expired.
-    package func timeRefusal(now: Timestamp) -> SigV4Refusal? {
+    public func timeRefusal(now: Timestamp) -> SigV4Refusal? {
         now <= self.expiry ? nil : .expired(at: self.expiry, serverTime: now)
     }
 

@@ -2,13 +2,13 @@ internal import Primitives
 
 /// The canonical forms of Signature Version 4 ("Authenticating Requests: Using the Authorization
 /// Header", Amazon S3 API Reference). For S3, the path is encoded once and not normalized.
-package enum SigV4Canonical {
-    package static let algorithm = "AWS4-HMAC-SHA256"
+public enum SigV4Canonical {
+    public static let algorithm = "AWS4-HMAC-SHA256"
 
     /// Returns the canonical request, or `nil` if the target's percent-encoding is invalid.
     ///
     /// - Parameter signedHeaders: The header names, in lower case and sorted.
-    package static func request(
+    public static func request(
         _ request: SignableRequest, signedHeaders: [String], payload: String
     ) -> [UInt8]? {
         guard let path = PercentCoding.decode(request.rawPath[...]),
@@ -44,7 +44,7 @@ package enum SigV4Canonical {
         return text
     }
 
-    package static func stringToSign(
+    public static func stringToSign(
         date: String, scope: SigV4Scope, canonicalRequest: [UInt8],
         using primitives: any SigningPrimitives
     ) -> String {

@@ -2,14 +2,14 @@ internal import Primitives
 
 /// Verifies the chained signatures of an `aws-chunked` body, each of which covers its chunk and the
 /// previous signature ("Transferring Payload in Multiple Chunks", Amazon S3 API Reference).
-package struct SigV4ChunkChain: Sendable {
+public struct SigV4ChunkChain: Sendable {
     private let key: SigV4SigningKey
     private let date: String
     private let scope: SigV4Scope
     private var last: String
 
     /// Starts a chain with the request's signature as its seed.
-    package init(_ request: SigV4Acceptance, key: SigV4SigningKey) {
+    public init(_ request: SigV4Acceptance, key: SigV4SigningKey) {
         self.key = key
         self.date = request.date
         self.scope = request.scope
@@ -18,7 +18,7 @@ package struct SigV4ChunkChain: Sendable {
 
     /// Verifies the signature of the next chunk, whose SHA-256 is `chunkHash`. The final, empty
     /// chunk is signed too. On `false`, the body must be rejected.
-    package mutating func accepts(
+    public mutating func accepts(
         chunkHash: [UInt8], signature: String, using primitives: any SigningPrimitives
     ) -> Bool {
         let stringToSign =
@@ -30,7 +30,7 @@ package struct SigV4ChunkChain: Sendable {
     /// Verifies the signature of the trailer.
     ///
     /// - Parameter trailer: The trailing headers as `name:value\n` lines, excluding the signature.
-    package mutating func accepts(
+    public mutating func accepts(
         trailer: [UInt8], signature: String, using primitives: any SigningPrimitives
     ) -> Bool {
         let stringToSign =

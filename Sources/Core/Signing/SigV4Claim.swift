@@ -3,33 +3,33 @@
 // `SignedURL` for Holdfast's Ed25519 signed URLs, and `CloudFrontClaim` for CloudFront's. Start
 // with `SigV4Claim`. `SigV4Signer` and `URLSigner` are the signing side.
 
-package import Primitives
+public import Primitives
 
 /// The requirements that a cluster places on signed requests.
-@Memberwise package struct SigV4Rules: Sendable {
+@Memberwise public struct SigV4Rules: Sendable {
     /// The region that credential scopes must name, or `nil` to accept any.
-    package var region: String?
+    public var region: String?
     /// The maximum clock skew of a client, in either direction.
-    package var allowedSkew: Duration = .seconds(900)
+    public var allowedSkew: Duration = .seconds(900)
 }
 
 /// A parsed but unverified Signature Version 4.
 ///
 /// The caller fetches the signing key for `accessKey` and `scope`, then calls `verdict`.
-package struct SigV4Claim: Equatable, Sendable {
-    package static let headerLimitBytes = 8_192
-    package static let signedHeadersLimit = 1_024
+public struct SigV4Claim: Equatable, Sendable {
+    public static let headerLimitBytes = 8_192
+    public static let signedHeadersLimit = 1_024
     /// The maximum lifetime of a presigned URL: seven days.
-    package static let expiresLimitSeconds: Int64 = 604_800
+    public static let expiresLimitSeconds: Int64 = 604_800
 
-    package let accessKey: String
-    package let scope: SigV4Scope
-    package let payload: SigV4Payload
+    public let accessKey: String
+    public let scope: SigV4Scope
+    public let payload: SigV4Payload
     /// The request time as it appears in the string to sign. Its day matches the scope's.
-    package let date: String
-    package let time: Timestamp
+    public let date: String
+    public let time: Timestamp
     /// The lifetime of a presigned URL, or `nil` for a signature in the header.
-    package let expiresSeconds: Int64?
+    public let expiresSeconds: Int64?
     let signedHeaders: [String]
     let signature: [UInt8]
     /// The payload hash as it appears in the canonical request.
@@ -39,7 +39,7 @@ package struct SigV4Claim: Equatable, Sendable {
     ///
     /// - Throws: `SigV4Refusal` if the signature is malformed, names the wrong region or omits a
     ///   header that must be signed.
-    package static func read(
+    public static func read(
         _ request: SignableRequest, rules: SigV4Rules
     ) throws(SigV4Refusal) -> SigV4Claim? {
         guard let query = QueryParameters(request.rawQuery) else { throw .malformedTarget }
@@ -62,7 +62,7 @@ package struct SigV4Claim: Equatable, Sendable {
     }
 
     /// Verifies the time and the signature. `request` must be the one that the claim was read from.
-    package func verdict(
+    public func verdict(
         on request: SignableRequest, key: SigV4SigningKey, now: Timestamp, rules: SigV4Rules,
         using primitives: any SigningPrimitives
     ) -> SigV4Verdict {

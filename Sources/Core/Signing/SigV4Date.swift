@@ -1,22 +1,22 @@
-package import Primitives
+public import Primitives
 
 /// The date formats of Signature Version 4.
-package enum SigV4Date {
+public enum SigV4Date {
     /// Formats a time as `20130524T000000Z`.
-    package static func text(_ time: Timestamp) -> String {
+    public static func text(_ time: Timestamp) -> String {
         let at = CalendarTime(time)
         return "\(Self.day(time))T\(Self.padded(at.hour))\(Self.padded(at.minute))"
             + "\(Self.padded(at.second))Z"
     }
 
     /// Formats a day as `20130524`.
-    package static func day(_ time: Timestamp) -> String {
+    public static func day(_ time: Timestamp) -> String {
         let at = CalendarTime(time)
         return Self.padded(at.year, width: 4) + Self.padded(at.month) + Self.padded(at.day)
     }
 
     /// Parses exactly the format `20130524T000000Z`.
-    package static func parse(_ text: String) -> Timestamp? {
+    public static func parse(_ text: String) -> Timestamp? {
         let bytes = Array(text.utf8)
         guard bytes.count == 16, bytes[8] == UInt8(ascii: "T"), bytes[15] == UInt8(ascii: "Z"),
             let year = Self.number(bytes[0..<4]), let month = Self.number(bytes[4..<6]),
@@ -30,7 +30,7 @@ package enum SigV4Date {
 
     /// Parses an IMF-fixdate (RFC 9110 §5.6.7) such as `Fri, 24 May 2013 00:00:00 GMT`, or the form
     /// that mail libraries produce for UTC (RFC 5322 §3.3), `24 May 2013 00:00:00 -0000`.
-    package static func parseHTTP(_ text: String) -> Timestamp? {
+    public static func parseHTTP(_ text: String) -> Timestamp? {
         var words = text.utf8.split(separator: UInt8(ascii: " ")).map { Array($0) }
         if words.first?.last == UInt8(ascii: ",") { words.removeFirst() }
         guard words.count == 5, Self.utcZones.contains(words[4]), (1...2) ~= words[0].count,

@@ -2,16 +2,16 @@ internal import Primitives
 
 /// The unverified signature of a browser form's POST policy (Amazon S3 API Reference,
 /// "Authenticating requests in browser-based uploads using POST").
-package struct SigV4FormClaim: Equatable, Sendable {
-    package let accessKey: String
-    package let scope: SigV4Scope
+public struct SigV4FormClaim: Equatable, Sendable {
+    public let accessKey: String
+    public let scope: SigV4Scope
     private let signature: [UInt8]
 
     /// Parses the signature from a form.
     ///
     /// - Parameter field: Returns the value of a form field, given its name in lower case.
     /// - Throws: `SigV4Refusal.malformedQuery` if a field is missing or invalid.
-    package static func read(_ field: (String) -> String?) throws(SigV4Refusal) -> SigV4FormClaim {
+    public static func read(_ field: (String) -> String?) throws(SigV4Refusal) -> SigV4FormClaim {
         guard let credential = field("x-amz-credential"), let date = field("x-amz-date"),
             let signatureText = field("x-amz-signature")
         else {
@@ -34,7 +34,7 @@ package struct SigV4FormClaim: Equatable, Sendable {
     }
 
     /// Verifies the signature over `policy`, which must be the Base64 text as sent.
-    package func isValid(
+    public func isValid(
         for policy: String, key: SigV4SigningKey, using primitives: any SigningPrimitives
     ) -> Bool {
         let expected = primitives.hmacSHA256(Array(policy.utf8), key: key.bytes)

@@ -1,25 +1,25 @@
-package import Primitives
+public import Primitives
 
 /// The result of verifying a signature.
-package enum SigV4Verdict: Equatable, Sendable {
+public enum SigV4Verdict: Equatable, Sendable {
     case accepted(SigV4Acceptance)
     case refused(SigV4Refusal)
 }
 
 /// A verified signature: who signed the request, and how its body must still be verified.
-package struct SigV4Acceptance: Equatable, Sendable {
-    package let accessKey: String
-    package let scope: SigV4Scope
-    package let payload: SigV4Payload
-    package let isPresigned: Bool
+public struct SigV4Acceptance: Equatable, Sendable {
+    public let accessKey: String
+    public let scope: SigV4Scope
+    public let payload: SigV4Payload
+    public let isPresigned: Bool
     /// The request time as it appears in the string to sign.
-    package let date: String
+    public let date: String
     /// The signature, which seeds the chain of a body with signed chunks.
-    package let signature: String
+    public let signature: String
 }
 
 /// The reason why authentication failed, with the corresponding S3 error.
-package enum SigV4Refusal: Error, Equatable, Sendable {
+public enum SigV4Refusal: Error, Equatable, Sendable {
     /// The access key does not exist.
     case unknownAccessKey(String)
     /// The signature is wrong. Both strings help to debug a client, and neither contains a secret.
@@ -46,7 +46,7 @@ package enum SigV4Refusal: Error, Equatable, Sendable {
     case notImplemented(String)
 
     /// The HTTP status.
-    package var status: Int {
+    public var status: Int {
         switch self {
         case .unknownAccessKey, .signatureMismatch, .clockSkewed, .expired, .notYetValid,
             .unsignedHeader, .missingDate:
@@ -59,7 +59,7 @@ package enum SigV4Refusal: Error, Equatable, Sendable {
     }
 
     /// The `Code` of S3's error document.
-    package var code: String {
+    public var code: String {
         switch self {
         case .unknownAccessKey: "InvalidAccessKeyId"
         case .signatureMismatch: "SignatureDoesNotMatch"
@@ -75,7 +75,7 @@ package enum SigV4Refusal: Error, Equatable, Sendable {
     }
 
     /// The `Message` of S3's error document.
-    package var message: String {
+    public var message: String {
         switch self {
         case .unknownAccessKey:
             "The access key Id you provided does not exist in our records."

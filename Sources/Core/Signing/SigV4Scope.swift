@@ -1,23 +1,23 @@
 internal import Primitives
 
 /// A credential scope: one day, one region and the service `s3`.
-@Memberwise package struct SigV4Scope: Hashable, Sendable, CustomStringConvertible {
+@Memberwise public struct SigV4Scope: Hashable, Sendable, CustomStringConvertible {
     /// The day, as `yyyymmdd`.
-    package let day: String
-    package let region: String
+    public let day: String
+    public let region: String
 
-    package var description: String { "\(self.day)/\(self.region)/s3/aws4_request" }
+    public var description: String { "\(self.day)/\(self.region)/s3/aws4_request" }
 }
 
 /// A key derived for one scope. It can sign for that day and region, but does not reveal the secret
 /// key.
-package struct SigV4SigningKey: Hashable, Sendable, CustomStringConvertible, CustomReflectable {
-    package let bytes: [UInt8]
+public struct SigV4SigningKey: Hashable, Sendable, CustomStringConvertible, CustomReflectable {
+    public let bytes: [UInt8]
 
     /// Wraps a key that was derived by a node with access to the secret.
-    package init(derived bytes: [UInt8]) { self.bytes = bytes }
+    public init(derived bytes: [UInt8]) { self.bytes = bytes }
 
-    package init(secret: String, scope: SigV4Scope, using primitives: any SigningPrimitives) {
+    public init(secret: String, scope: SigV4Scope, using primitives: any SigningPrimitives) {
         var key = Array("AWS4\(secret)".utf8)
         for part in [scope.day, scope.region, "s3", "aws4_request"] {
             key = primitives.hmacSHA256(Array(part.utf8), key: key)
@@ -26,16 +26,16 @@ package struct SigV4SigningKey: Hashable, Sendable, CustomStringConvertible, Cus
     }
 
     /// Returns the signature of a string to sign, in lower-case hexadecimal.
-    package func sign(_ stringToSign: String, using primitives: any SigningPrimitives) -> String {
+    public func sign(_ stringToSign: String, using primitives: any SigningPrimitives) -> String {
         Hex.encode(primitives.hmacSHA256(Array(stringToSign.utf8), key: self.bytes))
     }
 
-    package var description: String { "SigV4SigningKey" }
-    package var customMirror: Mirror { Mirror(self, children: []) }
+    public var description: String { "SigV4SigningKey" }
+    public var customMirror: Mirror { Mirror(self, children: []) }
 }
 
 /// How the body of a request is covered by its signature (`x-amz-content-sha256`).
-package enum SigV4Payload: Hashable, Sendable {
+public enum SigV4Payload: Hashable, Sendable {
     /// The body's 32-byte SHA-256. The caller must compare it, and fail with
     /// `XAmzContentSHA256Mismatch` on a difference.
     case hash([UInt8])
@@ -47,11 +47,11 @@ package enum SigV4Payload: Hashable, Sendable {
     case unsignedChunksWithTrailer
 
     /// The SHA-256 of the empty string.
-    package static let emptyHash =
+    public static let emptyHash =
         "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 
     /// The value as it appears in the header and in the canonical request.
-    package var text: String {
+    public var text: String {
         switch self {
         case .hash(let bytes): Hex.encode(bytes)
         case .unsigned: "UNSIGNED-PAYLOAD"

@@ -1,13 +1,13 @@
-package import Primitives
+public import Primitives
 
 /// Signs requests with Signature Version 4. This is the client-side counterpart of `SigV4Claim`.
-package struct SigV4Signer: Sendable {
+public struct SigV4Signer: Sendable {
     private let accessKey: String
     private let secret: String
     private let region: String
     private let primitives: any SigningPrimitives
 
-    package init(
+    public init(
         accessKey: String, secret: String, region: String, primitives: any SigningPrimitives
     ) {
         self.accessKey = accessKey
@@ -18,7 +18,7 @@ package struct SigV4Signer: Sendable {
 
     /// Adds the `x-amz-date`, `x-amz-content-sha256` and `Authorization` headers. All existing
     /// headers are signed, so they must not change afterwards, and they must include `host`.
-    package func sign(_ request: inout SignableRequest, payload: SigV4Payload, at now: Timestamp) {
+    public func sign(_ request: inout SignableRequest, payload: SigV4Payload, at now: Timestamp) {
         invariant(request.only("host") != nil, "a signed request must have a Host header")
         let scope = SigV4Scope(day: SigV4Date.day(now), region: self.region)
         let date = SigV4Date.text(now)
@@ -38,7 +38,7 @@ package struct SigV4Signer: Sendable {
 
     /// Adds the query parameters of a presigned URL, which is valid with exactly these headers for
     /// `expiresSeconds` (1...604,800).
-    package func presign(
+    public func presign(
         _ request: inout SignableRequest, expiresSeconds: Int64, at now: Timestamp
     ) {
         invariant(
@@ -84,7 +84,7 @@ package struct SigV4Signer: Sendable {
 
 extension SignableRequest {
     /// Adds a query parameter, encoding its value.
-    package mutating func append(_ name: String, _ value: String) {
+    public mutating func append(_ name: String, _ value: String) {
         if !self.rawQuery.isEmpty { self.rawQuery.append(UInt8(ascii: "&")) }
         self.rawQuery += PercentCoding.encode(name.utf8, keepingSlashes: false)
         self.rawQuery.append(UInt8(ascii: "="))
@@ -92,7 +92,7 @@ extension SignableRequest {
     }
 
     /// The request target in origin form, for use in a request line or after the host in a URL.
-    package var target: String {
+    public var target: String {
         let query = self.rawQuery.isEmpty ? [] : [UInt8(ascii: "?")] + self.rawQuery
         return String(decoding: self.rawPath + query, as: UTF8.self)
     }

@@ -1,35 +1,35 @@
 internal import Primitives
 
 /// The parts of an HTTP request that a signature covers, exactly as sent.
-@Memberwise package struct SignableRequest: Hashable, Sendable {
-    package struct Header: Hashable, Sendable {
+@Memberwise public struct SignableRequest: Hashable, Sendable {
+    public struct Header: Hashable, Sendable {
         /// The name in lower case.
-        package let name: String
-        package let value: [UInt8]
+        public let name: String
+        public let value: [UInt8]
 
-        package init(_ name: String, _ value: [UInt8]) {
+        public init(_ name: String, _ value: [UInt8]) {
             // `lowercased` looks up each character's Unicode properties.
             let isLowerCase = name.utf8.allSatisfy { $0 < 0x41 || (0x5b..<0x80).contains($0) }
             self.name = isLowerCase ? name : name.lowercased()
             self.value = value
         }
 
-        package init(_ name: String, _ value: String) { self.init(name, Array(value.utf8)) }
+        public init(_ name: String, _ value: String) { self.init(name, Array(value.utf8)) }
     }
 
-    package var method: String
+    public var method: String
     /// The path as the client encoded it. Normalizing it would break the signature.
-    package var rawPath: [UInt8]
+    public var rawPath: [UInt8]
     /// `/BUCKET` for a virtual-hosted-style request, otherwise empty. Version 2 signatures cover
     /// it.
-    package var bucketPrefix: [UInt8] = []
+    public var bucketPrefix: [UInt8] = []
     /// The text after the first `?`, or empty if there is none.
-    package var rawQuery: [UInt8] = []
+    public var rawQuery: [UInt8] = []
     /// The headers in the order received. Names may repeat.
-    package var headers: [Header]
+    public var headers: [Header]
 
     /// Splits a request target in origin form (`/path?query`).
-    package init(method: String, target: String, headers: [Header]) {
+    public init(method: String, target: String, headers: [Header]) {
         let bytes = Array(target.utf8)
         let mark = bytes.firstIndex(of: UInt8(ascii: "?"))
         self.init(
@@ -37,15 +37,15 @@ internal import Primitives
             rawQuery: mark.map { Array(bytes[($0 + 1)...]) } ?? [], headers: headers)
     }
 
-    package func values(of name: String) -> [[UInt8]] {
+    public func values(of name: String) -> [[UInt8]] {
         self.headers.filter { $0.name == name }.map(\.value)
     }
 
-    package func contains(_ name: String) -> Bool { self.headers.contains { $0.name == name } }
+    public func contains(_ name: String) -> Bool { self.headers.contains { $0.name == name } }
 
     /// Returns the value of a single-valued header, or `nil` if it is absent, repeated or not
     /// UTF-8.
-    package func only(_ name: String) -> String? {
+    public func only(_ name: String) -> String? {
         guard let place = self.headers.firstIndex(where: { $0.name == name }),
             !self.headers[(place + 1)...].contains(where: { $0.name == name })
         else { return nil }

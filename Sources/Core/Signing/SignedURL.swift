@@ -1,7 +1,7 @@
-package import Primitives
+public import Primitives
 
 /// The reason why a signed URL does not allow a request.
-package enum SignedURLRefusal: Error, Equatable, Sendable {
+public enum SignedURLRefusal: Error, Equatable, Sendable {
     /// The URL can't be parsed, or has a policy that would never have been signed.
     case malformed
     /// The cluster has no URL signing key with this ID.
@@ -26,17 +26,17 @@ package enum SignedURLRefusal: Error, Equatable, Sendable {
 
 /// A signed URL's policy and signature, both in URL-safe Base64:
 /// `/f/BUCKET/KEY?hf-policy=…&hf-signature=…`.
-package struct SignedURL: Equatable, Sendable {
-    package static let policyParameter = "hf-policy"
-    package static let signatureParameter = "hf-signature"
+public struct SignedURL: Equatable, Sendable {
+    public static let policyParameter = "hf-policy"
+    public static let signatureParameter = "hf-signature"
     /// The domain separator that prefixes the signed message, so that URL signatures and other
     /// signatures can't be substituted for each other.
     private static let domain = Array("holdfast-link-1".utf8) + [0]
     /// The allowed clock skew between an edge and the node that signed the URL.
-    package static let allowedSkewSeconds: Int64 = 60
+    public static let allowedSkewSeconds: Int64 = 60
 
-    package let policy: SignedURLPolicy
-    package let signature: [UInt8]
+    public let policy: SignedURLPolicy
+    public let signature: [UInt8]
 
     init(policy: SignedURLPolicy, signature: [UInt8]) {
         self.policy = policy
@@ -44,7 +44,7 @@ package struct SignedURL: Equatable, Sendable {
     }
 
     /// Returns whether a raw query has a signature parameter, valid or not.
-    package static func isPresent(in rawQuery: ArraySlice<UInt8>?) -> Bool {
+    public static func isPresent(in rawQuery: ArraySlice<UInt8>?) -> Bool {
         rawQuery?.split(separator: UInt8(ascii: "&")).contains {
             $0.starts(with: "\(Self.signatureParameter)=".utf8)
         } ?? false
@@ -52,7 +52,7 @@ package struct SignedURL: Equatable, Sendable {
 
     /// Returns whether a URL's path is `/f/DRIVE:ID/…`, a file in a drive. No bucket's name has a
     /// colon.
-    package static func isDriveFile(_ rawPath: ArraySlice<UInt8>) -> Bool {
+    public static func isDriveFile(_ rawPath: ArraySlice<UInt8>) -> Bool {
         rawPath.starts(with: "/f/".utf8)
             && rawPath.dropFirst(3).prefix { $0 != UInt8(ascii: "/") }.contains(UInt8(ascii: ":"))
     }
@@ -61,7 +61,7 @@ package struct SignedURL: Equatable, Sendable {
     ///
     /// - Returns: The URL, or `nil` if the query has neither of its parameters.
     /// - Throws: `SignedURLRefusal.malformed` if a parameter is missing, repeated or invalid.
-    package static func read(rawQuery: [UInt8]) throws(SignedURLRefusal) -> SignedURL? {
+    public static func read(rawQuery: [UInt8]) throws(SignedURLRefusal) -> SignedURL? {
         guard let query = QueryParameters(rawQuery) else { throw .malformed }
         guard query.contains(Self.policyParameter) || query.contains(Self.signatureParameter) else {
             return nil
@@ -80,12 +80,12 @@ package struct SignedURL: Equatable, Sendable {
     }
 
     /// The query string to append to a URL.
-    package var query: String {
+    public var query: String {
         self.parameters.map { "\($0.name)=\($0.value)" }.joined(separator: "&")
     }
 
     /// The query parameters. None of them needs percent-encoding.
-    package var parameters: [(name: String, value: String)] {
+    public var parameters: [(name: String, value: String)] {
         [
             (Self.policyParameter, Base64.encodeForURL(self.policy.encoded())),
             (Self.signatureParameter, Base64.encodeForURL(self.signature)),
@@ -97,7 +97,7 @@ package struct SignedURL: Equatable, Sendable {
     ///
     /// - Parameter verify: Verifies an Ed25519 signature (RFC 8032) with the public key of
     ///   `policy.keyID`.
-    package func isAuthentic(
+    public func isAuthentic(
         _ verify: (_ signature: [UInt8], _ message: [UInt8]) -> Bool
     ) -> Bool {
         Self.hasCanonicalScalar(self.signature)
@@ -106,7 +106,7 @@ package struct SignedURL: Equatable, Sendable {
 
     /// Returns why the policy does not allow a request, or `nil` if it does. Authenticity and
     /// revocation are checked separately.
-    package func refusal(of request: SignedURLRequest) -> SignedURLRefusal? {
+    public func refusal(of request: SignedURLRequest) -> SignedURLRefusal? {
         let (policy, now) = (self.policy, request.now.seconds)
         guard SignedURLTarget(rawPath: request.rawPath)?.matches(policy.path) == true else {
             return .wrongPath
@@ -129,7 +129,7 @@ package struct SignedURL: Equatable, Sendable {
 
     /// Returns why the URL was revoked, or `nil` if it wasn't, given the current epochs and
     /// whether its ID is on the bucket's revocation list.
-    package func revocation(epochs: URLEpochs, isRevoked: Bool) -> SignedURLRefusal? {
+    public func revocation(epochs: URLEpochs, isRevoked: Bool) -> SignedURLRefusal? {
         if self.policy.epochs != epochs { return .staleEpoch }
         return isRevoked ? .revoked : nil
     }
@@ -152,24 +152,24 @@ package struct SignedURL: Equatable, Sendable {
 }
 
 /// The parts of a request that a signed URL is checked against.
-@Memberwise package struct SignedURLRequest: Sendable {
-    package var method: String
+@Memberwise public struct SignedURLRequest: Sendable {
+    public var method: String
     /// The path in the form of `SignedURLPath`, not decoded.
-    package var rawPath: ArraySlice<UInt8>
+    public var rawPath: ArraySlice<UInt8>
     /// The client's address as seen by the edge.
-    package var client: IPAddress?
-    package var now: Timestamp
+    public var client: IPAddress?
+    public var now: Timestamp
 }
 
 /// Signs URLs. Only meta nodes have the private key.
-package struct URLSigner: Sendable {
+public struct URLSigner: Sendable {
     private let sign: @Sendable (_ message: [UInt8]) -> [UInt8]
 
-    package init(sign: @escaping @Sendable (_ message: [UInt8]) -> [UInt8]) { self.sign = sign }
+    public init(sign: @escaping @Sendable (_ message: [UInt8]) -> [UInt8]) { self.sign = sign }
 
     /// Signs a policy. Returns `nil` if edges would reject it, because it has no method, an
     /// ambiguous path, an empty validity period or a field over its limit.
-    package func url(for policy: SignedURLPolicy) -> SignedURL? {
+    public func url(for policy: SignedURLPolicy) -> SignedURL? {
         let encoded = policy.encoded()
         let decoded: SignedURLPolicy
         do throws(FormatError) { decoded = try SignedURLPolicy(decoding: encoded) } catch {

@@ -1,4 +1,4 @@
-package import Primitives
+public import Primitives
 
 /// The encoding of a policy, little-endian: version u8, ID u64, key ID u32, methods u8, path
 /// kind u8 (0 exact, 1 prefix), path, not-before i64, expiry i64, bucket epoch u64, creator epoch
@@ -11,7 +11,7 @@ package import Primitives
 extension SignedURLPolicy {
     private static let hashBytes = 32
 
-    package func encoded() -> [UInt8] {
+    public func encoded() -> [UInt8] {
         var writer = ByteWriter(capacity: 96 + self.path.bytes.count)
         writer.write(UInt8(self.user.map { $0.link == nil ? 2 : 3 } ?? 1))
         writer.write(self.id.rawValue)
@@ -41,7 +41,7 @@ extension SignedURLPolicy {
     /// Decodes a policy.
     ///
     /// - Throws: `FormatError` if it is malformed, allows no method or has an invalid path.
-    package init(decoding bytes: [UInt8]) throws(FormatError) {
+    public init(decoding bytes: [UInt8]) throws(FormatError) {
         var reader = ByteReader(bytes)
         let version = min(max(bytes.first ?? 1, 1), 3)
         try reader.readVersion(version)
@@ -94,7 +94,7 @@ extension SignedURLPath {
     /// Whether a signed URL may be created for this path. It must start with a bucket and a slash,
     /// must not be ambiguous to a proxy or file system, and must end with a slash if it is a
     /// prefix.
-    package var isValid: Bool {
+    public var isValid: Bool {
         guard let slash = self.bytes.firstIndex(of: UInt8(ascii: "/")), slash > 0,
             !SignedURLTarget.isAmbiguous(self.bytes)
         else { return false }

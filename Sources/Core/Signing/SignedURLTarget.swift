@@ -1,15 +1,15 @@
 internal import Primitives
 
 /// A requested object path that is known to be unambiguous.
-package struct SignedURLTarget: Equatable, Sendable {
+public struct SignedURLTarget: Equatable, Sendable {
     /// The decoded `bucket/key`.
-    package let bytes: [UInt8]
+    public let bytes: [UInt8]
     /// Whether a slash was percent-encoded, which a proxy might interpret differently.
     let hasEncodedSlash: Bool
 
     /// Parses the raw path after `/f/`. Returns `nil` if its percent-encoding is invalid, or if it
     /// contains a NUL, a backslash, or a `.` or `..` segment in any encoding.
-    package init?(rawPath: ArraySlice<UInt8>) {
+    public init?(rawPath: ArraySlice<UInt8>) {
         guard let bytes = PercentCoding.decode(rawPath), !Self.isAmbiguous(bytes) else {
             return nil
         }

@@ -1,5 +1,5 @@
 /// The cryptographic functions that signing needs, injected so that this module needs no library.
-package protocol SigningPrimitives: Sendable {
+public protocol SigningPrimitives: Sendable {
     /// Returns the 32-byte SHA-256 digest.
     func sha256(_ bytes: [UInt8]) -> [UInt8]
     /// Returns the 32-byte HMAC-SHA256.

@@ -1,7 +1,7 @@
 import Primitives
 
 /// The names of conflict copies, such as `plan (conflict, bob, 2026-12-26 1402).odt`.
-package enum ConflictName {
+public enum ConflictName {
     static let maxNameBytes = 255
     private static let maxExtensionBytes = 16
     private static let marker = Array(" (conflict, ".utf8)
@@ -11,7 +11,7 @@ package enum ConflictName {
     /// - Parameters:
     ///   - time: When `user` made the edit. The name shows it in UTC.
     ///   - number: Tells apart copies from the same minute, starting at 1.
-    package static func make(
+    public static func make(
         _ name: String, isFolder: Bool, user: String, time: Timestamp, number: Int
     ) -> String {
         func padded(_ value: Int) -> String { value < 10 ? "0\(value)" : "\(value)" }
@@ -23,7 +23,7 @@ package enum ConflictName {
     }
 
     /// Inserts `label` in parentheses before the extension, shortening the name if necessary.
-    package static func adding(_ label: String, to name: String, isFolder: Bool) -> String {
+    public static func adding(_ label: String, to name: String, isFolder: Bool) -> String {
         var (stem, suffix) = (name, "")
         if !isFolder, let dot = name.lastByteIndex(of: "."), dot != name.startIndex,
             name.utf8[dot...].count <= Self.maxExtensionBytes
@@ -39,12 +39,12 @@ package enum ConflictName {
     }
 
     /// Returns whether a copy's name is so long that it may lack the end of the original's.
-    package static func mayBeShortened(_ name: String) -> Bool {
+    public static func mayBeShortened(_ name: String) -> Bool {
         name.utf8.count > Self.maxNameBytes - 4
     }
 
     /// Returns the name of the file that `name` is a conflict copy of, or `nil` if it isn't one.
-    package static func original(of name: String) -> String? {
+    public static func original(of name: String) -> String? {
         guard name.containsByte("(") else { return nil }
         let bytes = Array(name.utf8)
         guard let start = bytes.indices.last(where: { bytes[$0...].starts(with: Self.marker) }),

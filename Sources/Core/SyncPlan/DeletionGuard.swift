@@ -1,7 +1,7 @@
 import Primitives
 
 /// Stops local deletions from being sent once there are so many that they may be an accident.
-package struct DeletionGuard: Sendable {
+public struct DeletionGuard: Sendable {
     private static let maxItems = 1_000
     /// Fewer items than this may be deleted even if they are most of the folder.
     private static let minItems = 10
@@ -10,21 +10,21 @@ package struct DeletionGuard: Sendable {
     private static let maxGap = Duration.seconds(5)
 
     /// The deletions that wait for the user. Later, unrelated ones are judged by themselves.
-    package private(set) var held: Set<EntryID> = []
+    public private(set) var held: Set<EntryID> = []
     private var lastHeld: Instant?
     private var approvals: [(time: Instant, items: Int)] = []
 
-    package init() {}
+    public init() {}
 
     /// Forgets the held deletions that are not among `waiting`, because the items are back.
-    package mutating func keep(_ waiting: [EntryID]) { self.held.formIntersection(waiting) }
+    public mutating func keep(_ waiting: [EntryID]) { self.held.formIntersection(waiting) }
 
     /// Returns those of the `due` deletions that may be sent.
     ///
     /// - Parameters:
     ///   - waiting: All deletions that have not been approved, including those not yet due.
     ///   - total: The number of items on the server.
-    package mutating func approve(
+    public mutating func approve(
         _ due: [EntryID], waiting: [EntryID], total: Int, at now: Instant
     ) -> [EntryID] {
         self.keep(waiting)

@@ -1,18 +1,18 @@
 /// What was ignored before the agent changed the ignore file or moved a folder. Another user may
 /// have caused that, so such files, even future ones, are uploaded only once the user confirms.
-package struct FormerRules: Equatable, Sendable {
+public struct FormerRules: Equatable, Sendable {
     /// Beyond this many records with rules, every path counts as formerly ignored.
-    package static let maxRecords = 64
+    public static let maxRecords = 64
 
     /// Says that `rules` once applied to what is now below `prefix`, at `formerPrefix`. A prefix is
     /// empty or ends with a slash.
-    package struct Record: Equatable, Sendable {
-        package let prefix: [UInt8]
-        package let formerPrefix: [UInt8]
+    public struct Record: Equatable, Sendable {
+        public let prefix: [UInt8]
+        public let formerPrefix: [UInt8]
         /// `nil` for a confirmation, which exempts `prefix` from all earlier records.
-        package let rules: SyncRules?
+        public let rules: SyncRules?
 
-        package init(_ rules: SyncRules?, at prefix: [UInt8] = [], formerly: [UInt8] = []) {
+        public init(_ rules: SyncRules?, at prefix: [UInt8] = [], formerly: [UInt8] = []) {
             (self.rules, self.prefix, self.formerPrefix) = (rules, prefix, formerly)
         }
 
@@ -22,13 +22,13 @@ package struct FormerRules: Equatable, Sendable {
     }
 
     /// Oldest first. It does no harm to record a change that then fails.
-    package private(set) var records: [Record]
+    public private(set) var records: [Record]
 
-    package init(_ records: [Record] = []) { self.records = records }
+    public init(_ records: [Record] = []) { self.records = records }
 
     private var isFull: Bool { self.records.count { $0.rules != nil } > Self.maxRecords }
 
-    package mutating func add(_ record: Record) {
+    public mutating func add(_ record: Record) {
         guard !self.isFull || record.rules == nil else {
             return self.records.removeAll { $0.rules == nil }
         }
@@ -36,14 +36,14 @@ package struct FormerRules: Equatable, Sendable {
     }
 
     /// Records the user's confirmation for a file or folder. The empty path is the whole folder.
-    package mutating func confirm(_ path: String) {
+    public mutating func confirm(_ path: String) {
         if path.isEmpty { self.records = [] } else { self.add(Record(nil, at: Self.prefix(path))) }
     }
 
     /// Lets the records follow a folder.
     ///
     /// - Parameter rules: The current rules, or `nil` if the user has moved the folder.
-    package mutating func move(_ from: String, to: String, under rules: SyncRules?) {
+    public mutating func move(_ from: String, to: String, under rules: SyncRules?) {
         let (from, to) = (Self.prefix(from), Self.prefix(to))
         for record in self.records + [Record(rules)] {
             guard let rules = record.rules else { continue }
@@ -58,7 +58,7 @@ package struct FormerRules: Equatable, Sendable {
     }
 
     /// Drops the records whose folder is gone, or whose rules apply again.
-    package mutating func prune(under current: SyncRules, exists: (_ folder: String) -> Bool) {
+    public mutating func prune(under current: SyncRules, exists: (_ folder: String) -> Bool) {
         guard !self.isFull else { return }
         self.records.removeAll { record in
             guard let rules = record.rules else { return false }
@@ -69,7 +69,7 @@ package struct FormerRules: Equatable, Sendable {
     }
 
     /// Returns whether `path`, or a folder above it, was ignored, or that is too costly to tell.
-    package func ignores(_ path: String, isFolder: Bool) -> Bool {
+    public func ignores(_ path: String, isFolder: Bool) -> Bool {
         guard !self.records.isEmpty else { return false }
         let path = Self.prefix(path)
         var budget = 4 * IgnoreRules.maxSteps

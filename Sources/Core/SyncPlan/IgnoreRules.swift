@@ -3,11 +3,11 @@
 /// As in git, patterns match bytes and are case-sensitive, the last matching pattern decides, and a
 /// malformed pattern matches nothing. Other users write the patterns and the paths, so matching
 /// has a budget.
-package struct IgnoreRules: Sendable, Equatable {
+public struct IgnoreRules: Sendable, Equatable {
     /// Only this much of an ignore file is read.
-    package static let maxTextBytes = 32 << 10
+    public static let maxTextBytes = 32 << 10
     /// The steps for one path. An ordinary pattern takes two or three.
-    package static let maxSteps = 1 << 16
+    public static let maxSteps = 1 << 16
 
     /// One element of a pattern over a sequence: of bytes in a name, or of names in a path.
     private enum Step<Test: Sendable & Equatable>: Sendable, Equatable {
@@ -50,9 +50,9 @@ package struct IgnoreRules: Sendable, Equatable {
     private let rules: [Rule]
     /// Whether a result can depend on more than the last name, so that moving a folder can change
     /// what is ignored in it.
-    package let hasAnchoredPatterns: Bool
+    public let hasAnchoredPatterns: Bool
 
-    package init(_ text: [UInt8]) {
+    public init(_ text: [UInt8]) {
         var rest = text.prefix(Self.maxTextBytes)
         if text.count > Self.maxTextBytes { rest = rest[..<(rest.lastIndex(of: 10) ?? 0)] }
         if rest.starts(with: [0xEF, 0xBB, 0xBF]) { rest.removeFirst(3) }
@@ -62,13 +62,13 @@ package struct IgnoreRules: Sendable, Equatable {
         }
     }
 
-    package var isEmpty: Bool { self.rules.isEmpty }
+    public var isEmpty: Bool { self.rules.isEmpty }
 
     /// Returns whether an entry is ignored, given that its ancestors are not.
     ///
     /// - Parameter path: The names from the root, joined by slashes.
     /// - Returns: `true` also if `budget` becomes negative, since an ignored entry is left alone.
-    package func matches(_ path: [UInt8], isFolder: Bool, budget: inout Int) -> Bool {
+    public func matches(_ path: [UInt8], isFolder: Bool, budget: inout Int) -> Bool {
         let name = path[(path.lastIndex(of: Self.slash).map { $0 + 1 } ?? 0)...]
         let names = self.hasAnchoredPatterns ? path.split(separator: Self.slash) : []
         let last = self.rules.last { rule in

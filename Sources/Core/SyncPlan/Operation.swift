@@ -1,7 +1,7 @@
 /// One step towards equal sides. The side in a case is the one that is changed or read.
 ///
 /// Each operation is conditional on the state that it was planned for, and never replaces an item.
-package enum Operation: Equatable, Sendable {
+public enum Operation: Equatable, Sendable {
     case createFolder(Side)
     case move(Side, to: Place)
     /// Renames a local entry, because another one has a better claim to its name.
@@ -22,15 +22,15 @@ package enum Operation: Equatable, Sendable {
 }
 
 /// An operation on an entry.
-package struct Step: Equatable, Sendable {
-    package let id: EntryID
-    package let operation: Operation
+public struct Step: Equatable, Sendable {
+    public let id: EntryID
+    public let operation: Operation
 }
 
 /// What can be done now.
-package struct Plan: Equatable, Sendable {
+public struct Plan: Equatable, Sendable {
     /// At most one step per entry. They may run in any order, or concurrently.
-    package var steps: [Step] = []
+    public var steps: [Step] = []
     /// The local changes that can't be sent, because the user's access is read-only.
-    package var readOnly: [EntryID] = []
+    public var readOnly: [EntryID] = []
 }

@@ -11,20 +11,20 @@ import Primitives
 ///
 /// A plan is one layer of the work: it contains what doesn't depend on anything else. The caller
 /// runs the steps, records their outcomes, updates the remote tree, and plans again.
-package struct Planner {
+public struct Planner {
     /// What a decision depends on besides the trees.
-    package struct Context {
-        package var isWritable: Bool
+    public struct Context {
+        public var isWritable: Bool
         /// The server's clock.
-        package var now: Timestamp
+        public var now: Timestamp
         /// The name that labels conflict copies of local edits.
-        package var user: String
+        public var user: String
         /// The entries with an operation in progress, which the planner leaves alone.
-        package var busy: Set<EntryID>
+        public var busy: Set<EntryID>
         /// Returns whether an entry must wait, for example until its file is quiet.
-        package var isHeld: (EntryID) -> Bool
+        public var isHeld: (EntryID) -> Bool
 
-        package init(
+        public init(
             isWritable: Bool, now: Timestamp, user: String, busy: Set<EntryID> = [],
             isHeld: @escaping (EntryID) -> Bool = { _ in false }
         ) {
@@ -76,7 +76,7 @@ package struct Planner {
     let trees: SyncTrees
     let context: Context
 
-    package init(_ trees: SyncTrees, _ context: Context) {
+    public init(_ trees: SyncTrees, _ context: Context) {
         self.trees = trees
         self.context = context
     }
@@ -84,7 +84,7 @@ package struct Planner {
     /// Records in the synced tree what the sides agree on, and returns what can be done next.
     ///
     /// It takes time proportional to the number of entries that differ.
-    package func plan() -> Plan {
+    public func plan() -> Plan {
         for _ in 0..<Self.maxPasses {
             if let plan = self.pass() { return plan }
         }
@@ -92,7 +92,7 @@ package struct Planner {
     }
 
     /// Returns whether a step from an earlier plan is still the right one.
-    package func isCurrent(_ step: Step) -> Bool {
+    public func isCurrent(_ step: Step) -> Bool {
         guard !self.context.busy.contains(step.id), !self.context.isHeld(step.id),
             let entry = self.trees[step.id]
         else { return false }

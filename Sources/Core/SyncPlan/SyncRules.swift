@@ -1,10 +1,10 @@
 import Primitives
 
 /// Decides which paths are not synced. Paths are relative to the synced folder.
-package struct SyncRules: Equatable, Sendable {
+public struct SyncRules: Equatable, Sendable {
     /// The folder that holds the agent's state. No item with this name is ever synced.
-    package static let stateFolder = ".holdfast"
-    package static let ignoreFile = ".holdfastignore"
+    public static let stateFolder = ".holdfast"
+    public static let ignoreFile = ".holdfastignore"
     /// The swap and lock files of editors. The ignore file can negate these patterns.
     private static let defaultPatterns = """
         .*.sw[px]
@@ -15,7 +15,7 @@ package struct SyncRules: Equatable, Sendable {
 
         """
 
-    package let patterns: [UInt8]
+    public let patterns: [UInt8]
     let excludedPaths: [String]
     let ignored: IgnoreRules
     private let excludedKeys: Set<[UInt8]>
@@ -25,7 +25,7 @@ package struct SyncRules: Equatable, Sendable {
     /// - Parameters:
     ///   - patterns: The content of the ignore file.
     ///   - excludedPaths: The paths that selective sync leaves on the server.
-    package init(patterns: [UInt8] = [], excludedPaths: [String] = []) {
+    public init(patterns: [UInt8] = [], excludedPaths: [String] = []) {
         self.patterns = patterns
         self.excludedPaths = excludedPaths
         self.ignored = IgnoreRules(Array(Self.defaultPatterns.utf8) + patterns)
@@ -36,19 +36,19 @@ package struct SyncRules: Equatable, Sendable {
     }
 
     /// Whether moving a folder can change which of its contents are synced.
-    package var dependOnFolders: Bool {
+    public var dependOnFolders: Bool {
         self.ignored.hasAnchoredPatterns || !self.excludedKeys.isEmpty
     }
 
     /// Returns whether the last component of `path` is ignored. An ignored item is left alone on
     /// both sides.
-    package func ignores(_ path: String, isFolder: Bool) -> Bool {
+    public func ignores(_ path: String, isFolder: Bool) -> Bool {
         var budget = IgnoreRules.maxSteps
         return self.ignores(path, isFolder: isFolder, budget: &budget)
     }
 
     /// Like `ignores(_:isFolder:)`. The path counts as ignored if `budget` becomes negative.
-    package func ignores(_ path: String, isFolder: Bool, budget: inout Int) -> Bool {
+    public func ignores(_ path: String, isFolder: Bool, budget: inout Int) -> Bool {
         let name =
             path.lastByteIndex(of: "/").map { path.utf8[$0...].dropFirst() } ?? path[...].utf8
         if name.first == UInt8(ascii: "."),
@@ -61,12 +61,12 @@ package struct SyncRules: Equatable, Sendable {
     }
 
     /// Returns whether selective sync excludes exactly this path.
-    package func deselects(_ path: String) -> Bool {
+    public func deselects(_ path: String) -> Bool {
         !self.excludedKeys.isEmpty && self.excludedKeys.contains(FoldedName.of(path))
     }
 
     /// Returns whether a drive accepts `name`, which also makes it safe as a path component.
-    package static func isValid(name: String) -> Bool {
+    public static func isValid(name: String) -> Bool {
         (1...ConflictName.maxNameBytes).contains(name.utf8.count) && name != "." && name != ".."
             && !name.utf8.contains { $0 < 0x20 || $0 == 0x7f || $0 == UInt8(ascii: "/") }
     }

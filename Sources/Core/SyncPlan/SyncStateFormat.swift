@@ -2,36 +2,36 @@ import OrderedStorage
 import Primitives
 
 /// Which remote folder is synced, and how far the remote tree has followed its change feed.
-package struct FolderPosition: Equatable, Sendable {
+public struct FolderPosition: Equatable, Sendable {
     /// Identifies the local folder, so that a copy of it is recognized. It is 0 at first.
-    package var localIdentity: UInt64 = 0
+    public var localIdentity: UInt64 = 0
     /// The random number under which the server fences this agent's requests. It is 0 at first.
-    package var writer: UInt64 = 0
+    public var writer: UInt64 = 0
     /// The remote folder as the user named it.
-    package var remotePath = ""
+    public var remotePath = ""
     /// The user whose view of the folder this is.
-    package var user = ""
-    package var drive = ""
+    public var user = ""
+    public var drive = ""
     /// The remote folder's item number, or 0 before it has been listed.
-    package var number: UInt64 = 0
+    public var number: UInt64 = 0
     /// The token that changes when the drive is restored from a backup.
-    package var restoreGeneration = ""
-    package var cursor = ""
+    public var restoreGeneration = ""
+    public var cursor = ""
     /// When the remote tree's digest last matched the server's.
-    package var digestChecked = Timestamp(milliseconds: 0)
+    public var digestChecked = Timestamp(milliseconds: 0)
     /// Whether access was revoked, until it is back and the unsent edits have been dealt with.
-    package var wasRevoked = false
+    public var wasRevoked = false
 
-    package init() {}
+    public init() {}
 }
 
 /// The sums over the remote tree, without its root.
-package struct TreeTotals: Equatable, Sendable {
-    package var files: UInt64 = 0
-    package var folders: UInt64 = 0
-    package var bytes: UInt64 = 0
+public struct TreeTotals: Equatable, Sendable {
+    public var files: UInt64 = 0
+    public var folders: UInt64 = 0
+    public var bytes: UInt64 = 0
 
-    package init() {}
+    public init() {}
 
     /// Adds `node` if `sign` is 1, and subtracts it if `sign` is -1.
     mutating func add(_ node: TreeNode?, sign: Int64) {

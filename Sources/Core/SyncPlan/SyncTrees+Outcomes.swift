@@ -5,7 +5,7 @@ extension SyncTrees {
     // MARK: Operations on the server
 
     /// Notes what an operation on the server is about to change. Commit before sending it.
-    package func willSend(_ step: Step) -> SentChange? {
+    public func willSend(_ step: Step) -> SentChange? {
         guard let entry = self[step.id] else { return nil }
         var change = SentChange()
         switch step.operation {
@@ -25,7 +25,7 @@ extension SyncTrees {
     }
 
     /// Records that the server has applied `change` to the item with `stamp`.
-    package func didSend(_ id: EntryID, _ change: SentChange, stamp: RemoteStamp) {
+    public func didSend(_ id: EntryID, _ change: SentChange, stamp: RemoteStamp) {
         let owner = self.entry(withNumber: stamp.number)
         self.update(id) { entry in
             guard entry.sent.contains(change) else { return }
@@ -40,18 +40,18 @@ extension SyncTrees {
     }
 
     /// Records a deletion on the server, so that an item restored from the trash counts as new.
-    package func didDeleteRemote(_ id: EntryID) {
+    public func didDeleteRemote(_ id: EntryID) {
         self.unsync(id, missingOn: .local, isRecursive: true)
     }
 
     /// Records the hash of a version, if that is still the current one.
-    package func didHashRemote(_ id: EntryID, version: String, hash: [UInt8]?) {
+    public func didHashRemote(_ id: EntryID, version: String, hash: [UInt8]?) {
         guard self[id]?.remoteStamp?.version == version else { return }
         self.update(id) { $0.remote?.content?.hash = hash }
     }
 
     /// Advances a file's synced content as far as its versions allow, which are given newest first.
-    package func didCheckHistory(_ id: EntryID, versions: [(version: String, hash: [UInt8]?)]) {
+    public func didCheckHistory(_ id: EntryID, versions: [(version: String, hash: [UInt8]?)]) {
         self.update(id) { entry in
             let applied = entry.sent.last { change in
                 guard let hash = change.content?.hash else { return false }
@@ -75,7 +75,7 @@ extension SyncTrees {
     // MARK: Operations on the local folder
 
     /// Records that a folder was created or a download installed as `node`.
-    package func didWriteLocal(_ id: EntryID, _ node: TreeNode, stamp: LocalStamp) {
+    public func didWriteLocal(_ id: EntryID, _ node: TreeNode, stamp: LocalStamp) {
         self.update(id) { entry in
             let place = entry.synced?.place ?? node.place
             (entry.local, entry.localStamp, entry.synced) = (node, stamp, node)
@@ -87,7 +87,7 @@ extension SyncTrees {
 
     /// Records that a file was given the server's executable bit. The synced tree gets it too, or
     /// it would look like the user's change if the server's bit changed back before the next plan.
-    package func didSetExecutable(_ id: EntryID, _ isExecutable: Bool) {
+    public func didSetExecutable(_ id: EntryID, _ isExecutable: Bool) {
         self.update(id) { entry in
             entry.local?.isExecutable = isExecutable
             entry.synced?.isExecutable = isExecutable
@@ -95,7 +95,7 @@ extension SyncTrees {
     }
 
     /// Records a local `move`, or a `renameAside`, which has yet to be sent.
-    package func didMoveLocal(_ id: EntryID, to place: Place, isAside: Bool) {
+    public func didMoveLocal(_ id: EntryID, to place: Place, isAside: Bool) {
         self.update(id) { entry in
             entry.local?.place = place
             if !isAside { entry.synced?.place = place }
@@ -104,7 +104,7 @@ extension SyncTrees {
 
     /// Records that a deleted or excluded folder can't be removed, because it has untracked
     /// contents. It becomes a leftover, so that the next scan doesn't take it for a new folder.
-    package func didKeepFolder(_ id: EntryID) {
+    public func didKeepFolder(_ id: EntryID) {
         if self[id]?.remote != nil { self.moveRemote(from: id, to: self.create(isFolder: true)) }
         self.update(id) { entry in
             entry.unsync()
@@ -113,14 +113,14 @@ extension SyncTrees {
     }
 
     /// Records that a folder is empty. If it is a leftover, its deletion can now be completed.
-    package func didFindEmpty(_ id: EntryID) {
+    public func didFindEmpty(_ id: EntryID) {
         guard self[id]?.isLeftover == true else { return }
         self.update(id) { ($0.synced, $0.isExcluded) = ($0.local, false) }
     }
 
     /// Forgets a local entry and its contents without deleting them on the server, because they
     /// were deleted by the agent or are now ignored.
-    package func untrack(_ id: EntryID) {
+    public func untrack(_ id: EntryID) {
         func forget(_ entry: inout SyncEntry) {
             entry.local = nil
             entry.unsync()
@@ -137,10 +137,10 @@ extension SyncTrees {
     // MARK: Deletions
 
     /// Lets the planner send a local deletion.
-    package func approveDeletion(_ id: EntryID) { self.update(id) { $0.localStamp = nil } }
+    public func approveDeletion(_ id: EntryID) { self.update(id) { $0.localStamp = nil } }
 
     /// Undoes a local deletion, so that the planner downloads the item again.
-    package func undoDeletion(_ id: EntryID) {
+    public func undoDeletion(_ id: EntryID) {
         self.unsync(id, missingOn: .local, isRecursive: false)
     }
 

@@ -1,35 +1,35 @@
 import Primitives
 
 /// An item as the server describes it.
-@Memberwise package struct RemoteNode: Equatable, Sendable {
+@Memberwise public struct RemoteNode: Equatable, Sendable {
     /// The parent's item number.
-    package var parent: UInt64
-    package var name: String
+    public var parent: UInt64
+    public var name: String
     /// The content, or `nil` for a folder.
-    package var content: Content?
-    package var isExecutable: Bool
-    package var stamp: RemoteStamp
+    public var content: Content?
+    public var isExecutable: Bool
+    public var stamp: RemoteStamp
 }
 
 /// The changes of the remote tree between two consistent states.
-package struct RemoteUpdate: Sendable {
+public struct RemoteUpdate: Sendable {
     /// The last state of each item by number, which is `nil` if it has left the folder.
     private(set) var items: [UInt64: RemoteNode?] = [:]
     /// Whether `items` is the whole tree, so that all other items have left.
-    package let isComplete: Bool
+    public let isComplete: Bool
     private var hasRemovals = false
 
-    package init(isComplete: Bool = false) { self.isComplete = isComplete }
+    public init(isComplete: Bool = false) { self.isComplete = isComplete }
 
-    package mutating func change(_ item: RemoteNode) { self.items[item.stamp.number] = item }
+    public mutating func change(_ item: RemoteNode) { self.items[item.stamp.number] = item }
 
     /// Records that an item was deleted or moved out, with whatever is still below it.
-    package mutating func remove(_ number: UInt64) {
+    public mutating func remove(_ number: UInt64) {
         self.items[number] = .some(nil)
         self.hasRemovals = true
     }
 
-    package func contains(_ number: UInt64) -> Bool { self.items[number] != nil }
+    public func contains(_ number: UInt64) -> Bool { self.items[number] != nil }
 
     /// Returns an item's state, or `nil` if it or one of its ancestors has left.
     func item(_ number: UInt64) -> RemoteNode? {
@@ -49,7 +49,7 @@ extension SyncTrees {
     ///
     /// - Returns: `false` if the result is not a tree of valid names. The trees must then be
     ///   discarded without a commit.
-    package func apply(_ update: RemoteUpdate) -> Bool {
+    public func apply(_ update: RemoteUpdate) -> Bool {
         var removed: [EntryID] = []
         if update.isComplete {
             self.walk(.root, on: .remote) { entry in
@@ -87,7 +87,7 @@ extension SyncTrees {
     }
 
     /// Replaces the rules, and works out again which remote items they exclude.
-    package func setRules(_ rules: SyncRules) {
+    public func setRules(_ rules: SyncRules) {
         self.header.rules = rules
         self.walk(.root, on: .remote) { entry in
             self.review(entry)

@@ -8,11 +8,11 @@ import Primitives
 ///
 /// Lookups don't throw. One that the store fails finds nothing, and the next `check` or `commit`
 /// throws, so the caller must call one of them before it acts on the absence of an entry.
-package final class SyncTrees {
-    package static let storeOptions = StoreOptions(
+public final class SyncTrees {
+    public static let storeOptions = StoreOptions(
         families: [SyncStateFormat.family], isLogged: true)
     /// The maximum depth of a path. It is twice what a drive allows.
-    package static let maxDepth = 128
+    public static let maxDepth = 128
     static let maxSentChanges = 4
     private static let maxCachedEntries = 16_384
 
@@ -24,7 +24,7 @@ package final class SyncTrees {
     /// The entries that are not settled, or have changed since the last commit.
     private var open: [EntryID: SyncEntry] = [:]
     /// The keys of `open`, in the order in which they were opened or postponed.
-    package private(set) var openIDs: [EntryID] = []
+    public private(set) var openIDs: [EntryID] = []
     /// The entries that have changed since the last commit, as the store has them.
     private var changed: [EntryID: SyncEntry?] = [:]
     private var names: [Folder: [[UInt8]: EntryID]] = [:]
@@ -37,7 +37,7 @@ package final class SyncTrees {
     private var failure: StoreError?
     /// Whether a local item has become excluded since the last commit. Commit before removing it,
     /// or a crash could make that look like the user's deletion.
-    package internal(set) var hasNewExclusions = false
+    public internal(set) var hasNewExclusions = false
 
     private struct Folder: Hashable {
         let id: EntryID
@@ -45,7 +45,7 @@ package final class SyncTrees {
     }
 
     /// Returns the format version of the state in `store` if this program can't read that version.
-    package static func unsupportedVersion(in store: any OrderedStore) throws(StoreError) -> Int? {
+    public static func unsupportedVersion(in store: any OrderedStore) throws(StoreError) -> Int? {
         guard let bytes = try store.get(Format.family, Format.key(.header)) else { return nil }
         do throws(FormatError) { _ = try Format.header(bytes) } catch {
             if case .unknownVersion(let version) = error { return version }
@@ -54,7 +54,7 @@ package final class SyncTrees {
     }
 
     /// Loads the pending changes from `store`, which must have been opened with `storeOptions`.
-    package init(_ store: any OrderedStore) throws(StoreError) {
+    public init(_ store: any OrderedStore) throws(StoreError) {
         self.store = store
         if let bytes = self.get(Format.key(.header)) {
             do { self.header = try Format.header(bytes) } catch { throw .corrupt("\(error)") }
@@ -70,28 +70,28 @@ package final class SyncTrees {
         try self.check()
     }
 
-    package var position: FolderPosition {
+    public var position: FolderPosition {
         get { self.header.position }
         set { self.header.position = newValue }
     }
 
     /// Whether no remote tree has been committed yet.
     var isNew: Bool { self.storedHeader.position.cursor.isEmpty }
-    package var totals: TreeTotals { self.header.totals }
-    package var rules: SyncRules { self.header.rules }
+    public var totals: TreeTotals { self.header.totals }
+    public var rules: SyncRules { self.header.rules }
     /// The local conflict copies.
-    package var conflictCopies: [EntryID] { self.conflicts.sorted() }
+    public var conflictCopies: [EntryID] { self.conflicts.sorted() }
 
     // MARK: Lookups
 
-    package subscript(id: EntryID) -> SyncEntry? {
+    public subscript(id: EntryID) -> SyncEntry? {
         if let entry = self.open[id] ?? self.cache[id] { return entry }
         guard id > .root else { return nil }
         return self.settled(indexedBy: Format.key(.byID, id.rawValue))
     }
 
     /// Returns the entry that has `place` on `side`, ignoring case and Unicode normalization.
-    package func entry(at place: Place, on side: Side) -> SyncEntry? {
+    public func entry(at place: Place, on side: Side) -> SyncEntry? {
         let key = FoldedName.of(place.name)
         if let id = self.names[Folder(id: place.parent, side: side)]?[key] { return self.open[id] }
         guard self.mayHaveSettledChildren(place.parent) else { return nil }
@@ -100,26 +100,26 @@ package final class SyncTrees {
     }
 
     /// Returns an entry whose local stamp has this inode.
-    package func entry(withInode inode: UInt64) -> SyncEntry? {
+    public func entry(withInode inode: UInt64) -> SyncEntry? {
         if let id = self.inodes[inode] { return self.open[id] }
         let entry = self.settled(indexedBy: Format.key(.byInode, inode))
         return entry?.localStamp?.inode == inode ? entry : nil
     }
 
     /// Returns the entry of a remote item.
-    package func entry(withNumber number: UInt64) -> SyncEntry? {
+    public func entry(withNumber number: UInt64) -> SyncEntry? {
         if let id = self.numbers[number] { return self.open[id] }
         return self.settled(indexedBy: Format.key(.byNumber, number))
     }
 
     /// Returns a settled file with this content. Files under 1 KiB are never found.
-    package func entry(with content: Content) -> SyncEntry? {
+    public func entry(with content: Content) -> SyncEntry? {
         let entry = content.hash.flatMap { self.settled(indexedBy: Format.key(.byHash, nil, $0)) }
         return entry?.remote?.content == content ? entry : nil
     }
 
     /// Returns a folder's children on `side`, in a deterministic order.
-    package func children(of folder: EntryID, on side: Side) -> [SyncEntry] {
+    public func children(of folder: EntryID, on side: Side) -> [SyncEntry] {
         let ids = self.names[Folder(id: folder, side: side)]?.values.sorted() ?? []
         var children = ids.compactMap { self.open[$0] }
         self.scan(Format.key(.settled, folder.rawValue)) {
@@ -132,7 +132,7 @@ package final class SyncTrees {
 
     /// Visits everything below `folder` on `side`, parents first. `visit` may change the entry that
     /// it is given, and returns whether to visit its children.
-    package func walk(_ folder: EntryID, on side: Side, _ visit: (SyncEntry) -> Bool) {
+    public func walk(_ folder: EntryID, on side: Side, _ visit: (SyncEntry) -> Bool) {
         var folders = [folder]
         while let next = folders.popLast() {
             for child in self.children(of: next, on: side) where visit(child) && child.isFolder {
@@ -142,7 +142,7 @@ package final class SyncTrees {
     }
 
     /// Returns an entry's path on `side`, which is empty for the root, or `nil` if it isn't there.
-    package func path(of id: EntryID, on side: Side) -> String? {
+    public func path(of id: EntryID, on side: Side) -> String? {
         var names: [String] = []
         var current = id
         while current != .root {
@@ -156,7 +156,7 @@ package final class SyncTrees {
     }
 
     /// Returns the path of `place`, or `nil` if its folder is not on `side`.
-    package func path(to place: Place, on side: Side) -> String? {
+    public func path(to place: Place, on side: Side) -> String? {
         self.path(of: place.parent, on: side).map {
             $0.isEmpty ? place.name : "\($0)/\(place.name)"
         }
@@ -165,7 +165,7 @@ package final class SyncTrees {
     // MARK: Changes
 
     /// Creates an entry that is in no tree yet.
-    package func create(isFolder: Bool) -> EntryID {
+    public func create(isFolder: Bool) -> EntryID {
         let id = EntryID(rawValue: self.header.nextID)
         self.header.nextID += 1
         self.changed[id] = .some(nil)
@@ -174,7 +174,7 @@ package final class SyncTrees {
     }
 
     /// Changes an entry, if it exists. Any place that it moves to must be free.
-    package func update(_ id: EntryID, _ change: (inout SyncEntry) -> Void) {
+    public func update(_ id: EntryID, _ change: (inout SyncEntry) -> Void) {
         guard let old = self[id] else { return }
         var new = old
         change(&new)
@@ -191,14 +191,14 @@ package final class SyncTrees {
     }
 
     /// Makes those of the entries that still need work the last in the next plans.
-    package func postpone(_ ids: [EntryID]) {
+    public func postpone(_ ids: [EntryID]) {
         let pending = Set(ids.filter { self.open[$0]?.isSettled == false })
         guard !pending.isEmpty else { return }
         self.openIDs = self.openIDs.filter { !pending.contains($0) } + pending.sorted()
     }
 
     /// Makes all changes durable, atomically.
-    package func commit() throws(StoreError) {
+    public func commit() throws(StoreError) {
         try self.check()
         guard !self.changed.isEmpty || self.header != self.storedHeader else { return }
         // All deletions come first, since one entry may have taken over another's keys.
@@ -243,13 +243,13 @@ package final class SyncTrees {
     }
 
     /// Throws the first error that the store has reported.
-    package func check() throws(StoreError) {
+    public func check() throws(StoreError) {
         if let failure { throw failure }
     }
 
     /// Durably replaces the state in `store` with an empty one. The next pass merges both sides and
     /// deletes nothing.
-    package static func reset(
+    public static func reset(
         _ store: any OrderedStore, to position: FolderPosition
     ) throws(StoreError) {
         var batch = WriteBatch()

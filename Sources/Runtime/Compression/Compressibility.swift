@@ -1,9 +1,9 @@
 import Primitives
 
 /// Quick tests for whether content is worth compressing: by size, by type and by sample.
-package enum Compressibility {
+public enum Compressibility {
     /// Smaller bodies fit into one packet anyway.
-    package static let minBodyBytes = 1024
+    public static let minBodyBytes = 1024
     /// The size of the sample, which is taken in pieces from across the bytes.
     private static let sampleBytes = 1024
     private static let pieces = 8
@@ -17,7 +17,7 @@ package enum Compressibility {
     ]
 
     /// Returns whether a `Content-Type` names a format that is compressed already.
-    package static func isCompressed(type: String) -> Bool {
+    public static func isCompressed(type: String) -> Bool {
         Self.compressedTypes.contains { type.hasBytePrefix($0) }
     }
 
@@ -28,7 +28,7 @@ package enum Compressibility {
     /// within about 2% at this sample size. With up to 1/8 more, a per-byte entropy code would save
     /// less than 2.5%. Clearly fewer pairs mean that the bytes are too uniform to be random, like
     /// those of a counter. Random bytes that repeat also count as random.
-    package static func looksRandom(_ bytes: UnsafeRawBufferPointer) -> Bool {
+    public static func looksRandom(_ bytes: UnsafeRawBufferPointer) -> Bool {
         guard bytes.count >= Self.sampleBytes else { return false }
         let pairs = withUnsafeTemporaryAllocation(of: UInt16.self, capacity: 256) { counts in
             counts.initialize(repeating: 0)

@@ -6,16 +6,16 @@
 // untrusted stream in bounded memory.
 
 /// A content coding of HTTP (RFC 9110 §8.4.1). The cases are in order of preference.
-package enum ContentCoding: String, CaseIterable, Sendable {
+public enum ContentCoding: String, CaseIterable, Sendable {
     case zstd
     case gzip
 
     /// The request header that states the size of a compressed body after decoding.
-    package static let decodedLengthHeader: StaticString = "x-decoded-content-length"
+    public static let decodedLengthHeader: StaticString = "x-decoded-content-length"
     /// The maximum size of a compressed request body after decoding. It bounds the work that a
     /// small request can cause.
-    package static let maxDecodedBytes: UInt64 = 64 << 20
+    public static let maxDecodedBytes: UInt64 = 64 << 20
 
     /// What is appended to a file's ETag when it is sent in this coding (RFC 9110 §8.8.3).
-    package var etagSuffix: String { "-\(self.rawValue)" }
+    public var etagSuffix: String { "-\(self.rawValue)" }
 }

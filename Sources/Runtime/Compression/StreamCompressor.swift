@@ -6,7 +6,7 @@ import Primitives
 /// Each piece is compressed on its own: into a zstd frame, or into deflate blocks as pigz does. A
 /// stream that waits for a slow reader therefore holds no compressor's memory. With pieces of 1
 /// MiB, the output is a few percent larger for it.
-package struct StreamCompressor: Sendable {
+public struct StreamCompressor: Sendable {
     /// Deflate, without a name or time, from Unix (RFC 1952 §2.3).
     private static let gzipHeader: [UInt8] = [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 3]
     /// The largest window. The sign selects deflate without a wrapper.
@@ -23,20 +23,19 @@ package struct StreamCompressor: Sendable {
     private var sizeBytes: UInt32 = 0
 
     /// - Parameter level: 1 to 19 for zstd, and 1 to 9 for gzip.
-    package init(_ coding: ContentCoding, level: Int) {
+    public init(_ coding: ContentCoding, level: Int) {
         self.coding = coding
         self.level = level
     }
 
     /// Compresses a whole body.
-    package static func compress(_ bytes: [UInt8], as coding: ContentCoding, level: Int) -> [UInt8]
-    {
+    public static func compress(_ bytes: [UInt8], as coding: ContentCoding, level: Int) -> [UInt8] {
         var compressor = Self(coding, level: level)
         return compressor.compress(bytes[...], isLast: true)
     }
 
     /// Returns the output for the next piece, which must be smaller than 4 GiB.
-    package mutating func compress(_ piece: ArraySlice<UInt8>, isLast: Bool) -> [UInt8] {
+    public mutating func compress(_ piece: ArraySlice<UInt8>, isLast: Bool) -> [UInt8] {
         defer { self.isStarted = true }
         switch self.coding {
         case .zstd:

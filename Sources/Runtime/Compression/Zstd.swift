@@ -4,9 +4,9 @@ import Primitives
 
 /// Compresses and decompresses single zstd frames, which state their content size and have no
 /// checksum.
-package enum Zstd {
+public enum Zstd {
     /// Compresses `bytes` into one frame, which is slightly larger if they are incompressible.
-    package static func compress(_ bytes: ArraySlice<UInt8>, level: Int) -> [UInt8] {
+    public static func compress(_ bytes: ArraySlice<UInt8>, level: Int) -> [UInt8] {
         [UInt8](unsafeUninitializedCapacity: ZSTD_compressBound(bytes.count)) { output, count in
             let output = UnsafeMutableRawBufferPointer(output)
             count = bytes.withUnsafeBytes { Self.compress($0, into: output, level: level) ?? 0 }
@@ -17,7 +17,7 @@ package enum Zstd {
     /// Compresses into the start of `output`, which must not overlap `bytes`.
     ///
     /// - Returns: The size of the frame, or `nil` if it doesn't fit.
-    package static func compress(
+    public static func compress(
         _ bytes: UnsafeRawBufferPointer, into output: UnsafeMutableRawBufferPointer, level: Int
     ) -> Int? {
         let size = holdfast_zstd_compress(
@@ -29,7 +29,7 @@ package enum Zstd {
     /// a size in the compressed data.
     ///
     /// - Returns: Whether the frame fills `plain` exactly. If not, its contents are undefined.
-    package static func decompress(
+    public static func decompress(
         _ frame: UnsafeRawBufferPointer, into plain: UnsafeMutableRawBufferPointer
     ) -> Bool {
         holdfast_zstd_decompress(frame.baseAddress, frame.count, plain.baseAddress, plain.count)

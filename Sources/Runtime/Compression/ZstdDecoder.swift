@@ -2,22 +2,22 @@ import CZstd
 import Primitives
 
 /// Why a zstd stream can't be decoded.
-package struct CompressionError: Error, Equatable, Sendable, CustomStringConvertible {
-    package let description: String
+public struct CompressionError: Error, Equatable, Sendable, CustomStringConvertible {
+    public let description: String
 }
 
 /// Decodes an untrusted stream of zstd frames. It holds at most one window, and decodes only as
 /// much as the caller asks for. It must be used by a single task.
-package final class ZstdDecoder {
+public final class ZstdDecoder {
     /// Windows have at most 8 MiB, which is the limit for HTTP (RFC 9659).
     private static let maxWindowLog: Int32 = 23
 
     private let context: OpaquePointer
     private var input: ArraySlice<UInt8> = []
     /// Whether every frame that has begun is completely decoded. A stream may end only then.
-    package private(set) var isBetweenFrames = true
+    public private(set) var isBetweenFrames = true
 
-    package init() {
+    public init() {
         guard let context = ZSTD_createDCtx() else { brokenInvariant("zstd is out of memory") }
         ZSTD_DCtx_setParameter(context, ZSTD_d_windowLogMax, Self.maxWindowLog)
         self.context = context
@@ -26,7 +26,7 @@ package final class ZstdDecoder {
     deinit { ZSTD_freeDCtx(self.context) }
 
     /// Supplies more input, after `read` has returned nothing.
-    package func supply(_ bytes: [UInt8]) {
+    public func supply(_ bytes: [UInt8]) {
         invariant(self.input.isEmpty, "the previous input was consumed")
         self.input = bytes[...]
     }
@@ -35,7 +35,7 @@ package final class ZstdDecoder {
     /// needed.
     ///
     /// - Throws: `CompressionError` if the input is malformed or needs too large a window.
-    package func read(upTo limit: Int) throws(CompressionError) -> [UInt8] {
+    public func read(upTo limit: Int) throws(CompressionError) -> [UInt8] {
         var failure: CompressionError?
         let bytes = [UInt8](unsafeUninitializedCapacity: limit) { buffer, count in
             var output = ZSTD_outBuffer(dst: buffer.baseAddress, size: limit, pos: 0)

@@ -2,18 +2,18 @@ internal import COpenSSLShim
 internal import Primitives
 
 /// A 256-bit secret key. Its description is redacted, so that it cannot leak into logs.
-package struct SymmetricKey: Hashable, Sendable, CustomStringConvertible, CustomReflectable {
-    package static let sizeBytes = 32
-    package let bytes: [UInt8]
+public struct SymmetricKey: Hashable, Sendable, CustomStringConvertible, CustomReflectable {
+    public static let sizeBytes = 32
+    public let bytes: [UInt8]
 
     /// Returns `nil` unless there are exactly 32 bytes.
-    package init?(bytes: [UInt8]) {
+    public init?(bytes: [UInt8]) {
         guard bytes.count == Self.sizeBytes else { return nil }
         self.bytes = bytes
     }
 
     /// Derives a key for one purpose (HKDF-SHA256 with an empty salt).
-    package func derived(for purpose: [UInt8]) -> SymmetricKey {
+    public func derived(for purpose: [UInt8]) -> SymmetricKey {
         SymmetricKey(
             derived: HKDFSHA256.derive(
                 from: self.bytes, info: purpose, sizeBytes: Self.sizeBytes))
@@ -21,18 +21,18 @@ package struct SymmetricKey: Hashable, Sendable, CustomStringConvertible, Custom
 
     private init(derived: [UInt8]) { self.bytes = derived }
 
-    package var description: String { "<redacted>" }
-    package var customMirror: Mirror { Mirror(self, children: []) }
+    public var description: String { "<redacted>" }
+    public var customMirror: Mirror { Mirror(self, children: []) }
 }
 
 /// AES-256-GCM (NIST SP 800-38D). A nonce must never be reused with the same key.
-package enum AES256GCM {
-    package static let nonceSizeBytes = 12
-    package static let tagSizeBytes = 16
+public enum AES256GCM {
+    public static let nonceSizeBytes = 12
+    public static let tagSizeBytes = 16
 
     /// Encrypts `plaintext` and writes the ciphertext and a 16-byte tag to `output`. The buffers
     /// may start at the same address, but must not overlap otherwise.
-    package static func seal(
+    public static func seal(
         _ plaintext: UnsafeRawBufferPointer, key: SymmetricKey, nonce: [UInt8],
         associated: [UInt8] = [], into output: UnsafeMutableRawBufferPointer
     ) {
@@ -52,7 +52,7 @@ package enum AES256GCM {
 
     /// Decrypts `sealed` into the first `sealed.count - 16` bytes of `output`. If authentication
     /// fails, it zeroes those bytes and returns false.
-    package static func open(
+    public static func open(
         _ sealed: UnsafeRawBufferPointer, key: SymmetricKey, nonce: [UInt8],
         associated: [UInt8] = [], into output: UnsafeMutableRawBufferPointer
     ) -> Bool {
@@ -78,7 +78,7 @@ package enum AES256GCM {
     }
 
     /// Returns the ciphertext followed by its tag.
-    package static func seal(
+    public static func seal(
         _ plaintext: [UInt8], key: SymmetricKey, nonce: [UInt8], associated: [UInt8] = []
     ) -> [UInt8] {
         let size = plaintext.count + Self.tagSizeBytes
@@ -93,7 +93,7 @@ package enum AES256GCM {
     }
 
     /// Returns the plaintext, or `nil` if authentication fails.
-    package static func open(
+    public static func open(
         _ sealed: ArraySlice<UInt8>, key: SymmetricKey, nonce: [UInt8], associated: [UInt8] = []
     ) -> [UInt8]? {
         let size = sealed.count - Self.tagSizeBytes

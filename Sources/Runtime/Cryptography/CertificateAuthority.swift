@@ -1,29 +1,29 @@
 internal import COpenSSL
-package import Primitives
+public import Primitives
 
 /// A certificate authority of a cluster: its root, whose key the operator keeps, or an
 /// intermediate, which meta nodes hold to certify nodes.
 ///
 /// Methods throw a `CertificateError` if OpenSSL fails, or a name or key is invalid.
-package struct CertificateAuthority: Sendable {
+public struct CertificateAuthority: Sendable {
     /// Authorities are replaced when the operator decides so, never because of a date.
-    package static let validity: Duration = .seconds(100 * 365 * 86_400)
-    package static let issuedValidity: Duration = .seconds(90 * 86_400)
+    public static let validity: Duration = .seconds(100 * 365 * 86_400)
+    public static let issuedValidity: Duration = .seconds(90 * 86_400)
     /// How far certificates are backdated, to tolerate clock skew.
-    package static let backdating: Duration = .seconds(3_600)
+    public static let backdating: Duration = .seconds(3_600)
     /// Authorities are backdated further, since a corrected clock doesn't replace them.
     private static let authorityBackdating: Duration = .seconds(10 * 365 * 86_400)
     /// How long after an intermediate's creation nodes still accept its predecessors.
-    package static let overlap: Duration = .seconds(60)
+    public static let overlap: Duration = .seconds(60)
 
-    package let cluster: ClusterID
+    public let cluster: ClusterID
     /// The CA certificate and its private key.
-    package let pem: CertifiedKey
+    public let pem: CertifiedKey
     private let certificate: CertificateHandle
     private let key: KeyHandle
 
     /// Creates the root of a new cluster, with a key from OpenSSL's random generator.
-    package static func create(
+    public static func create(
         cluster: ClusterID, now: Timestamp
     ) throws(CertificateError) -> CertificateAuthority {
         try Self(cluster: cluster, under: nil, now: now)
@@ -32,7 +32,7 @@ package struct CertificateAuthority: Sendable {
     /// Creates an intermediate under this root.
     ///
     /// - Parameter previous: The start of an intermediate that it must follow, whatever the date.
-    package func createIntermediate(
+    public func createIntermediate(
         now: Timestamp, after previous: Timestamp? = nil
     ) throws(CertificateError) -> CertificateAuthority {
         try Self(cluster: self.cluster, under: self, now: now, after: previous)
@@ -66,7 +66,7 @@ package struct CertificateAuthority: Sendable {
     ///
     /// - Throws: `CertificateError.unreadable`, `.notAnAuthority` or `.keyMismatch` if `pem` is not
     ///   a valid CA.
-    package init(_ pem: CertifiedKey) throws(CertificateError) {
+    public init(_ pem: CertifiedKey) throws(CertificateError) {
         let certificates = try PEM.certificates(in: pem.certificatePEM)
         guard let certificate = certificates.first,
             let uri = NodeURI.of(certificate.pointer),
@@ -84,18 +84,18 @@ package struct CertificateAuthority: Sendable {
     }
 
     /// Loads an existing CA from its `text`.
-    package init(text: String) throws(CertificateError) {
+    public init(text: String) throws(CertificateError) {
         try self.init(CertifiedKey(certificatePEM: text, keyPEM: text))
     }
 
     /// The certificate and the private key as one text.
-    package var text: String { self.pem.certificatePEM + self.pem.keyPEM }
+    public var text: String { self.pem.certificatePEM + self.pem.keyPEM }
 
     /// The period in which this authority's own certificate is valid.
-    package var period: ClosedRange<Timestamp> { X509Fields.validity(of: self.certificate.pointer) }
+    public var period: ClosedRange<Timestamp> { X509Fields.validity(of: self.certificate.pointer) }
 
     /// Whether this is a root, as opposed to an intermediate.
-    package var isRoot: Bool {
+    public var isRoot: Bool {
         let pointer = self.certificate.pointer
         return X509_NAME_cmp(X509_get_subject_name(pointer), X509_get_issuer_name(pointer)) == 0
     }
@@ -103,7 +103,7 @@ package struct CertificateAuthority: Sendable {
     // MARK: Issuing
 
     /// Creates a key, and certifies it as that of `node`.
-    package func issue(
+    public func issue(
         node: NodeID, roles: NodeRoles, now: Timestamp
     ) throws(CertificateError) -> CertifiedKey {
         let pair = try CertifiedKey.selfSigned(now: now)
@@ -112,7 +112,7 @@ package struct CertificateAuthority: Sendable {
     }
 
     /// Creates a key, and certifies it as that of an HTTPS server.
-    package func issueServer(
+    public func issueServer(
         names: [String], now: Timestamp
     ) throws(CertificateError) -> CertifiedKey {
         let pair = try CertifiedKey.selfSigned(now: now)
@@ -124,7 +124,7 @@ package struct CertificateAuthority: Sendable {
     /// names no host, so it is not valid for HTTPS.
     ///
     /// - Parameter publicKey: A SubjectPublicKeyInfo in DER.
-    package func certify(
+    public func certify(
         _ publicKey: [UInt8], node: NodeID, roles: NodeRoles, now: Timestamp
     ) throws(CertificateError) -> String {
         try self.certify(
@@ -134,7 +134,7 @@ package struct CertificateAuthority: Sendable {
     }
 
     /// Returns the chain in PEM of an HTTPS server, which is not valid as a node's identity.
-    package func certify(
+    public func certify(
         _ publicKey: [UInt8], serverNames: [String], now: Timestamp
     ) throws(CertificateError) -> String {
         guard let first = serverNames.first else { throw .badName("") }

@@ -1,43 +1,43 @@
 internal import COpenSSL
-package import Primitives
+public import Primitives
 
 /// A certificate and the intermediates that follow it, parsed but not verified.
-package struct CertificateChain: Sendable {
+public struct CertificateChain: Sendable {
     /// There is at least one.
     private let certificates: [CertificateHandle]
 
     /// - Throws: `CertificateError` if there is no readable certificate.
-    package init(pem: String) throws(CertificateError) {
+    public init(pem: String) throws(CertificateError) {
         self.certificates = try PEM.certificates(in: pem)
     }
 
     private var first: OpaquePointer { self.certificates[0].pointer }
 
-    package var validity: ClosedRange<Timestamp> { X509Fields.validity(of: self.first) }
+    public var validity: ClosedRange<Timestamp> { X509Fields.validity(of: self.first) }
 
     /// The certified key, as a SubjectPublicKeyInfo in DER (RFC 5280 §4.1.2.7).
-    package var publicKey: [UInt8] { X509Fields.publicKey(of: self.first) }
+    public var publicKey: [UInt8] { X509Fields.publicKey(of: self.first) }
 
     /// The validity of the issuing intermediate, or `nil` if the chain has none. A cluster's
     /// intermediates are ordered by its start.
-    package var intermediatePeriod: ClosedRange<Timestamp>? {
+    public var intermediatePeriod: ClosedRange<Timestamp>? {
         self.certificates.dropFirst().first.map { X509Fields.validity(of: $0.pointer) }
     }
 
     /// Returns whether the chain's last certificate is signed with the key of `root`.
-    package func ends(at root: CertificateChain) -> Bool {
+    public func ends(at root: CertificateChain) -> Bool {
         defer { OpenSSLErrors.clear() }
         return X509_verify(self.certificates.last?.pointer, X509_get0_pubkey(root.first)) == 1
     }
 
     /// Returns whether the certificate lists exactly this host name. Wildcards don't match.
-    package func contains(_ host: String) -> Bool {
+    public func contains(_ host: String) -> Bool {
         X509_check_host(
             self.first, host, host.utf8.count, UInt32(X509_CHECK_FLAG_NO_WILDCARDS), nil) == 1
     }
 
     /// Returns whether the certificate lists this host name or IP address.
-    package func isValid(for host: String) -> Bool {
+    public func isValid(for host: String) -> Bool {
         defer { OpenSSLErrors.clear() }
         return self.contains(host) || X509_check_ip_asc(self.first, host, 0) == 1
     }

@@ -1,9 +1,9 @@
 internal import COpenSSL
 internal import COpenSSLShim
-package import Primitives
+public import Primitives
 
 /// An error in creating or reading a certificate.
-package enum CertificateError: Error, Equatable, Sendable {
+public enum CertificateError: Error, Equatable, Sendable {
     /// The text has no certificate or key in PEM that OpenSSL can read.
     case unreadable(what: String, reason: String)
     /// The certificate is not the CA certificate of a Holdfast cluster.
@@ -21,7 +21,7 @@ package enum CertificateError: Error, Equatable, Sendable {
 }
 
 extension CertificateError: CustomStringConvertible {
-    package var description: String {
+    public var description: String {
         switch self {
         case .unreadable(let what, let reason): "cannot read the \(what): \(reason)"
         case .notAnAuthority: "the certificate is not the CA certificate of a Holdfast cluster"
@@ -35,15 +35,15 @@ extension CertificateError: CustomStringConvertible {
 /// A certificate, optionally followed by its intermediate certificates, and its private key, in
 /// PEM.
 @Memberwise
-package struct CertifiedKey: Equatable, Sendable, CustomStringConvertible, CustomReflectable {
-    package let certificatePEM: String
-    package let keyPEM: String
+public struct CertifiedKey: Equatable, Sendable, CustomStringConvertible, CustomReflectable {
+    public let certificatePEM: String
+    public let keyPEM: String
 
     /// Creates a key with a self-signed certificate, which proves only that its holder has the key.
     ///
     /// - Parameter keyPEM: An existing key to use, or `nil` to generate one.
     /// - Throws: `CertificateError` if the key is unreadable or OpenSSL fails.
-    package static func selfSigned(
+    public static func selfSigned(
         keyPEM: String? = nil, now: Timestamp
     ) throws(CertificateError) -> CertifiedKey {
         let key: KeyHandle
@@ -61,18 +61,18 @@ package struct CertifiedKey: Equatable, Sendable, CustomStringConvertible, Custo
     }
 
     /// Returns the same key with another certificate.
-    package func with(certificatePEM: String) -> CertifiedKey {
+    public func with(certificatePEM: String) -> CertifiedKey {
         CertifiedKey(certificatePEM: certificatePEM, keyPEM: self.keyPEM)
     }
 
-    package var description: String { "<redacted>" }
-    package var customMirror: Mirror { Mirror(self, children: []) }
+    public var description: String { "<redacted>" }
+    public var customMirror: Mirror { Mirror(self, children: []) }
 }
 
 /// The URI that identifies a node in its certificate's subject alternative names (RFC 5280
 /// §4.2.1.6): `holdfast://CLUSTER/node/7/store+edge`. The last segment lists the node's roles, and
 /// is absent if the certificate states none.
-package enum NodeURI {
+public enum NodeURI {
     static let lengthLimit = 128
     /// The node ID in an operator's certificate.
     static let operatorNode = NodeID(.max)
@@ -85,7 +85,7 @@ package enum NodeURI {
     static func authority(of cluster: ClusterID) -> String { "holdfast://\(cluster)/authority" }
 
     /// Parses a node URI. Returns `nil` unless it is in canonical form.
-    package static func parse(_ text: String) -> (
+    public static func parse(_ text: String) -> (
         node: NodeID, cluster: ClusterID, roles: NodeRoles
     )? {
         let parts = text.splitBytes(separator: "/", omittingEmptySubsequences: false)
@@ -97,7 +97,7 @@ package enum NodeURI {
         return (NodeID(number), cluster, roles)
     }
 
-    package static func parseAuthority(_ text: String) -> ClusterID? {
+    public static func parseAuthority(_ text: String) -> ClusterID? {
         let parts = text.splitBytes(separator: "/", omittingEmptySubsequences: false)
         guard parts.count == 4, let cluster = ClusterID(parts[2]),
             Self.authority(of: cluster) == text

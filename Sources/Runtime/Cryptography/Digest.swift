@@ -3,35 +3,35 @@ internal import COpenSSLShim
 internal import Primitives
 
 /// A hash function. Each algorithm is a type, so that it is known at compile time.
-package protocol DigestAlgorithm: Sendable {
+public protocol DigestAlgorithm: Sendable {
     static var sizeBytes: Int { get }
     static var method: DigestMethod { get }
 }
 
 /// SHA-256 (FIPS 180-4).
-package enum SHA256: DigestAlgorithm {
-    package static let sizeBytes = 32
-    package static var method: DigestMethod { DigestMethod(pointer: holdfast_sha256()) }
+public enum SHA256: DigestAlgorithm {
+    public static let sizeBytes = 32
+    public static var method: DigestMethod { DigestMethod(pointer: holdfast_sha256()) }
 }
 
 /// SHA-1 (FIPS 180-4). Use it only where an external protocol requires it.
-package enum SHA1: DigestAlgorithm {
-    package static let sizeBytes = 20
-    package static var method: DigestMethod { DigestMethod(pointer: holdfast_sha1()) }
+public enum SHA1: DigestAlgorithm {
+    public static let sizeBytes = 20
+    public static var method: DigestMethod { DigestMethod(pointer: holdfast_sha1()) }
 }
 
 /// MD5 (RFC 1321). Use it only for S3's ETag and Content-MD5.
-package enum MD5: DigestAlgorithm {
-    package static let sizeBytes = 16
-    package static var method: DigestMethod { DigestMethod(pointer: holdfast_md5()) }
+public enum MD5: DigestAlgorithm {
+    public static let sizeBytes = 16
+    public static var method: DigestMethod { DigestMethod(pointer: holdfast_md5()) }
 }
 
-package typealias SHA256Digest = Digest<SHA256>
-package typealias SHA1Digest = Digest<SHA1>
-package typealias MD5Digest = Digest<MD5>
+public typealias SHA256Digest = Digest<SHA256>
+public typealias SHA1Digest = Digest<SHA1>
+public typealias MD5Digest = Digest<MD5>
 
 /// OpenSSL's implementation of one algorithm.
-package struct DigestMethod {
+public struct DigestMethod {
     let pointer: OpaquePointer
 
     init(pointer: OpaquePointer?) {
@@ -42,7 +42,7 @@ package struct DigestMethod {
 
 extension DigestAlgorithm {
     /// Returns the digest of a message.
-    package static func hash(_ bytes: UnsafeRawBufferPointer) -> [UInt8] {
+    public static func hash(_ bytes: UnsafeRawBufferPointer) -> [UInt8] {
         [UInt8](unsafeUninitializedCapacity: Self.sizeBytes) { out, count in
             let done = holdfast_digest(
                 Self.method.pointer, bytes.baseAddress, bytes.count, out.baseAddress)
@@ -51,32 +51,32 @@ extension DigestAlgorithm {
         }
     }
 
-    package static func hash(_ bytes: [UInt8]) -> [UInt8] { bytes.withUnsafeBytes(Self.hash) }
+    public static func hash(_ bytes: [UInt8]) -> [UInt8] { bytes.withUnsafeBytes(Self.hash) }
 
-    package static func hash(_ bytes: ArraySlice<UInt8>) -> [UInt8] {
+    public static func hash(_ bytes: ArraySlice<UInt8>) -> [UInt8] {
         bytes.withUnsafeBytes(Self.hash)
     }
 }
 
 /// An incremental digest with value semantics.
-package struct Digest<Algorithm: DigestAlgorithm>: Sendable {
+public struct Digest<Algorithm: DigestAlgorithm>: Sendable {
     private var state = DigestState(Algorithm.method)
 
-    package init() {}
+    public init() {}
 
-    package mutating func update(_ bytes: UnsafeRawBufferPointer) {
+    public mutating func update(_ bytes: UnsafeRawBufferPointer) {
         if !isKnownUniquelyReferenced(&self.state) { self.state = DigestState(copyOf: self.state) }
         self.state.update(bytes)
     }
 
-    package mutating func update(_ bytes: [UInt8]) { bytes.withUnsafeBytes { self.update($0) } }
+    public mutating func update(_ bytes: [UInt8]) { bytes.withUnsafeBytes { self.update($0) } }
 
-    package mutating func update(_ bytes: ArraySlice<UInt8>) {
+    public mutating func update(_ bytes: ArraySlice<UInt8>) {
         bytes.withUnsafeBytes { self.update($0) }
     }
 
     /// Returns the digest of the input so far. Further updates are allowed.
-    package func finish() -> [UInt8] {
+    public func finish() -> [UInt8] {
         DigestState(copyOf: self.state).finish(sizeBytes: Algorithm.sizeBytes)
     }
 }

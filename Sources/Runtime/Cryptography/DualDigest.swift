@@ -2,7 +2,7 @@ internal import COpenSSLShim
 
 /// Computes MD5 and SHA-256 of the same input incrementally, as every S3 upload requires. On a CPU
 /// with SHA extensions, both take little longer than MD5 alone. It has value semantics.
-package struct DualDigest: Sendable {
+public struct DualDigest: Sendable {
     private enum Form: Sendable {
         case stitched(holdfast_dual_digest)
         case separate(MD5Digest, SHA256Digest)
@@ -11,13 +11,13 @@ package struct DualDigest: Sendable {
     private var form: Form
 
     /// Creates a digest. With `isStitched` false, it always uses OpenSSL's separate digests.
-    package init(isStitched: Bool = true) {
+    public init(isStitched: Bool = true) {
         var digest = holdfast_dual_digest()
         let isSupported = holdfast_dual_digest_init(&digest) == 1
         self.form = isStitched && isSupported ? .stitched(digest) : .separate(.init(), .init())
     }
 
-    package mutating func update(_ bytes: UnsafeRawBufferPointer) {
+    public mutating func update(_ bytes: UnsafeRawBufferPointer) {
         switch self.form {
         case .stitched(var digest):
             holdfast_dual_digest_update(&digest, bytes.baseAddress, bytes.count)
@@ -32,7 +32,7 @@ package struct DualDigest: Sendable {
     }
 
     /// Returns the digests of the input so far. Further updates are allowed.
-    package func finish() -> (md5: [UInt8], sha256: [UInt8]) {
+    public func finish() -> (md5: [UInt8], sha256: [UInt8]) {
         switch self.form {
         case .separate(let md5, let sha256): return (md5.finish(), sha256.finish())
         case .stitched(var digest):

@@ -2,13 +2,13 @@ internal import COpenSSL
 internal import Primitives
 
 /// An Ed25519 signing key (RFC 8032 §5.1).
-package struct Ed25519PrivateKey: Sendable {
-    package static let seedSizeBytes = 32
+public struct Ed25519PrivateKey: Sendable {
+    public static let seedSizeBytes = 32
     private let handle: KeyHandle
 
     /// Creates a key from a seed, which should come from `Environment.randomBytes`. Returns `nil`
     /// unless it has 32 bytes.
-    package init?(seed: [UInt8]) {
+    public init?(seed: [UInt8]) {
         let key = EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, nil, seed, seed.count)
         guard seed.count == Self.seedSizeBytes, let key else {
             EVP_PKEY_free(key)
@@ -19,7 +19,7 @@ package struct Ed25519PrivateKey: Sendable {
     }
 
     /// Returns the deterministic 64-byte signature of a message.
-    package func sign(_ message: [UInt8]) -> [UInt8] {
+    public func sign(_ message: [UInt8]) -> [UInt8] {
         let context = EVP_MD_CTX_new()
         defer { EVP_MD_CTX_free(context) }
         return [UInt8](unsafeUninitializedCapacity: 64) { out, count in
@@ -31,7 +31,7 @@ package struct Ed25519PrivateKey: Sendable {
         }
     }
 
-    package var publicKeyBytes: [UInt8] {
+    public var publicKeyBytes: [UInt8] {
         [UInt8](unsafeUninitializedCapacity: 32) { out, count in
             count = 32
             let done = EVP_PKEY_get_raw_public_key(self.handle.pointer, out.baseAddress, &count)
@@ -41,13 +41,13 @@ package struct Ed25519PrivateKey: Sendable {
 }
 
 /// An Ed25519 verification key.
-package struct Ed25519PublicKey: Sendable, Equatable {
-    package let bytes: [UInt8]
+public struct Ed25519PublicKey: Sendable, Equatable {
+    public let bytes: [UInt8]
     private let handle: KeyHandle
 
     /// Returns `nil` unless there are 32 bytes. It also rejects points of small order, for which
     /// anyone could forge signatures.
-    package init?(bytes: [UInt8]) {
+    public init?(bytes: [UInt8]) {
         guard bytes.count == 32, !Self.hasSmallOrder(bytes),
             let key = EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, nil, bytes, bytes.count)
         else {
@@ -60,7 +60,7 @@ package struct Ed25519PublicKey: Sendable, Equatable {
 
     /// Verifies a signature. Signatures are not malleable, because OpenSSL requires S to be less
     /// than the group order (RFC 8032 §5.1.7).
-    package func isValid(signature: [UInt8], of message: [UInt8]) -> Bool {
+    public func isValid(signature: [UInt8], of message: [UInt8]) -> Bool {
         guard signature.count == 64 else { return false }
         let context = EVP_MD_CTX_new()
         defer {
@@ -71,7 +71,7 @@ package struct Ed25519PublicKey: Sendable, Equatable {
             && EVP_DigestVerify(context, signature, 64, message, message.count) == 1
     }
 
-    package static func == (a: Self, b: Self) -> Bool { a.bytes == b.bytes }
+    public static func == (a: Self, b: Self) -> Bool { a.bytes == b.bytes }
 
     /// Compares the y coordinate with those of the eight points of small order, including
     /// non-canonical encodings, like libsodium's `ge25519_has_small_order`.

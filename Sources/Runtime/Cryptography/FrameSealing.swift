@@ -1,4 +1,4 @@
-package import Primitives
+public import Primitives
 
 /// Encrypts the frames of a chunk separately, so that a range can be read and authenticated without
 /// the rest.
@@ -15,23 +15,23 @@ package import Primitives
 ///
 /// Nonces are unique as long as a name is drawn only after its whole plaintext is in memory. A
 /// process that resumes from a memory snapshot then draws another name, or seals the same bytes.
-package struct FrameSealing: Sendable {
+public struct FrameSealing: Sendable {
     /// The plaintext size of every frame but the last, which may be shorter. Only an empty chunk
     /// has an empty frame.
-    package static let frameSizeBytes = 65_536
-    package static let overheadBytes = AES256GCM.tagSizeBytes
+    public static let frameSizeBytes = 65_536
+    public static let overheadBytes = AES256GCM.tagSizeBytes
     private static let label = Array("holdfast chunk 1".utf8)
 
     private let key: SymmetricKey
 
-    package init(bucketKey: SymmetricKey, chunk: ChunkName) {
+    public init(bucketKey: SymmetricKey, chunk: ChunkName) {
         self.init(chunkKey: Self.key(of: chunk, bucketKey: bucketKey))
     }
 
-    package init(chunkKey: SymmetricKey) { self.key = chunkKey }
+    public init(chunkKey: SymmetricKey) { self.key = chunkKey }
 
     /// Derives a chunk's key, which reveals nothing about other chunks.
-    package static func key(of chunk: ChunkName, bucketKey: SymmetricKey) -> SymmetricKey {
+    public static func key(of chunk: ChunkName, bucketKey: SymmetricKey) -> SymmetricKey {
         var info = ByteWriter()
         info.writeRaw(Self.label)
         info.write(chunk.high)
@@ -43,7 +43,7 @@ package struct FrameSealing: Sendable {
     /// encrypted size.
     ///
     /// - Parameter plainBytes: The uncompressed size if `frame` is compressed, or else `nil`.
-    package func seal(
+    public func seal(
         _ frame: UnsafeRawBufferPointer, number: UInt64, isLast: Bool, plainBytes: Int? = nil,
         into output: UnsafeMutableRawBufferPointer
     ) -> Int {
@@ -56,7 +56,7 @@ package struct FrameSealing: Sendable {
 
     /// Decrypts a frame into `output` and returns its size. Returns `nil` unless the bytes and all
     /// parameters match those that were sealed.
-    package func open(
+    public func open(
         _ sealed: UnsafeRawBufferPointer, number: UInt64, isLast: Bool, plainBytes: Int? = nil,
         into output: UnsafeMutableRawBufferPointer
     ) -> Int? {
@@ -68,12 +68,12 @@ package struct FrameSealing: Sendable {
         return sealed.count - Self.overheadBytes
     }
 
-    package func seal(_ frame: [UInt8], number: UInt64, isLast: Bool) -> [UInt8] {
+    public func seal(_ frame: [UInt8], number: UInt64, isLast: Bool) -> [UInt8] {
         invariant(frame.count <= Self.frameSizeBytes, "a frame has at most 64 KiB")
         return AES256GCM.seal(frame, key: self.key, nonce: Self.nonce(number, isLast: isLast))
     }
 
-    package func open(
+    public func open(
         _ sealed: ArraySlice<UInt8>, number: UInt64, isLast: Bool
     ) -> [UInt8]? {
         AES256GCM.open(sealed, key: self.key, nonce: Self.nonce(number, isLast: isLast))

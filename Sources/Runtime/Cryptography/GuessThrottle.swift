@@ -1,8 +1,8 @@
-package import Primitives
+public import Primitives
 
 /// Throttles brute-force attempts on secrets. After a few failures from one source, the delay
 /// doubles with each further failure, up to five minutes. There is no permanent lockout.
-package struct GuessThrottle<Source: Hashable & Sendable>: Sendable {
+public struct GuessThrottle<Source: Hashable & Sendable>: Sendable {
     private struct Failure: Sendable {
         let guess: GuessFingerprint?
         let time: Instant
@@ -19,12 +19,12 @@ package struct GuessThrottle<Source: Hashable & Sendable>: Sendable {
 
     /// Creates a throttle that tracks up to `maxSources` sources. Beyond that, those with the
     /// fewest failures are evicted.
-    package init(maxSources: Int = 100_000) { self.maxSources = maxSources }
+    public init(maxSources: Int = 100_000) { self.maxSources = maxSources }
 
     /// Returns how long the source must wait before its next guess, or `nil` if it may guess now.
     ///
     /// - Parameter free: The number of failures allowed before delays start.
-    package mutating func wait(for source: Source, free: Int, now: Instant) -> Duration? {
+    public mutating func wait(for source: Source, free: Int, now: Instant) -> Duration? {
         guard let failures = self.failures[source], let last = failures.last?.time else {
             return nil
         }
@@ -39,13 +39,13 @@ package struct GuessThrottle<Source: Hashable & Sendable>: Sendable {
     }
 
     /// Returns the number of failures that are recorded for a source.
-    package func failureCount(of source: Source) -> Int { self.failures[source]?.count ?? 0 }
+    public func failureCount(of source: Source) -> Int { self.failures[source]?.count ?? 0 }
 
     /// Records a wrong guess.
     ///
     /// - Parameter guess: Identifies the guess. Repeats reveal nothing and count once, so a device
     ///   with an old password doesn't delay the new one. `nil` counts every time.
-    package mutating func failed(_ source: Source, guess: GuessFingerprint? = nil, now: Instant) {
+    public mutating func failed(_ source: Source, guess: GuessFingerprint? = nil, now: Instant) {
         if self.failures.count >= self.maxSources, self.failures[source] == nil {
             self.evict(now: now)
         }
@@ -66,7 +66,7 @@ package struct GuessThrottle<Source: Hashable & Sendable>: Sendable {
     }
 
     /// Removes a recorded failure that turned out not to be one.
-    package mutating func forgive(_ source: Source, guess: GuessFingerprint? = nil) {
+    public mutating func forgive(_ source: Source, guess: GuessFingerprint? = nil) {
         guard var failures = self.failures[source],
             let index = failures.lastIndex(where: { $0.guess == guess })
         else { return }
@@ -75,15 +75,15 @@ package struct GuessThrottle<Source: Hashable & Sendable>: Sendable {
     }
 
     /// Clears a source's failures after a correct guess.
-    package mutating func succeeded(_ source: Source) { self.failures[source] = nil }
+    public mutating func succeeded(_ source: Source) { self.failures[source] = nil }
 }
 
 /// A short hash that distinguishes guesses without storing them.
-package struct GuessFingerprint: Equatable, Sendable {
+public struct GuessFingerprint: Equatable, Sendable {
     private let value: UInt64
 
     /// Hashes a guess that has been salted with a value unknown to its sender.
-    package init(salted: [UInt8]) {
+    public init(salted: [UInt8]) {
         self.value = SHA256.hash(salted).prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
     }
 }

@@ -1,8 +1,8 @@
-package import IORuntime
+public import IORuntime
 internal import Primitives
 
 /// Runs the steps of TLS handshakes off the event loops, and shares their time among tenants.
-package struct HandshakeQueue: Sendable {
+public struct HandshakeQueue: Sendable {
     /// Enough to keep the threads busy, which serve granted steps in the order of their arrival.
     private static let stepsPerLoop = 4
     /// What a step is charged besides its duration.
@@ -11,7 +11,7 @@ package struct HandshakeQueue: Sendable {
     private let environment: any Environment
     private let budget: FairBudget
 
-    package init(_ environment: any Environment) {
+    public init(_ environment: any Environment) {
         self.environment = environment
         self.budget = FairBudget(
             .handshakes, capacity: Self.stepsPerLoop * environment.loops.count,

@@ -1,13 +1,13 @@
 internal import COpenSSL
 internal import COpenSSLShim
 internal import Primitives
-internal import Signing
+public import Signing
 
 /// HMAC with SHA-256 (RFC 2104).
-package enum HMACSHA256 {
-    package static let sizeBytes = 32
+public enum HMACSHA256 {
+    public static let sizeBytes = 32
 
-    package static func authenticate(
+    public static func authenticate(
         _ bytes: UnsafeRawBufferPointer, key: UnsafeRawBufferPointer
     ) -> [UInt8] {
         [UInt8](unsafeUninitializedCapacity: Self.sizeBytes) { out, count in
@@ -18,7 +18,7 @@ package enum HMACSHA256 {
         }
     }
 
-    package static func authenticate(_ bytes: [UInt8], key: [UInt8]) -> [UInt8] {
+    public static func authenticate(_ bytes: [UInt8], key: [UInt8]) -> [UInt8] {
         key.withUnsafeBytes { key in
             bytes.withUnsafeBytes { Self.authenticate($0, key: key) }
         }
@@ -27,10 +27,10 @@ package enum HMACSHA256 {
 
 /// HMAC with SHA-1 (RFC 2104), for external protocols that require it. HMAC does not depend on
 /// SHA-1's collision resistance (RFC 6194 §3.3).
-package enum HMACSHA1 {
+public enum HMACSHA1 {
     private static let blockBytes = 64
 
-    package static func authenticate(_ bytes: [UInt8], key: [UInt8]) -> [UInt8] {
+    public static func authenticate(_ bytes: [UInt8], key: [UInt8]) -> [UInt8] {
         var block = key.count > Self.blockBytes ? SHA1.hash(key) : key
         block += [UInt8](repeating: 0, count: Self.blockBytes - block.count)
         let inner = SHA1.hash(block.map { $0 ^ 0x36 } + bytes)
@@ -39,16 +39,16 @@ package enum HMACSHA1 {
 }
 
 /// HKDF with SHA-256 (RFC 5869), which derives independent keys from one strong key.
-package enum HKDFSHA256 {
+public enum HKDFSHA256 {
     /// The maximum output size: 255 blocks (RFC 5869 §2.3).
-    package static let outputLimitBytes = 255 * 32
+    public static let outputLimitBytes = 255 * 32
 
     /// Derives key material from a secret.
     ///
     /// - Parameters:
     ///   - info: The purpose of the key. Different values give unrelated keys.
     ///   - sizeBytes: From 1 to `outputLimitBytes`.
-    package static func derive(
+    public static func derive(
         from secret: [UInt8], salt: [UInt8] = [], info: [UInt8], sizeBytes: Int
     ) -> [UInt8] {
         invariant(
@@ -68,19 +68,19 @@ package enum HKDFSHA256 {
 }
 
 /// The primitives that `Signing` needs, implemented with OpenSSL.
-package struct OpenSSLPrimitives: SigningPrimitives {
-    package init() {}
+public struct OpenSSLPrimitives: SigningPrimitives {
+    public init() {}
 
-    package func sha256(_ bytes: [UInt8]) -> [UInt8] { SHA256.hash(bytes) }
+    public func sha256(_ bytes: [UInt8]) -> [UInt8] { SHA256.hash(bytes) }
 
-    package func hmacSHA256(_ bytes: [UInt8], key: [UInt8]) -> [UInt8] {
+    public func hmacSHA256(_ bytes: [UInt8], key: [UInt8]) -> [UInt8] {
         HMACSHA256.authenticate(bytes, key: key)
     }
 }
 
 /// Compares secrets in a time that depends only on their lengths.
-package enum ConstantTime {
-    package static func equal(_ a: [UInt8], _ b: [UInt8]) -> Bool {
+public enum ConstantTime {
+    public static func equal(_ a: [UInt8], _ b: [UInt8]) -> Bool {
         a.count == b.count
             && a.withUnsafeBytes { a in
                 b.withUnsafeBytes { CRYPTO_memcmp(a.baseAddress, $0.baseAddress, a.count) == 0 }
@@ -90,19 +90,19 @@ package enum ConstantTime {
 
 /// scrypt (RFC 7914), a deliberately slow and memory-hard password hash. Run it in the compute
 /// lane.
-package enum Scrypt {
+public enum Scrypt {
     /// The cost parameters. A derivation uses 128 * `blockSize` * 2^`costBits` bytes of memory.
-    @Memberwise package struct Cost: Hashable, Sendable {
-        package var costBits: UInt8
-        package var blockSize: UInt8
-        package var parallelism: UInt8
+    @Memberwise public struct Cost: Hashable, Sendable {
+        public var costBits: UInt8
+        public var blockSize: UInt8
+        public var parallelism: UInt8
     }
 
     /// The maximum memory for one derivation, regardless of the stored cost.
-    package static let memoryLimitBytes: UInt64 = 256 << 20
+    public static let memoryLimitBytes: UInt64 = 256 << 20
 
     /// Hashes a password. Returns `nil` if the cost violates RFC 7914 or the memory limit.
-    package static func derive(
+    public static func derive(
         password: [UInt8], salt: [UInt8], cost: Cost, sizeBytes: Int = 32
     ) -> [UInt8]? {
         guard (1...24).contains(cost.costBits), cost.blockSize > 0, cost.parallelism > 0,

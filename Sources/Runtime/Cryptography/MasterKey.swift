@@ -1,4 +1,4 @@
-package import Primitives
+public import Primitives
 
 /// A key that wraps stored secrets: access secrets, bucket keys and private URL signing keys. Only
 /// meta nodes have it, and it is kept outside the metadata store.
@@ -11,15 +11,15 @@ package import Primitives
 /// encryption without key commitment", USENIX Security 2022). The ID, which is derived from the
 /// key, provides the commitment. Random nonces limit a key to 2^32 envelopes (NIST SP 800-38D
 /// §8.3).
-package struct MasterKey: Sendable {
-    package static let nonceSizeBytes = AES256GCM.nonceSizeBytes
+public struct MasterKey: Sendable {
+    public static let nonceSizeBytes = AES256GCM.nonceSizeBytes
     private static let idLabel = Array("holdfast master key id 1".utf8)
 
-    package let id: MasterKeyID
+    public let id: MasterKeyID
     private let key: SymmetricKey
 
     /// Creates a master key whose ID is a prefix of HKDF-SHA256(key, "holdfast master key id 1").
-    package init(_ key: SymmetricKey) {
+    public init(_ key: SymmetricKey) {
         let derived = key.derived(for: Self.idLabel).bytes
         guard let id = MasterKeyID(bytes: Array(derived[..<MasterKeyID.sizeBytes])) else {
             brokenInvariant("a key ID must be shorter than a key")
@@ -29,14 +29,14 @@ package struct MasterKey: Sendable {
     }
 
     /// The secret key as 64 hexadecimal digits, as stored in the key ring file.
-    package var digits: String { Hex.encode(self.key.bytes) }
+    public var digits: String { Hex.encode(self.key.bytes) }
 
     /// Encrypts a secret into an envelope.
     ///
     /// - Parameters:
     ///   - context: The secret's purpose and owner, such as "bucket key of photos".
     ///   - nonce: 12 fresh random bytes.
-    package func wrap(_ secret: [UInt8], context: String, nonce: [UInt8]) -> [UInt8] {
+    public func wrap(_ secret: [UInt8], context: String, nonce: [UInt8]) -> [UInt8] {
         let head = [WrappedSecret.version] + self.id.bytes
         return head + nonce
             + AES256GCM.seal(
@@ -45,7 +45,7 @@ package struct MasterKey: Sendable {
 
     /// Decrypts an envelope. Returns `nil` if it was modified, or wrapped with another key or
     /// context.
-    package func unwrap(_ envelope: [UInt8], context: String) -> [UInt8]? {
+    public func unwrap(_ envelope: [UInt8], context: String) -> [UInt8]? {
         let nonceEnd = WrappedSecret.headBytes + Self.nonceSizeBytes
         guard WrappedSecret.masterKey(of: envelope) == self.id,
             envelope.count >= nonceEnd + AES256GCM.tagSizeBytes

@@ -1,35 +1,35 @@
-package import Primitives
+public import Primitives
 
 /// A meta node's master keys, oldest first. Stored secrets may be wrapped by any of them, and are
 /// rotated to the last.
-package struct MasterKeyRing: Sendable {
+public struct MasterKeyRing: Sendable {
     /// The maximum number of keys. A rotation needs two; any others are waiting to be dropped.
-    package static let maxKeys = 8
+    public static let maxKeys = 8
 
-    package private(set) var keys: [MasterKey]
+    public private(set) var keys: [MasterKey]
 
-    package init(_ first: MasterKey) { self.keys = [first] }
+    public init(_ first: MasterKey) { self.keys = [first] }
 
     /// Returns `nil` unless there are 1 to `maxKeys` distinct keys.
-    package init?(_ keys: [MasterKey]) {
+    public init?(_ keys: [MasterKey]) {
         guard (1...Self.maxKeys).contains(keys.count), Set(keys.map(\.id)).count == keys.count
         else { return nil }
         self.keys = keys
     }
 
     /// The IDs of the keys, oldest first.
-    package var ids: [MasterKeyID] { self.keys.map(\.id) }
+    public var ids: [MasterKeyID] { self.keys.map(\.id) }
 
     /// The key that wraps new secrets, once every meta node has it.
-    package var newest: MasterKey { self.keys[self.keys.count - 1] }
+    public var newest: MasterKey { self.keys[self.keys.count - 1] }
 
-    package subscript(id: MasterKeyID) -> MasterKey? { self.keys.first { $0.id == id } }
+    public subscript(id: MasterKeyID) -> MasterKey? { self.keys.first { $0.id == id } }
 
     /// Returns the ring with a new key, or `nil` if it is full or already has the key.
-    package func adding(_ key: MasterKey) -> MasterKeyRing? { MasterKeyRing(self.keys + [key]) }
+    public func adding(_ key: MasterKey) -> MasterKeyRing? { MasterKeyRing(self.keys + [key]) }
 
     /// Returns the ring without a key, or `nil` if that key is absent or the only one.
-    package func dropping(_ id: MasterKeyID) -> MasterKeyRing? {
+    public func dropping(_ id: MasterKeyID) -> MasterKeyRing? {
         let rest = self.keys.filter { $0.id != id }
         return rest.count < self.keys.count ? MasterKeyRing(rest) : nil
     }
@@ -37,7 +37,7 @@ package struct MasterKeyRing: Sendable {
     /// Decrypts a secret with the key that its envelope names.
     ///
     /// - Throws: `UnwrapError` if that key is missing or authentication fails.
-    package func unwrap(
+    public func unwrap(
         _ envelope: [UInt8], context: String
     ) throws(UnwrapError) -> [UInt8] {
         guard let id = WrappedSecret.masterKey(of: envelope) else { throw .damaged }
@@ -48,7 +48,7 @@ package struct MasterKeyRing: Sendable {
 }
 
 /// An error in unwrapping a secret.
-package enum UnwrapError: Error, Equatable, Sendable {
+public enum UnwrapError: Error, Equatable, Sendable {
     /// The ring does not have the key that wrapped it.
     case keyMissing(MasterKeyID)
     /// The envelope is corrupt or belongs to another context.
@@ -56,7 +56,7 @@ package enum UnwrapError: Error, Equatable, Sendable {
 }
 
 extension UnwrapError: CustomStringConvertible {
-    package var description: String {
+    public var description: String {
         switch self {
         case .keyMissing(let id): "master key \(id) is not in the key ring"
         case .damaged: "the encrypted secret is corrupt"
@@ -72,7 +72,7 @@ extension UnwrapError: CustomStringConvertible {
 /// The ID is derived from the key, so a mistyped key is detected when the file is read.
 extension MasterKeyRing {
     /// Why a key file is invalid.
-    package enum Failure: Error, Equatable, Sendable, CustomStringConvertible {
+    public enum Failure: Error, Equatable, Sendable, CustomStringConvertible {
         case malformedLine(number: Int)
         case unknownVersion
         /// The key does not match the ID on its line.
@@ -80,7 +80,7 @@ extension MasterKeyRing {
         /// There are no keys, too many, or duplicates.
         case invalidKeyCount
 
-        package var description: String {
+        public var description: String {
             switch self {
             case .malformedLine(let number): "line \(number): expected `ID = KEY`"
             case .unknownVersion: "the first line must be `version = 1`"
@@ -90,7 +90,7 @@ extension MasterKeyRing {
         }
     }
 
-    package var text: String {
+    public var text: String {
         let lines = self.keys.map { "\($0.id) = \($0.digits)\n" }
         return "version = 1\n\(lines.joined())"
     }
@@ -98,7 +98,7 @@ extension MasterKeyRing {
     /// Parses a key file.
     ///
     /// - Throws: `Failure` if its version, a line or the number of keys is invalid.
-    package init(text: String) throws(Failure) {
+    public init(text: String) throws(Failure) {
         var keys: [MasterKey] = []
         var hasVersion = false
         for (index, line) in text.split(separator: "\n", omittingEmptySubsequences: false)

@@ -1,6 +1,6 @@
 internal import COpenSSL
 internal import COpenSSLShim
-package import IORuntime
+public import IORuntime
 internal import Primitives
 
 /// Sends already encrypted data over a secure channel without encrypting it again.
@@ -9,7 +9,7 @@ internal import Primitives
 /// and would cost both sides a pass over the data and three copies. Such payloads are sent
 /// unchanged in *sealed records* between the TLS records. These are authenticated, so they cannot
 /// be modified, dropped, replayed or reordered.
-package protocol SealedRecordTransport: AnyObject, Sendable {
+public protocol SealedRecordTransport: AnyObject, Sendable {
     /// Writes `plain` normally, followed by `payload` as a sealed record. `plain` has at most
     /// `SealedRecord.plainLimitBytes`.
     ///
@@ -35,10 +35,10 @@ package protocol SealedRecordTransport: AnyObject, Sendable {
 ///     1   length   UInt32   the size of the payload, big-endian
 ///     5   tag      16 bytes
 ///     21  payload
-package enum SealedRecord {
-    package static let payloadLimitBytes = (128 << 10) + 32
+public enum SealedRecord {
+    public static let payloadLimitBytes = (128 << 10) + 32
     /// The maximum size of the plain bytes that are written together with a payload.
-    package static let plainLimitBytes = 4 << 10
+    public static let plainLimitBytes = 4 << 10
     static let headSizeBytes = 21
     static let type: UInt8 = 0
 }
@@ -96,18 +96,18 @@ struct SealedRecordTags: Sendable {
 }
 
 /// Follows the framing of incoming TLS records to find where a sealed record starts.
-package struct RecordScanner {
+public struct RecordScanner: Sendable {
     /// The remaining bytes of the current TLS record.
     private var missingBytes = 0
     /// The bytes seen of the current TLS header: type, version and length (RFC 8446 §5.1).
     private var headBytes = 0
 
-    package init() {}
+    public init() {}
 
     /// Returns how many leading bytes belong to TLS. Any others start a sealed record.
     ///
     /// - Parameter maySeal: False during the handshake, when all bytes belong to TLS.
-    package mutating func pass(_ bytes: UnsafeRawBufferPointer, maySeal: Bool) -> Int {
+    public mutating func pass(_ bytes: UnsafeRawBufferPointer, maySeal: Bool) -> Int {
         var position = 0
         while position < bytes.count {
             if self.headBytes == 5 {

@@ -3,12 +3,12 @@
 // wraps stored secrets. The rest are primitives: `Digest`, `HMACSHA256`, `AES256GCM`,
 // `Ed25519PrivateKey`, `Scrypt` and `TOTP`.
 
-package import IORuntime
-package import Primitives
+public import IORuntime
+public import Primitives
 
 /// An authenticated and encrypted byte stream: TLS in production, or plaintext with an asserted
 /// identity in simulation.
-package protocol SecureChannel: ByteStream {
+public protocol SecureChannel: ByteStream {
     /// The peer's authenticated identity.
     var peer: PeerIdentity { get }
     /// The transport for already encrypted data between nodes, or `nil` if the channel does not
@@ -21,30 +21,30 @@ package protocol SecureChannel: ByteStream {
 }
 
 extension SecureChannel {
-    package var usesHTTP2: Bool { false }
-    package var applicant: Applicant? { nil }
+    public var usesHTTP2: Bool { false }
+    public var applicant: Applicant? { nil }
 }
 
 /// A client of the peer port that asks for a certificate. It may be anybody.
-@Memberwise package struct Applicant: Equatable, Sendable {
+@Memberwise public struct Applicant: Equatable, Sendable {
     /// The server name (SNI, RFC 6066 §3) by which a client identifies itself as an applicant.
     static let serverName = "enrollment.holdfast.invalid"
 
     /// The key that the client has proven to hold, as a SubjectPublicKeyInfo in DER.
-    package let publicKey: [UInt8]
+    public let publicKey: [UInt8]
     /// The node that its certificate names, if that would be accepted but for its dates.
-    package let certifiedNode: NodeID?
+    public let certifiedNode: NodeID?
 }
 
 /// The identity that a peer has proven.
-package enum PeerIdentity: Equatable, Sendable {
+public enum PeerIdentity: Equatable, Sendable {
     /// The peer presented no node certificate, as is the case with HTTPS.
     case anonymous
     /// The peer has the certificate of this node. `roles` is empty for the operator.
     case node(NodeID, cluster: ClusterID, roles: NodeRoles = [])
 
     /// The roles that the peer's certificate states.
-    package var roles: NodeRoles {
+    public var roles: NodeRoles {
         switch self {
         case .anonymous: []
         case .node(_, _, let roles): roles
@@ -52,13 +52,13 @@ package enum PeerIdentity: Equatable, Sendable {
     }
 
     /// Returns whether the peer has the certificate of `node`.
-    package func isNode(_ node: NodeID, of cluster: ClusterID) -> Bool {
+    public func isNode(_ node: NodeID, of cluster: ClusterID) -> Bool {
         self == .node(node, cluster: cluster, roles: self.roles)
     }
 }
 
 /// This side's role in the handshake, and the peer that it expects.
-package enum ChannelRole: Equatable, Sendable {
+public enum ChannelRole: Equatable, Sendable {
     /// Accepts a connection. The `ChannelSecurity` decides whether clients need a certificate.
     case server
     /// Connects to a node, which must prove to be that node of our cluster.
@@ -68,7 +68,7 @@ package enum ChannelRole: Equatable, Sendable {
 }
 
 /// Establishes secure channels with one set of certificates.
-package protocol ChannelSecurity: Sendable {
+public protocol ChannelSecurity: Sendable {
     /// Performs the handshake on a new stream. The channel must be used on the stream's loop, and
     /// closing it closes the stream.
     ///
@@ -81,7 +81,7 @@ package protocol ChannelSecurity: Sendable {
 
 extension ChannelSecurity {
     /// Performs a server's handshake as `secure` does, and charges it to the client's network.
-    package func accept(
+    public func accept(
         _ stream: any ByteStream, meter: (any UsageMeter)? = nil, by deadline: Instant
     ) async throws(StreamError) -> any SecureChannel {
         let context = TenantContext(.unauthenticated(from: stream.remoteAddress.host), meter: meter)

@@ -2,7 +2,7 @@ internal import COpenSSL
 internal import COpenSSLShim
 
 /// An error in reading a signer's public key.
-package enum SignerKeyError: Error, Equatable, Sendable {
+public enum SignerKeyError: Error, Equatable, Sendable {
     /// The text is a private key, which should stay with the signer.
     case isPrivate
     /// The text has no public key that OpenSSL can read.
@@ -12,7 +12,7 @@ package enum SignerKeyError: Error, Equatable, Sendable {
 }
 
 extension SignerKeyError: CustomStringConvertible {
-    package var description: String {
+    public var description: String {
         switch self {
         case .isPrivate: "expected a public key, but found a private key"
         case .unreadable: "not a valid public key in PEM format"
@@ -24,20 +24,20 @@ extension SignerKeyError: CustomStringConvertible {
 
 /// A public key that verifies CloudFront-style signatures: RSA (PKCS #1 v1.5, RFC 8017 §8.2), or
 /// ECDSA on P-256 with DER-encoded signatures (RFC 3279 §2.2.3).
-package struct SignerPublicKey: Sendable {
-    package enum Kind: Equatable, Sendable {
+public struct SignerPublicKey: Sendable {
+    public enum Kind: Equatable, Sendable {
         case rsa
         case ecdsaP256
     }
 
-    package enum Hash: Sendable {
+    public enum Hash: Sendable {
         case sha1
         case sha256
     }
 
-    package let kind: Kind
+    public let kind: Kind
     /// The DER-encoded SubjectPublicKeyInfo (RFC 5280 §4.1.2.7).
-    package let bytes: [UInt8]
+    public let bytes: [UInt8]
     private let handle: KeyHandle
 
     private static let rsaBits = 2_048...4_096
@@ -45,7 +45,7 @@ package struct SignerPublicKey: Sendable {
     /// Parses a key in the format of `bytes`.
     ///
     /// - Throws: `SignerKeyError` if the key is malformed or unsupported.
-    package init(bytes: [UInt8]) throws(SignerKeyError) {
+    public init(bytes: [UInt8]) throws(SignerKeyError) {
         let key = bytes.withUnsafeBufferPointer { buffer in
             var position = buffer.baseAddress
             return d2i_PUBKEY(nil, &position, buffer.count)
@@ -56,7 +56,7 @@ package struct SignerPublicKey: Sendable {
     /// Parses a public key in PEM, as written by `openssl pkey -pubout`.
     ///
     /// - Throws: `SignerKeyError` if the key is private, malformed or unsupported.
-    package init(pem: String) throws(SignerKeyError) {
+    public init(pem: String) throws(SignerKeyError) {
         if pem.contains("PRIVATE KEY-----") { throw .isPrivate }
         let text = Array(pem.utf8)
         let key = text.withUnsafeBytes { buffer in
@@ -92,7 +92,7 @@ package struct SignerPublicKey: Sendable {
         }
     }
 
-    package func isValid(signature: [UInt8], of message: [UInt8], _ hash: Hash) -> Bool {
+    public func isValid(signature: [UInt8], of message: [UInt8], _ hash: Hash) -> Bool {
         let method =
             switch hash {
             case .sha1: SHA1.method

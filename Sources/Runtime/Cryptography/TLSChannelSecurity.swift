@@ -1,14 +1,14 @@
 internal import COpenSSL
 internal import COpenSSLShim
-package import IORuntime
-package import Primitives
+public import IORuntime
+public import Primitives
 
 /// Secures channels with OpenSSL, using TLS 1.3 (RFC 8446), or for HTTPS also TLS 1.2. All
 /// connections and loops share its contexts. To change certificates, create a new value and use it
 /// for new connections.
-package struct TLSChannelSecurity: ChannelSecurity {
+public struct TLSChannelSecurity: ChannelSecurity {
     /// The certificate authorities that a client trusts.
-    package enum Trust: Sendable {
+    public enum Trust: Sendable {
         /// The system's trust store.
         case system
         /// The given CA certificates, in PEM.
@@ -34,7 +34,7 @@ package struct TLSChannelSecurity: ChannelSecurity {
     ///   - now: The clock by which certificates expire.
     ///   - isRevoked: Called in every handshake. It must not block.
     /// - Throws: `CertificateError` if a certificate or key is unreadable or they don't match.
-    package static func peers(
+    public static func peers(
         identity: CertifiedKey, authority: String, cluster: ClusterID,
         now: @escaping @Sendable () -> Timestamp,
         isRevoked: @escaping @Sendable (NodeID) -> Bool
@@ -57,7 +57,7 @@ package struct TLSChannelSecurity: ChannelSecurity {
     ///
     /// - Parameter rootFingerprint: The SHA-256 of the public key of the cluster's root.
     /// - Throws: `CertificateError` if `identity` is unreadable.
-    package static func joining(
+    public static func joining(
         identity: CertifiedKey, rootFingerprint: [UInt8], cluster: ClusterID,
         now: @escaping @Sendable () -> Timestamp
     ) throws(CertificateError) -> TLSChannelSecurity {
@@ -74,7 +74,7 @@ package struct TLSChannelSecurity: ChannelSecurity {
     ///   - certificate: The server's certificate and key, or `nil` for a client.
     ///   - trust: The authorities that a client trusts.
     /// - Throws: `CertificateError` if a certificate or key is unreadable or they don't match.
-    package static func https(
+    public static func https(
         certificate: CertifiedKey? = nil, trust: Trust = .system
     ) throws(CertificateError) -> TLSChannelSecurity {
         var server: TLSContext?
@@ -95,13 +95,13 @@ package struct TLSChannelSecurity: ChannelSecurity {
     }
 
     /// Returns a copy that performs handshakes in `queue`, except for `Tenant.system`.
-    package func queued(in queue: HandshakeQueue?) -> Self {
+    public func queued(in queue: HandshakeQueue?) -> Self {
         var copy = self
         copy.queue = queue
         return copy
     }
 
-    package func secure(
+    public func secure(
         _ stream: any ByteStream, as role: ChannelRole, deadline: Instant
     ) async throws(StreamError) -> any SecureChannel {
         do throws(StreamError) {
@@ -117,7 +117,7 @@ package struct TLSChannelSecurity: ChannelSecurity {
     /// Connects to a node of the cluster as an `Applicant`.
     ///
     /// - Throws: `StreamError`, as `secure` does.
-    package func apply(
+    public func apply(
         to node: NodeID, over stream: any ByteStream, deadline: Instant
     ) async throws(StreamError) -> any SecureChannel {
         do throws(StreamError) {

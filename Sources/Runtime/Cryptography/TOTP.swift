@@ -1,9 +1,9 @@
-package import Primitives
+public import Primitives
 
 /// Time-based one-time passwords (RFC 6238) with the parameters that all authenticator apps
 /// support: six digits, SHA-1 and 30-second steps.
-package struct TOTP: Sendable {
-    package static let secretBytes = 20
+public struct TOTP: Sendable {
+    public static let secretBytes = 20
     private static let stepSeconds: Int64 = 30
     private static let digits = 6
     /// The allowed clock skew, in steps.
@@ -11,10 +11,10 @@ package struct TOTP: Sendable {
 
     private let secret: [UInt8]
 
-    package init(secret: [UInt8]) { self.secret = secret }
+    public init(secret: [UInt8]) { self.secret = secret }
 
     /// Returns the code for a time step (RFC 4226 §5.3).
-    package func code(of step: UInt64) -> String {
+    public func code(of step: UInt64) -> String {
         let counter = (0..<8).map { UInt8(truncatingIfNeeded: step >> UInt64(56 - 8 * $0)) }
         let hash = HMACSHA1.authenticate(counter, key: self.secret)
         let offset = Int(hash[hash.count - 1] & 0x0f)
@@ -24,7 +24,7 @@ package struct TOTP: Sendable {
     }
 
     /// Returns the time step that a code belongs to, or `nil` if it is wrong or expired.
-    package func step(of code: String, at time: Timestamp) -> UInt64? {
+    public func step(of code: String, at time: Timestamp) -> UInt64? {
         let digits = Array(code.utf8.filter { $0 != UInt8(ascii: " ") })
         let now = max(time.seconds, 0) / Self.stepSeconds
         let steps = max(now - Self.tolerance, 0)...(now + Self.tolerance)

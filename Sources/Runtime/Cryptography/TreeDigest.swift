@@ -5,13 +5,13 @@ internal import Primitives
 ///
 /// It is the XOR of the SHA-256 of `NUMBER/PARENT/NAME/VERSION` for each item, with the numbers in
 /// base 36 and the name in NFC. It doesn't resist deliberate collisions.
-package struct TreeDigest: Equatable, Sendable {
-    package private(set) var bytes = [UInt8](repeating: 0, count: SHA256.sizeBytes)
+public struct TreeDigest: Equatable, Sendable {
+    public private(set) var bytes = [UInt8](repeating: 0, count: SHA256.sizeBytes)
 
-    package init() {}
+    public init() {}
 
     /// Adds an item. A folder has no version.
-    package mutating func add(number: UInt64, parent: UInt64, name: String, version: String?) {
+    public mutating func add(number: UInt64, parent: UInt64, name: String, version: String?) {
         var text = Array("\(String(number, radix: 36))/\(String(parent, radix: 36))/".utf8)
         text += FoldedName.normalized(name)
         text += "/\(version ?? "")".utf8
@@ -19,7 +19,7 @@ package struct TreeDigest: Equatable, Sendable {
     }
 
     /// Adds the items that another digest covers, given its `bytes`.
-    package mutating func add(digest: [UInt8]) {
+    public mutating func add(digest: [UInt8]) {
         for (index, byte) in zip(self.bytes.indices, digest) { self.bytes[index] ^= byte }
     }
 }

@@ -4,7 +4,7 @@ import IORuntime
 import Primitives
 
 /// An HTTP/1.1 client with a connection pool. It must be used only by tasks of its loop.
-package final class HTTPClient: Sendable {
+public final class HTTPClient: Sendable {
     private let environment: any Environment
     private let loop: any EventLoop
     private let security: (any ChannelSecurity)?
@@ -15,7 +15,7 @@ package final class HTTPClient: Sendable {
     /// Creates a client.
     ///
     /// - Parameter wrap: Returns the stream to use for a new TCP connection, below TLS.
-    package init(
+    public init(
         _ environment: any Environment, loop: any EventLoop,
         security: (any ChannelSecurity)? = nil, settings: HTTPClientSettings = HTTPClientSettings(),
         wrap: @escaping @Sendable (any ByteStream, HTTPEndpoint) -> any ByteStream = { stream, _ in
@@ -42,7 +42,7 @@ package final class HTTPClient: Sendable {
     ///   - isAbandoned: Polled while the response head is awaited. Returning `true` closes the
     ///     connection, which a proxy does when its own client has left.
     /// - Throws: `HTTPClientError` if no response arrives. An error status is not thrown.
-    package func send(
+    public func send(
         _ request: OutgoingRequest, to endpoint: HTTPEndpoint, body: RequestBody = .none,
         expectsContinue: Bool = false, deadline: Instant, isAbandoned: (() -> Bool)? = nil
     ) async throws(HTTPClientError) -> HTTPClientResponse {
@@ -81,7 +81,7 @@ package final class HTTPClient: Sendable {
     /// Opens a WebSocket (RFC 6455 §4.1), which the caller must close.
     ///
     /// - Returns: `nil` if the server declines.
-    package func openWebSocket(
+    public func openWebSocket(
         _ request: OutgoingRequest, to endpoint: HTTPEndpoint, deadline: Instant
     ) async throws(HTTPClientError) -> WebSocketConnection? {
         let key = Base64.encode(self.environment.randomBytes(16))
@@ -99,10 +99,10 @@ package final class HTTPClient: Sendable {
     }
 
     /// The number of idle connections. Any loop may ask.
-    package var unusedCount: Int { self.pool.unusedCount }
+    public var unusedCount: Int { self.pool.unusedCount }
 
     /// Closes the idle connections, except for the newest `count`.
-    package func closeUnused(keeping count: Int = 0) { self.pool.closeUnused(keeping: count) }
+    public func closeUnused(keeping count: Int = 0) { self.pool.closeUnused(keeping: count) }
 
     private func response(
         _ exchange: ClientExchange, _ endpoint: HTTPEndpoint, by deadline: Instant

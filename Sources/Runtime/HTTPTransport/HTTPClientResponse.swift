@@ -6,8 +6,8 @@ import Primitives
 /// completely, and is closed if the response is released earlier.
 ///
 /// Reads throw `HTTPClientError` if the body is truncated, malformed or too slow.
-package final class HTTPClientResponse {
-    package let head: ResponseHead
+public final class HTTPClientResponse {
+    public let head: ResponseHead
     private let messages: MessageStream
     private let body: BodyReader
     private let pool: ConnectionPool
@@ -37,7 +37,7 @@ package final class HTTPClientResponse {
     /// must close it.
     ///
     /// - Parameter environment: The source of the masks.
-    package func switchToWebSocket(_ environment: any Environment) -> WebSocketConnection? {
+    public func switchToWebSocket(_ environment: any Environment) -> WebSocketConnection? {
         guard self.head.status == .switchingProtocols, !self.isReleased else { return nil }
         self.isReleased = true
         self.pool.release(self.endpoint, keeping: nil)
@@ -45,7 +45,7 @@ package final class HTTPClientResponse {
     }
 
     /// Reads up to `limit` bytes of the body. The result is empty at its end.
-    package func read(
+    public func read(
         upTo limit: Int, isAbandoned: (() -> Bool)? = nil
     ) async throws(HTTPClientError) -> [UInt8] {
         repeat {
@@ -66,7 +66,7 @@ package final class HTTPClientResponse {
     }
 
     /// Reads into `buffer` and returns the number of bytes, or 0 at the end of the body.
-    package func read(
+    public func read(
         into buffer: UnsafeMutableRawBufferPointer
     ) async throws(HTTPClientError) -> Int {
         do throws(BodyReader.Failure) {
@@ -82,7 +82,7 @@ package final class HTTPClientResponse {
     ///
     /// - Parameter isAbandoned: Polled while no bytes arrive. `true` closes the connection.
     /// - Throws: `HTTPClientError.responseTooLarge` if it has more than `limit` bytes.
-    package func collect(
+    public func collect(
         limit: Int, isAbandoned: (() -> Bool)? = nil
     ) async throws(HTTPClientError) -> [UInt8] {
         var collected: [UInt8] = []
@@ -100,10 +100,10 @@ package final class HTTPClientResponse {
     }
 
     /// The trailers of a chunked body, available once it has been read.
-    package var trailers: Headers { self.body.decoder.trailers }
+    public var trailers: Headers { self.body.decoder.trailers }
 
     /// Abandons the rest of the response.
-    package func close() {
+    public func close() {
         guard !self.isReleased else { return }
         self.isReleased = true
         self.messages.stream.close()

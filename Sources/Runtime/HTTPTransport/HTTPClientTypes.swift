@@ -4,46 +4,46 @@ import IORuntime
 import Primitives
 
 /// The limits and timeouts of an `HTTPClient`.
-package struct HTTPClientSettings: Equatable, Sendable {
-    package var limits = HeadLimits()
+public struct HTTPClientSettings: Equatable, Sendable {
+    public var limits = HeadLimits()
 
     /// The timeout for connecting, including the TLS handshake.
-    package var connectTimeout: Duration = .seconds(5)
+    public var connectTimeout: Duration = .seconds(5)
     /// How long an idle connection stays reusable. It is below our servers' idle timeout of 60 s.
-    package var idleTimeout: Duration = .seconds(30)
+    public var idleTimeout: Duration = .seconds(30)
     /// How long a request waits for 100 Continue before it sends its body anyway (RFC 9110
     /// §10.1.1).
-    package var continueTimeout: Duration = .seconds(1)
+    public var continueTimeout: Duration = .seconds(1)
 
     /// The minimum rate at which a server must accept a request and send a response body.
-    package var minBytesPerSecond = 1024
+    public var minBytesPerSecond = 1024
     /// The window of waiting time over which the rate is measured.
-    package var rateWindow: Duration = .seconds(30)
+    public var rateWindow: Duration = .seconds(30)
 
     /// The maximum concurrent connections to one endpoint. Further requests wait.
-    package var connectionsPerEndpoint = 64
+    public var connectionsPerEndpoint = 64
     /// The maximum idle connections over all endpoints. The oldest is closed first.
-    package var idleConnections = 64
+    public var idleConnections = 64
     /// The maximum requests waiting for a connection over all endpoints. Further requests fail.
-    package var waitingRequests = 1024
+    public var waitingRequests = 1024
 
-    package init() {}
+    public init() {}
 }
 
 /// The address of an HTTP server.
-package struct HTTPEndpoint: Hashable, Sendable {
-    package var address: SocketAddress
+public struct HTTPEndpoint: Hashable, Sendable {
+    public var address: SocketAddress
     /// The host name that the server's certificate must match, or `nil` for plain HTTP.
-    package var secureHost: String?
+    public var secureHost: String?
     /// The node that the server must prove to be, if `address` is a peer port.
-    package private(set) var node: NodeID?
+    public private(set) var node: NodeID?
 
-    package init(_ address: SocketAddress, secureHost: String? = nil) {
+    public init(_ address: SocketAddress, secureHost: String? = nil) {
         self.address = address
         self.secureHost = secureHost
     }
 
-    package init(_ address: SocketAddress, node: NodeID) {
+    public init(_ address: SocketAddress, node: NodeID) {
         self.address = address
         self.node = node
     }
@@ -55,7 +55,7 @@ package struct HTTPEndpoint: Hashable, Sendable {
 }
 
 /// The body of a request.
-package enum RequestBody {
+public enum RequestBody {
     case none
     case bytes([UInt8])
     /// A body of `length` bytes that `next` returns in pieces, followed by `nil`. `next` is called
@@ -65,7 +65,7 @@ package enum RequestBody {
 }
 
 /// An error in sending a request or reading its response.
-package enum HTTPClientError: Error, Equatable, Sendable {
+public enum HTTPClientError: Error, Equatable, Sendable {
     /// The connection failed. The server may have processed the request, unless the error is
     /// `.refused` or `.unreachable`.
     case connection(StreamError)
@@ -92,7 +92,7 @@ package enum HTTPClientError: Error, Equatable, Sendable {
 }
 
 extension HTTPClientError: CustomStringConvertible {
-    package var description: String {
+    public var description: String {
         switch self {
         case .connection(let error): "\(error)"
         case .deadlineExceeded: "timed out"

@@ -9,7 +9,7 @@ import Synchronization
 /// Its methods throw `HTTPExchangeError` if the connection fails, the client is too slow, the body
 /// is malformed, or they are called out of order. In HTTP/2, "connection" means the request's
 /// stream, and trailers are dropped in both directions.
-package final class HTTPExchange {
+public final class HTTPExchange {
     /// The progress of the response.
     private enum Phase {
         /// Nothing has been written yet.
@@ -65,16 +65,16 @@ package final class HTTPExchange {
     }
 
     /// The loop that runs the connection and the responder.
-    package var loop: any EventLoop { self.messages.loop }
+    public var loop: any EventLoop { self.messages.loop }
 
     /// Returns whether the client has disconnected, or shut down its sending side, which looks the
     /// same. It can be called from any thread, also after the exchange.
-    package var hasClientClosed: @Sendable () -> Bool {
+    public var hasClientClosed: @Sendable () -> Bool {
         { [connection] in connection.stream.hasPeerClosed }
     }
 
     /// Counts the connection for a tenant instead of its network. It can be called from any thread.
-    package var attributeConnection: @Sendable (Tenant) -> Void {
+    public var attributeConnection: @Sendable (Tenant) -> Void {
         { [connection, table = self.server.table] tenant in
             if let parent = connection.parent { table.attribute(parent, to: tenant) }
             table.attribute(connection.entry, to: tenant)
@@ -85,7 +85,7 @@ package final class HTTPExchange {
 
     /// Reads up to `limit` bytes of the body. The result is empty at its end. The first read sends
     /// 100 Continue if the client expects it.
-    package func readBody(upTo limit: Int) async throws(HTTPExchangeError) -> [UInt8] {
+    public func readBody(upTo limit: Int) async throws(HTTPExchangeError) -> [UInt8] {
         guard let body = self.body else { return [] }
         self.grantContinue()
         do throws(BodyReader.Failure) {
@@ -96,7 +96,7 @@ package final class HTTPExchange {
     }
 
     /// Reads into `buffer` and returns the number of bytes, or 0 at the end of the body.
-    package func readBody(
+    public func readBody(
         into buffer: UnsafeMutableRawBufferPointer
     ) async throws(HTTPExchangeError) -> Int {
         guard let body = self.body else { return 0 }
@@ -109,7 +109,7 @@ package final class HTTPExchange {
     }
 
     /// Reads into a range of `bytes` and returns the number of bytes, or 0 at the end of the body.
-    package func readBody(
+    public func readBody(
         into bytes: inout [UInt8], at part: Range<Int>
     ) async throws(HTTPExchangeError) -> Int {
         guard let body = self.body else { return 0 }
@@ -125,7 +125,7 @@ package final class HTTPExchange {
     ///
     /// - Throws: `HTTPExchangeError.bodyTooLarge` if it has more than `limit` bytes. A declared
     ///   length is checked before reading.
-    package func collectBody(limit: Int) async throws(HTTPExchangeError) -> [UInt8] {
+    public func collectBody(limit: Int) async throws(HTTPExchangeError) -> [UInt8] {
         if let declared = self.head.contentLength, declared > UInt64(limit) {
             throw .bodyTooLarge(limit: limit)
         }
@@ -141,7 +141,7 @@ package final class HTTPExchange {
     }
 
     /// The trailers of a chunked body, available once it has been read.
-    package var trailers: Headers { self.body?.decoder.trailers ?? .none }
+    public var trailers: Headers { self.body?.decoder.trailers ?? .none }
 
     private func grantContinue() {
         guard self.needsContinue else { return }
@@ -166,7 +166,7 @@ package final class HTTPExchange {
     // MARK: The response
 
     /// Sends a complete response. The body is omitted for HEAD, 204 and 304.
-    package func respond(
+    public func respond(
         _ response: OutgoingResponse, body: [UInt8] = []
     ) async throws(HTTPExchangeError) {
         let framing: OutgoingFraming =
@@ -183,7 +183,7 @@ package final class HTTPExchange {
 
     /// Starts a response whose body follows in calls to `write`. Without a length, the body is
     /// chunked, or delimited by closing the connection for an HTTP/1.0 client.
-    package func start(
+    public func start(
         _ response: OutgoingResponse, length: UInt64?
     ) throws(HTTPExchangeError) {
         let framing: OutgoingFraming
@@ -206,7 +206,7 @@ package final class HTTPExchange {
     /// Starts a response to a GET, and sends as much of a non-empty body as the stream accepts now.
     ///
     /// - Returns: The number of bytes sent. Unless that is all, `write` and `finish` must follow.
-    package func respondNow(_ response: OutgoingResponse, body: [UInt8]) -> Int {
+    public func respondNow(_ response: OutgoingResponse, body: [UInt8]) -> Int {
         let framing = OutgoingFraming.length(UInt64(body.count))
         var count = 0
         do throws {
@@ -220,13 +220,13 @@ package final class HTTPExchange {
     }
 
     /// How much of an unfinished body has been written, or `nil` if there is none.
-    package var writtenBytes: UInt64? {
+    public var writtenBytes: UInt64? {
         if case .streaming(_, let written) = self.phase { written } else { nil }
     }
 
     /// Sends body bytes without copying, and waits until the stream has accepted them. For HEAD
     /// they are only counted.
-    package func write(_ bytes: ArraySlice<UInt8>) async throws(HTTPExchangeError) {
+    public func write(_ bytes: ArraySlice<UInt8>) async throws(HTTPExchangeError) {
         guard case .streaming(let framing, let before) = self.phase else { throw .outOfOrder }
         let count = bytes.count
         guard count > 0 else { return }
@@ -252,14 +252,14 @@ package final class HTTPExchange {
         }
     }
 
-    package func write(_ bytes: [UInt8]) async throws(HTTPExchangeError) {
+    public func write(_ bytes: [UInt8]) async throws(HTTPExchangeError) {
         try await self.write(bytes[...])
     }
 
     /// Sends as much of a body of declared length as the stream accepts without waiting.
     ///
     /// - Returns: The number of bytes, or `nil` if the caller must wait for `writable`.
-    package func writeNow(_ bytes: ArraySlice<UInt8>) throws(HTTPExchangeError) -> Int? {
+    public func writeNow(_ bytes: ArraySlice<UInt8>) throws(HTTPExchangeError) -> Int? {
         guard case .streaming(.length(let declared), let before) = self.phase,
             before + UInt64(bytes.count) <= declared, self.head.method != .head
         else { throw .outOfOrder }
@@ -271,20 +271,20 @@ package final class HTTPExchange {
     }
 
     /// Waits until `writeNow` may accept bytes.
-    package func writable() async throws(HTTPExchangeError) {
+    public func writable() async throws(HTTPExchangeError) {
         do throws(StreamError) {
             try await self.messages.writable(by: .distantFuture)
         } catch { throw self.sendFailed(error) }
     }
 
     /// Sends buffered output now, for responses that are produced slowly.
-    package func flush() async throws(HTTPExchangeError) { try await self.send([]) }
+    public func flush() async throws(HTTPExchangeError) { try await self.send([]) }
 
     /// Ends a streamed response.
     ///
     /// - Throws: `HTTPExchangeError.lengthMismatch` if the body is shorter than declared. The
     ///   connection is aborted.
-    package func finish(trailers: HeaderBlock = HeaderBlock()) throws(HTTPExchangeError) {
+    public func finish(trailers: HeaderBlock = HeaderBlock()) throws(HTTPExchangeError) {
         guard case .streaming(let framing, let written) = self.phase else { throw .outOfOrder }
         self.phase = .finished
         guard self.head.method != .head else { return }
@@ -300,7 +300,7 @@ package final class HTTPExchange {
     }
 
     /// Closes the connection, so that the client sees the response as incomplete.
-    package func abort() {
+    public func abort() {
         self.phase = .aborted
         self.isLast = true
         self.messages.stream.close()
@@ -311,7 +311,7 @@ package final class HTTPExchange {
     ///
     /// - Returns: `nil` if the request must be answered now, for example because it has a body, the
     ///   client has pipelined another, or the server is draining.
-    package func hold(until limit: Instant) -> HeldRequest? {
+    public func hold(until limit: Instant) -> HeldRequest? {
         guard case .awaited = self.phase, self.body == nil, self.messages.received.isEmpty,
             !self.messages.hasPending, !self.server.isDraining.load(ordering: .relaxed)
         else { return nil }
@@ -325,7 +325,7 @@ package final class HTTPExchange {
 
     /// Completes a WebSocket upgrade (RFC 6455 §4.2.2). The connection closes when the exchange
     /// ends.
-    package func switchToWebSocket(
+    public func switchToWebSocket(
         _ headers: HeaderBlock
     ) async throws(HTTPExchangeError) -> WebSocketConnection {
         guard case .awaited = self.phase, self.body == nil, self.http2 == nil else {

@@ -3,7 +3,7 @@ import IORuntime
 import Primitives
 
 /// The application behind an `HTTPServer`.
-package protocol HTTPResponder: Sendable {
+public protocol HTTPResponder: Sendable {
     /// Responds to `request` through `exchange`. It runs on the connection's loop. The requests of
     /// one connection are handled in order in HTTP/1.1, and concurrently in HTTP/2.
     ///
@@ -14,18 +14,18 @@ package protocol HTTPResponder: Sendable {
 
 /// A request without its body, which is read through `HTTPExchange`. If a trusted proxy forwarded
 /// it, it is the request that the proxy received.
-package struct HTTPRequest: Sendable {
-    package let head: RequestHead
+public struct HTTPRequest: Sendable {
+    public let head: RequestHead
     /// The client's IP address.
-    package var clientAddress: String
+    public var clientAddress: String
     /// Whether the client used TLS.
-    package var isSecure: Bool
+    public var isSecure: Bool
     /// The node that sent the request, if its connection came from `HTTPServer.adopt`.
-    package internal(set) var peer: HTTPPeer?
+    public internal(set) var peer: HTTPPeer?
     /// The deadline of a request that was held and is now resumed. See `HTTPExchange.hold`.
-    package internal(set) var heldUntil: Instant?
+    public internal(set) var heldUntil: Instant?
 
-    package init(head: RequestHead, clientAddress: String, isSecure: Bool) {
+    public init(head: RequestHead, clientAddress: String, isSecure: Bool) {
         self.head = head
         self.clientAddress = clientAddress
         self.isSecure = isSecure
@@ -33,15 +33,15 @@ package struct HTTPRequest: Sendable {
 }
 
 /// A node of the cluster that acts as an HTTP client, as its certificate identifies it.
-package struct HTTPPeer: Hashable, Sendable {
-    package let node: NodeID
+public struct HTTPPeer: Hashable, Sendable {
+    public let node: NodeID
     /// The node's IP address.
-    package let address: String
+    public let address: String
 }
 
 /// An error in reading a request body or writing a response. All except `bodyTooLarge` and
 /// `outOfOrder` close the connection.
-package enum HTTPExchangeError: Error, Equatable, Sendable {
+public enum HTTPExchangeError: Error, Equatable, Sendable {
     /// The connection failed, or the server closed it.
     case connection(StreamError)
     /// The client closed the stream before the end of the body.
@@ -62,7 +62,7 @@ package enum HTTPExchangeError: Error, Equatable, Sendable {
     case lengthMismatch(declared: UInt64, written: UInt64)
 
     /// The status to respond with, or `nil` if no response is possible.
-    package var status: Status? {
+    public var status: Status? {
         switch self {
         case .bodyTruncated: .badRequest
         case .bodyMalformed(let refusal): refusal.status
@@ -75,7 +75,7 @@ package enum HTTPExchangeError: Error, Equatable, Sendable {
 }
 
 extension HTTPExchangeError: CustomStringConvertible {
-    package var description: String {
+    public var description: String {
         switch self {
         case .connection(let error): "\(error)"
         case .bodyTruncated: "the request body was truncated"

@@ -11,7 +11,7 @@ import Primitives
 import Synchronization
 
 /// An HTTP server that listens on every loop of an environment and passes requests to a responder.
-package final class HTTPServer: Sendable {
+public final class HTTPServer: Sendable {
     private let environment: any Environment
     private let lanes: [LoopServer]
     private let state: ServerState
@@ -21,7 +21,7 @@ package final class HTTPServer: Sendable {
     /// - Parameters:
     ///   - security: The TLS configuration, or `nil` for plain HTTP.
     ///   - isLowOnMemory: While this returns true, clients that stop reading are disconnected.
-    package init(
+    public init(
         _ environment: any Environment, settings: HTTPServerSettings = HTTPServerSettings(),
         security: (any ChannelSecurity)? = nil, responder: any HTTPResponder,
         isLowOnMemory: @escaping @Sendable () -> Bool = { false }
@@ -40,7 +40,7 @@ package final class HTTPServer: Sendable {
     ///
     /// - Returns: The bound address, with the actual port if 0 was given.
     /// - Throws: `StreamError` if the address cannot be bound. No listener is left open.
-    package func start(on address: SocketAddress) async throws(StreamError) -> SocketAddress {
+    public func start(on address: SocketAddress) async throws(StreamError) -> SocketAddress {
         var bound = address
         for lane in self.lanes {
             do throws(StreamError) {
@@ -56,7 +56,7 @@ package final class HTTPServer: Sendable {
     }
 
     /// Serves a connection that another listener has accepted and authenticated.
-    package func adopt(_ channel: any ByteStream, of node: NodeID) async {
+    public func adopt(_ channel: any ByteStream, of node: NodeID) async {
         guard let lane = self.lanes.first(where: { $0.loop === channel.loop }),
             !self.state.isDraining.load(ordering: .relaxed)
         else { return channel.close() }
@@ -64,22 +64,22 @@ package final class HTTPServer: Sendable {
     }
 
     /// The number of open connections.
-    package var connectionCount: Int { self.state.connections.load(ordering: .relaxed) }
+    public var connectionCount: Int { self.state.connections.load(ordering: .relaxed) }
 
     /// Sends `Connection: close` or GOAWAY with every further response, but keeps accepting
     /// connections.
-    package func disableKeepAlive() { self.state.allowsKeepAlive.store(false, ordering: .relaxed) }
+    public func disableKeepAlive() { self.state.allowsKeepAlive.store(false, ordering: .relaxed) }
 
     /// Stops accepting, closes each connection after its current request, and aborts the rest at
     /// `deadline`. The caller should then wake the requests that it holds, and its WebSockets.
-    package func beginDrain(by deadline: Instant) async {
+    public func beginDrain(by deadline: Instant) async {
         self.disableKeepAlive()
         self.state.isDraining.store(true, ordering: .relaxed)
         for lane in self.lanes { await lane.beginDrain(by: deadline) }
     }
 
     /// Shuts down gracefully, as `beginDrain` describes. Returns when all connections are closed.
-    package func drain(by deadline: Instant) async {
+    public func drain(by deadline: Instant) async {
         await self.beginDrain(by: deadline)
         for lane in self.lanes { await lane.waitUntilEmpty() }
     }

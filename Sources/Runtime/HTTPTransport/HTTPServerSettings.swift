@@ -2,51 +2,51 @@ import HTTPSyntax
 import IORuntime
 
 /// The limits and timeouts of an `HTTPServer`.
-package struct HTTPServerSettings: Sendable {
-    package var limits = HeadLimits()
+public struct HTTPServerSettings: Sendable {
+    public var limits = HeadLimits()
 
     /// The time allowed for a request head, from its first byte or from the start of a new
     /// connection. The server then responds with 408.
-    package var headTimeout: Duration = .seconds(10)
+    public var headTimeout: Duration = .seconds(10)
     /// How long a connection may be idle between requests.
-    package var idleTimeout: Duration = .seconds(60)
+    public var idleTimeout: Duration = .seconds(60)
     /// The timeout for the PROXY header and the TLS handshake.
-    package var handshakeTimeout: Duration = .seconds(10)
+    public var handshakeTimeout: Duration = .seconds(10)
 
     /// The minimum rate at which a client must send a body and read a response.
-    package var minBytesPerSecond = 1024
+    public var minBytesPerSecond = 1024
     /// The window of waiting time over which the rate is measured.
-    package var rateWindow: Duration = .seconds(30)
+    public var rateWindow: Duration = .seconds(30)
     /// Returns whether others wait for memory that the current tenant holds. The rate of its bodies
     /// is then measured over `stallWindow`.
-    package var isOverShare: (@Sendable () -> Bool)?
-    package var stallWindow: Duration = .seconds(2)
+    public var isOverShare: (@Sendable () -> Bool)?
+    public var stallWindow: Duration = .seconds(2)
     /// How long a client may read below that rate while the server has spare capacity. Users pause
     /// downloads and videos.
-    package var maxPause: Duration = .seconds(3_600)
+    public var maxPause: Duration = .seconds(3_600)
 
     /// The maximum connections over all loops. `ConnectionTable` says who gives way.
-    package var connectionLimit = 10_000
+    public var connectionLimit = 10_000
     /// The maximum connections from one `ClientNetwork`, or 0 for no limit. Loopback addresses are
     /// exempt. A trusted proxy's connection counts for the client that it last served.
-    package var maxConnectionsPerClient = 1_000
+    public var maxConnectionsPerClient = 1_000
     /// The maximum concurrent requests of an HTTP/2 connection. Each also counts as a connection
     /// for the two limits above, because it can hold as much memory as one.
-    package var maxStreams = 128
+    public var maxStreams = 128
     /// The maximum connections for which there are file descriptors. Streams need none.
-    package var socketLimit = Int.max
-    package var trustedProxies = TrustedProxies()
+    public var socketLimit = Int.max
+    public var trustedProxies = TrustedProxies()
     /// The total by which HTTP/2 receive windows may grow. Tenants with few get half as much more.
-    package var windowBudgetBytes = 64 << 20
+    public var windowBudgetBytes = 64 << 20
     /// Records handshakes, and the connections that are refused or evicted.
-    package var meter: (any UsageMeter)?
+    public var meter: (any UsageMeter)?
 
     /// How much of an unread request body is discarded to keep the connection alive.
-    package var discardLimitBytes = 262_144
+    public var discardLimitBytes = 262_144
     /// How much input a lingering close discards, so that a reset does not destroy the last
     /// response. For a trusted proxy, only the timeout applies.
-    package var lingerLimitBytes = 1_048_576
-    package var lingerTimeout: Duration = .seconds(2)
+    public var lingerLimitBytes = 1_048_576
+    public var lingerTimeout: Duration = .seconds(2)
 
-    package init() {}
+    public init() {}
 }

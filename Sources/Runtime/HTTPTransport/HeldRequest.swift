@@ -8,7 +8,7 @@ import Synchronization
 /// While it waits, it has no responder task and no buffers. When it is woken, the responder handles
 /// it again from the start. This lets 20,000 requests wait at once, and a client that disconnects
 /// leaves no state behind.
-package final class HeldRequest: Sendable {
+public final class HeldRequest: Sendable {
     private enum Phase {
         /// A responder is handling the request.
         case answering
@@ -26,7 +26,7 @@ package final class HeldRequest: Sendable {
     }
 
     /// The deadline for the response.
-    package let limit: Instant
+    public let limit: Instant
     let head: RequestHead
     private let state = Mutex(State())
 
@@ -36,12 +36,12 @@ package final class HeldRequest: Sendable {
     }
 
     /// Registers a closure that is called once, when the request stops waiting.
-    package func onRelease(_ release: @escaping @Sendable () -> Void) {
+    public func onRelease(_ release: @escaping @Sendable () -> Void) {
         self.state.withLock { $0.release = release }
     }
 
     /// Resumes the request. It can be called from any thread at any time.
-    package func wake() {
+    public func wake() {
         let work = self.state.withLock { state -> [(@Sendable () -> Void)?] in
             guard case .waiting = state.phase else {
                 state.isDue = true

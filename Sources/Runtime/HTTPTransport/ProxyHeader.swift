@@ -3,7 +3,7 @@ import Signing
 
 /// The header with which a TCP proxy begins a connection: version 2 of the PROXY protocol
 /// (https://www.haproxy.org/download/2.6/doc/proxy-protocol.txt, §2.2).
-package enum ProxyHeader: Equatable, Sendable {
+public enum ProxyHeader: Equatable, Sendable {
     /// Parse again with this many bytes in total. None of them lies beyond a header's end.
     case incomplete(neededBytes: Int)
     /// The connection doesn't begin with the signature.
@@ -21,7 +21,7 @@ package enum ProxyHeader: Equatable, Sendable {
     private static let fixedBytes = 16
 
     /// Parses the first bytes of a connection.
-    package init(_ bytes: [UInt8]) {
+    public init(_ bytes: [UInt8]) {
         guard zip(bytes, Self.signature).allSatisfy({ $0 == $1 }) else {
             self = .absent
             return

@@ -4,10 +4,10 @@ import Primitives
 import Signing
 
 /// The proxies that may speak for their clients, by forwarding headers or the PROXY protocol.
-package struct TrustedProxies: Equatable, Sendable {
-    package var networks: [IPNetwork]
+public struct TrustedProxies: Equatable, Sendable {
+    public var networks: [IPNetwork]
 
-    package init(_ networks: [IPNetwork] = []) { self.networks = networks }
+    public init(_ networks: [IPNetwork] = []) { self.networks = networks }
 
     /// Returns whether an IP address is a trusted proxy's.
     func contains(_ address: String) -> Bool {
@@ -24,7 +24,7 @@ package struct TrustedProxies: Equatable, Sendable {
     ///   proxy sent it.
     /// - Throws: `ForwardingError` if the headers leave the client in doubt. Falling back on the
     ///   proxy's address would let a client choose that address.
-    package func resolve(_ received: HTTPRequest) throws(ForwardingError) -> HTTPRequest {
+    public func resolve(_ received: HTTPRequest) throws(ForwardingError) -> HTTPRequest {
         guard self.contains(received.clientAddress) else { return received }
         let (headers, proxy) = (received.head.headers, received.clientAddress)
         let standard = try self.origin(of: ForwardedHop.standard(in: headers), sentBy: proxy)
@@ -97,12 +97,12 @@ package struct TrustedProxies: Equatable, Sendable {
 }
 
 /// Why the forwarding headers of a trusted proxy can't be used.
-package enum ForwardingError: Error, Equatable, Sendable, CustomStringConvertible {
+public enum ForwardingError: Error, Equatable, Sendable, CustomStringConvertible {
     case malformed
     /// `Forwarded` and `X-Forwarded-*` disagree.
     case conflict
 
-    package var description: String {
+    public var description: String {
         switch self {
         case .malformed: "The Forwarded or X-Forwarded-* headers are malformed."
         case .conflict:

@@ -5,7 +5,7 @@ import Primitives
 import Synchronization
 
 /// A connection that was upgraded to WebSocket. It is owned by the connection's task.
-package final class WebSocketConnection {
+public final class WebSocketConnection {
     /// Which end of the connection this is.
     enum Side {
         case server(ServerState)
@@ -19,7 +19,7 @@ package final class WebSocketConnection {
     private let messages: MessageStream
     private let side: Side
     /// When the last frame of any kind arrived, or else when the connection was opened.
-    package private(set) var lastReceived: Instant
+    public private(set) var lastReceived: Instant
     private var isOver = false
     /// Received text messages that have not been read. Most clients send none.
     private var texts: [String] = []
@@ -32,24 +32,24 @@ package final class WebSocketConnection {
     }
 
     /// Returns the `Sec-WebSocket-Accept` value for a key (RFC 6455 §4.2.2).
-    package static func accept(of key: String) -> String {
+    public static func accept(of key: String) -> String {
         Base64.encode(SHA1.hash(Array("\(key)258EAFA5-E914-47DA-95CA-C5AB0DC85B11".utf8)))
     }
 
     /// Closes the connection without a closing handshake.
-    package func close() { self.messages.stream.close() }
+    public func close() { self.messages.stream.close() }
 
     /// Sends a text message.
     ///
     /// - Throws: `StreamError` if the peer has disconnected or does not read within 10 seconds.
-    package func send(_ text: String) async throws(StreamError) {
+    public func send(_ text: String) async throws(StreamError) {
         try await self.send(WebSocketFrame(.text, Array(text.utf8)))
     }
 
     /// Sends a ping, which keeps proxies from closing the connection.
     ///
     /// - Throws: `StreamError` if the write fails or times out.
-    package func ping() async throws(StreamError) { try await self.send(WebSocketFrame(.ping)) }
+    public func ping() async throws(StreamError) { try await self.send(WebSocketFrame(.ping)) }
 
     private func send(_ frame: WebSocketFrame) async throws(StreamError) {
         let bytes =
@@ -66,7 +66,7 @@ package final class WebSocketConnection {
     /// - Parameter untilText: Whether to stop once there is a text message to read. Otherwise
     ///   those beyond `maxTexts` are dropped.
     /// - Throws: `StreamError` if a reply can't be sent.
-    package func processIncoming(untilText: Bool = false) async throws(StreamError) -> Bool {
+    public func processIncoming(untilText: Bool = false) async throws(StreamError) -> Bool {
         let server: ServerState? = if case .server(let state) = self.side { state } else { nil }
         if !self.isOver, let server, server.isDraining.load(ordering: .relaxed) {
             self.isOver = true
@@ -105,7 +105,7 @@ package final class WebSocketConnection {
     /// Waits for the next text message. Returns `nil` once the connection is closed.
     ///
     /// - Throws: `StreamError.deadlineExceeded` if none arrives by `deadline`.
-    package func nextText(by deadline: Instant) async throws(StreamError) -> String? {
+    public func nextText(by deadline: Instant) async throws(StreamError) -> String? {
         while try await self.processIncoming(untilText: true) {
             if !self.texts.isEmpty { return self.texts.removeFirst() }
             try await self.messages.readable(by: deadline)
@@ -122,7 +122,7 @@ package final class WebSocketConnection {
 
     /// Copies bytes between this connection from a client and one to a server, without interpreting
     /// them. Closes both when either ends, `upstream` is silent, or our own server drains.
-    package func splice(with upstream: WebSocketConnection) async {
+    public func splice(with upstream: WebSocketConnection) async {
         let server: ServerState? = if case .server(let state) = self.side { state } else { nil }
         await withTaskGroup(of: Void.self) { group in
             for (from, to) in [(self, upstream), (upstream, self)] {

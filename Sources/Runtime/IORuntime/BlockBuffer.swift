@@ -5,14 +5,14 @@ import Primitives
 ///
 /// `@unchecked Sendable`: it has one owner at a time, who passes it to a blocking job and does not
 /// touch it until that job has finished.
-package final class BlockBuffer: @unchecked Sendable {
+public final class BlockBuffer: @unchecked Sendable {
     /// The alignment for direct I/O, a multiple of every device's logical block size.
-    package static let blockBytes = 4096
+    public static let blockBytes = 4096
 
-    package let bytes: UnsafeMutableRawBufferPointer
+    public let bytes: UnsafeMutableRawBufferPointer
 
     /// Allocates at least `capacityBytes`, rounded up to whole blocks.
-    package init(capacityBytes: Int) {
+    public init(capacityBytes: Int) {
         invariant(capacityBytes > 0, "a buffer must not be empty")
         let size = (capacityBytes + Self.blockBytes - 1) / Self.blockBytes * Self.blockBytes
         guard let base = holdfast_map_memory(size) else {

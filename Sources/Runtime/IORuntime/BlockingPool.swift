@@ -133,7 +133,7 @@ extension BlockingLane {
         }
     }
 
-    package var threadCount: Int {
+    public var threadCount: Int {
         switch self {
         case .disk, .cache: Self.diskThreads
         case .metadata, .lookup: Self.metadataThreads

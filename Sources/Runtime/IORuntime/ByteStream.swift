@@ -1,13 +1,13 @@
 import Primitives
 
 /// A TCP endpoint. `host` is an IP address or, for outgoing connections, a host name.
-@Memberwise package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
-    package var host: String
-    package var port: UInt16
+@Memberwise public struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
+    public var host: String
+    public var port: UInt16
 
     /// Parses `host:port` or `[v6]:port`. A host has no spaces or separators, so that an address
     /// from another node is safe in files and URLs.
-    package init?(_ text: String) {
+    public init?(_ text: String) {
         guard let colon = text.lastIndex(of: ":"),
             let port = UInt16(text[text.index(after: colon)...])
         else { return nil }
@@ -19,19 +19,19 @@ import Primitives
     }
 
     /// Whether the host is a loopback address (RFC 1122 §3.2.1.3, RFC 4291 §2.5.3).
-    package var isLoopback: Bool {
+    public var isLoopback: Bool {
         self.host == "::1" || self.host == "localhost" || self.host.hasPrefix("127.")
     }
 
     /// Whether a listener on this address accepts connections on all interfaces.
-    package var isWildcard: Bool { self.host == "0.0.0.0" || self.host == "::" }
+    public var isWildcard: Bool { self.host == "0.0.0.0" || self.host == "::" }
 
     /// The address at which this machine reaches a listener on this address.
-    package var local: SocketAddress {
+    public var local: SocketAddress {
         self.isWildcard ? SocketAddress(host: "127.0.0.1", port: self.port) : self
     }
 
-    package var description: String {
+    public var description: String {
         self.host.contains(":") ? "[\(self.host)]:\(self.port)" : "\(self.host):\(self.port)"
     }
 }
@@ -41,7 +41,7 @@ import Primitives
 /// A stream must be used only on its own loop. At most one reader and one writer may wait at a
 /// time. Calls throw a `StreamError` if the connection fails, `.deadlineExceeded` if a wait times
 /// out, and `.closed` after `close`.
-package protocol ByteStream: AnyObject, Sendable {
+public protocol ByteStream: AnyObject, Sendable {
     /// Reads available bytes and returns their number: `nil` if there are none yet, or 0 at the end
     /// of the stream.
     func readNow(into buffer: UnsafeMutableRawBufferPointer) throws(StreamError) -> Int?
@@ -74,12 +74,12 @@ package protocol ByteStream: AnyObject, Sendable {
 }
 
 extension ByteStream {
-    package func acknowledge() {}
-    package var hasPeerClosed: Bool { false }
+    public func acknowledge() {}
+    public var hasPeerClosed: Bool { false }
 }
 
 /// A listening socket.
-package protocol Listener: AnyObject, Sendable {
+public protocol Listener: AnyObject, Sendable {
     /// Waits for the next connection.
     ///
     /// - Throws: `StreamError.closed` after `close`.
@@ -90,7 +90,7 @@ package protocol Listener: AnyObject, Sendable {
 }
 
 /// An error of a stream or listener.
-package enum StreamError: Error, Equatable, Sendable {
+public enum StreamError: Error, Equatable, Sendable {
     /// The connection was refused, which usually means that the peer's process has exited.
     case refused(SocketAddress)
     /// The peer reset the connection.
@@ -117,7 +117,7 @@ package enum StreamError: Error, Equatable, Sendable {
 }
 
 extension StreamError: CustomStringConvertible {
-    package var description: String {
+    public var description: String {
         switch self {
         case .refused(let address): "connection to \(address) refused"
         case .reset: "connection reset by peer"
@@ -139,7 +139,7 @@ extension StreamError: CustomStringConvertible {
 
 extension ByteStream {
     /// Writes all of `bytes`, waiting as necessary.
-    package func write(_ bytes: [UInt8], by deadline: Instant) async throws(StreamError) {
+    public func write(_ bytes: [UInt8], by deadline: Instant) async throws(StreamError) {
         var written = 0
         while written < bytes.count {
             let taken = try self.takeNow(bytes[written...])

@@ -4,9 +4,9 @@ import Primitives
 import Synchronization
 
 /// A program to run, and where its output goes. A name without a slash is looked up in PATH.
-@Memberwise package struct ChildCommand: Sendable {
+@Memberwise public struct ChildCommand: Sendable {
     /// The destination of a child's output.
-    package enum Output: Sendable, Equatable {
+    public enum Output: Sendable, Equatable {
         /// Shared with this process.
         case inherited
         case discarded
@@ -16,29 +16,29 @@ import Synchronization
         case captured(limitBytes: Int)
     }
 
-    package var program: String
-    package var arguments: [String] = []
+    public var program: String
+    public var arguments: [String] = []
     /// The environment variables, or `nil` to inherit them.
-    package var environment: [String: String]?
+    public var environment: [String: String]?
     /// The working directory, or `nil` to inherit it.
-    package var workingDirectory: String?
+    public var workingDirectory: String?
     /// The content of the program's standard input.
-    package var input: [UInt8] = []
-    package var output: Output = .inherited
-    package var errors: Output = .inherited
+    public var input: [UInt8] = []
+    public var output: Output = .inherited
+    public var errors: Output = .inherited
 }
 
 /// A child process. It keeps running if this object is released.
-package final class ChildProcess: Sendable {
+public final class ChildProcess: Sendable {
     /// How a child terminated: with an exit code, or by a signal.
-    package enum ExitStatus: Equatable, Sendable {
+    public enum ExitStatus: Equatable, Sendable {
         case exited(Int32)
         case signalled(Int32)
     }
 
     private static let pauseWhenFull = Duration.milliseconds(50)
 
-    package let processID: Int32
+    public let processID: Int32
     /// A pidfd, which is immune to the reuse of process IDs.
     private let handle: Int32
     private let loop: EpollLoop
@@ -70,23 +70,23 @@ package final class ChildProcess: Sendable {
         Glibc.close(self.handle)
     }
 
-    package var isRunning: Bool { !holdfast_is_readable(self.handle) }
+    public var isRunning: Bool { !holdfast_is_readable(self.handle) }
 
     /// Sends a signal. Returns false if the process no longer exists.
     @discardableResult
-    package func send(_ signal: ProcessSignal) -> Bool {
+    public func send(_ signal: ProcessSignal) -> Bool {
         holdfast_signal_process(self.handle, signal.rawValue) == 0
     }
 
     /// Waits for the process to exit. Use `exitStatus(by:)` if it may hang.
-    package func exitStatus() async -> ExitStatus {
+    public func exitStatus() async -> ExitStatus {
         while true {
             if let status = await self.exitStatus(by: .never) { return status }
         }
     }
 
     /// Waits for the process to exit. Returns `nil` on timeout.
-    package func exitStatus(by deadline: Instant) async -> ExitStatus? {
+    public func exitStatus(by deadline: Instant) async -> ExitStatus? {
         while true {
             if let status = self.statusNow() { return status }
             if self.loop.now >= deadline { return nil }
@@ -110,8 +110,8 @@ package final class ChildProcess: Sendable {
     }
 
     /// Returns the captured output, once the child and its descendants have closed the stream.
-    package func capturedOutput() async -> [UInt8] { await self.output?.finished() ?? [] }
-    package func capturedErrors() async -> [UInt8] { await self.errors?.finished() ?? [] }
+    public func capturedOutput() async -> [UInt8] { await self.output?.finished() ?? [] }
+    public func capturedErrors() async -> [UInt8] { await self.errors?.finished() ?? [] }
 
     private func statusNow() -> ExitStatus? {
         self.exit.withLock { exit in
@@ -144,7 +144,7 @@ package final class ChildProcess: Sendable {
 }
 
 extension ChildProcess.ExitStatus: CustomStringConvertible {
-    package var description: String {
+    public var description: String {
         switch self {
         case .exited(let status): "exit status \(status)"
         case .signalled(let signal): "killed by signal \(signal)"
@@ -153,14 +153,14 @@ extension ChildProcess.ExitStatus: CustomStringConvertible {
 }
 
 /// An error from starting a child process, or from its input or output.
-package enum ProcessError: Error, Equatable, Sendable {
+public enum ProcessError: Error, Equatable, Sendable {
     case notStarted(program: String, errno: Int32)
     case input(call: String, errno: Int32)
     case output(call: String, errno: Int32)
 }
 
 extension ProcessError: CustomStringConvertible {
-    package var description: String {
+    public var description: String {
         switch self {
         case .notStarted(let program, let errno):
             "cannot start \(program): \(errnoDescription(errno))"
@@ -174,7 +174,7 @@ extension RealEnvironment {
     /// Starts a child process.
     ///
     /// - Throws: `ProcessError` if the program cannot be run or its streams cannot be set up.
-    package func start(_ command: ChildCommand) async throws(ProcessError) -> ChildProcess {
+    public func start(_ command: ChildCommand) async throws(ProcessError) -> ChildProcess {
         let loop = self.ours(self.loops[0])
         var input: Int32 = -1
         if !command.input.isEmpty {

@@ -10,7 +10,7 @@ import Primitives
 ///
 /// `RealEnvironment` implements it with epoll loops and threads. The simulator uses one seeded run
 /// queue for all nodes.
-package protocol Environment: AnyObject, Sendable {
+public protocol Environment: AnyObject, Sendable {
     /// The event loops that tasks run on. There is at least one.
     var loops: [any EventLoop] { get }
 
@@ -71,11 +71,11 @@ package protocol Environment: AnyObject, Sendable {
 
 /// Exits the process after an error that makes it unsafe to continue. The code that starts the node
 /// supplies it, and can record the failure first.
-package typealias FatalExit = @Sendable (_ status: Int32, _ reason: String) async -> Never
+public typealias FatalExit = @Sendable (_ status: Int32, _ reason: String) async -> Never
 
 /// The queues for blocking work. A lane has several threads, so a caller that needs ordering must
 /// wait for each job before submitting the next.
-package enum BlockingLane: Int, Sendable, CaseIterable {
+public enum BlockingLane: Int, Sendable, CaseIterable {
     /// I/O on files and chunks.
     case disk
     /// I/O on the disk cache, whose device may hang without harm to anything else.
@@ -98,7 +98,7 @@ package enum BlockingLane: Int, Sendable, CaseIterable {
 
 /// A thread that runs tasks one job at a time, and waits for sockets and timers in between. Use it
 /// as an actor's `unownedExecutor`, and start tasks on it with `spawn`.
-package protocol EventLoop: TaskExecutor, SerialExecutor {
+public protocol EventLoop: TaskExecutor, SerialExecutor {
     /// Suspends the caller for `span`.
     ///
     /// - Throws: `CancellationError` as soon as the task is cancelled.
@@ -115,7 +115,7 @@ extension EventLoop {
     ///
     /// - Parameter context: On whose behalf the task works.
     @discardableResult
-    package func spawn(
+    public func spawn(
         for context: TenantContext = .system, _ work: @escaping @Sendable () async -> Void
     ) -> SpawnedTask {
         let start = { SpawnedTask(task: Task(executorPreference: self) { await work() }) }
@@ -125,19 +125,19 @@ extension EventLoop {
 }
 
 /// A handle to a task started with `spawn`.
-package struct SpawnedTask: Sendable {
+public struct SpawnedTask: Sendable {
     let task: Task<Void, Never>
-    package func cancel() { self.task.cancel() }
+    public func cancel() { self.task.cancel() }
     /// Waits for the task to finish.
-    package func finished() async { await self.task.value }
+    public func finished() async { await self.task.value }
 }
 
 extension Environment {
-    package var residentBytes: UInt64? { nil }
-    package func releaseFreeMemory() {}
+    public var residentBytes: UInt64? { nil }
+    public func releaseFreeMemory() {}
 
     /// Runs throwing work on a thread that may block, and rethrows its error.
-    package func blocking<Value: Sendable, Failure: Error>(
+    public func blocking<Value: Sendable, Failure: Error>(
         _ lane: BlockingLane, throwing work: @escaping @Sendable () throws(Failure) -> Value
     ) async throws(Failure) -> Value {
         let result: Result<Value, Failure> = await self.blocking(lane) {
@@ -147,7 +147,7 @@ extension Environment {
     }
 
     /// Parses or hashes bytes, off the event loop unless they are too few to delay it.
-    package func process<Value: Sendable>(
+    public func process<Value: Sendable>(
         _ bytes: [UInt8], with work: @escaping @Sendable ([UInt8]) throws -> Value
     ) async throws -> Value {
         guard bytes.count > 64 << 10 else { return try work(bytes) }
@@ -157,7 +157,7 @@ extension Environment {
 
 extension Environment {
     /// Returns 64 bits of `randomBytes`.
-    package func randomNumber() -> UInt64 {
+    public func randomNumber() -> UInt64 {
         self.randomBytes(8).reduce(0) { $0 << 8 | UInt64($1) }
     }
 }

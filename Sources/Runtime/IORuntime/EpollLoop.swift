@@ -11,7 +11,7 @@ import Synchronization
 ///
 /// `@unchecked Sendable`: the properties after `inbox` are accessed only on the loop's thread. The
 /// same holds for `Descriptor`, `Sleep` and `NameLookup`; other threads go through `execute`.
-package final class EpollLoop: EventLoop, @unchecked Sendable {
+public final class EpollLoop: EventLoop, @unchecked Sendable {
     /// The maximum number of jobs between two polls of sockets and timers.
     private static let jobsPerTurn = 256
     /// The maximum number of events per turn.
@@ -81,7 +81,7 @@ package final class EpollLoop: EventLoop, @unchecked Sendable {
 
     /// The current time. It is not cached (a read costs about 25 ns), so that it never lags behind
     /// `Environment.now`.
-    package var now: Instant { Instant(nanoseconds: holdfast_monotonic_time()) }
+    public var now: Instant { Instant(nanoseconds: holdfast_monotonic_time()) }
 
     /// Closes all sockets and stops the thread after the current turn. The loop's tasks never
     /// resume, so use this only in tests.
@@ -93,11 +93,11 @@ package final class EpollLoop: EventLoop, @unchecked Sendable {
 // MARK: - Executor
 
 extension EpollLoop {
-    package func enqueue(_ job: consuming ExecutorJob) {
+    public func enqueue(_ job: consuming ExecutorJob) {
         self.enqueue(QueuedJob(job: UnownedJob(job), isIsolated: false))
     }
 
-    package func asUnownedSerialExecutor() -> UnownedSerialExecutor {
+    public func asUnownedSerialExecutor() -> UnownedSerialExecutor {
         self.isolation.asUnownedSerialExecutor()
     }
 
@@ -113,11 +113,11 @@ extension EpollLoop {
         }
     }
 
-    package func checkIsolated() {
+    public func checkIsolated() {
         invariant(self.isCurrent, "must run on the loop's thread")
     }
 
-    package func isIsolatingCurrentContext() -> Bool? { self.isCurrent }
+    public func isIsolatingCurrentContext() -> Bool? { self.isCurrent }
 
     /// Runs `call` on the loop: immediately if the caller is on it, or else in its next turn.
     func execute(_ call: @escaping @Sendable () -> Void) {

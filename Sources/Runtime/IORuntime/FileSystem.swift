@@ -4,7 +4,7 @@ import Primitives
 ///
 /// File contents are durable only after `File.sync`, and directory entries only after
 /// `syncDirectory`.
-package protocol FileSystem: AnyObject, Sendable {
+public protocol FileSystem: AnyObject, Sendable {
     func open(_ path: String, _ mode: FileMode) throws(FileError) -> any File
     /// Returns the sorted names in a directory, without `.` and `..`.
     func list(_ directory: String) throws(FileError) -> [String]
@@ -33,7 +33,7 @@ package protocol FileSystem: AnyObject, Sendable {
 }
 
 /// How to open a file.
-package enum FileMode: Sendable, Equatable {
+public enum FileMode: Sendable, Equatable {
     case read
     /// Reads and writes an existing file.
     case update
@@ -44,7 +44,7 @@ package enum FileMode: Sendable, Equatable {
 }
 
 /// The type of a directory entry.
-package enum FileKind: Sendable, Equatable {
+public enum FileKind: Sendable, Equatable {
     case file
     case directory
     case symbolicLink
@@ -53,20 +53,20 @@ package enum FileKind: Sendable, Equatable {
 }
 
 /// The metadata of a file or directory.
-@Memberwise package struct FileStatus: Sendable, Equatable {
-    package var isDirectory: Bool
-    package var sizeBytes: UInt64
-    package var modified: Timestamp = Timestamp(milliseconds: 0)
+@Memberwise public struct FileStatus: Sendable, Equatable {
+    public var isDirectory: Bool
+    public var sizeBytes: UInt64
+    public var modified: Timestamp = Timestamp(milliseconds: 0)
     /// The POSIX permission bits.
-    package var permissions: UInt16 = 0o644
+    public var permissions: UInt16 = 0o644
     /// Identifies the file system, until it is unmounted.
-    package var device: UInt64 = 0
+    public var device: UInt64 = 0
 }
 
 /// An open file. Offsets are explicit, so several threads may use it at once.
 ///
 /// Methods throw a `FileError` if the underlying system call fails.
-package protocol File: AnyObject, Sendable {
+public protocol File: AnyObject, Sendable {
     /// Reads into `buffer` at `offset`. The result is short only at the end of the file.
     func read(
         into buffer: UnsafeMutableRawBufferPointer, at offset: UInt64
@@ -102,7 +102,7 @@ package protocol File: AnyObject, Sendable {
 }
 
 /// An error of a file operation.
-package enum FileError: Error, Equatable, Sendable {
+public enum FileError: Error, Equatable, Sendable {
     case notFound(path: String)
     case exists(path: String)
     case full(path: String)
@@ -110,7 +110,7 @@ package enum FileError: Error, Equatable, Sendable {
 }
 
 extension FileError: CustomStringConvertible {
-    package var description: String {
+    public var description: String {
         switch self {
         case .notFound(let path): "\(path): no such file or directory"
         case .exists(let path): "\(path): already exists"
@@ -122,7 +122,7 @@ extension FileError: CustomStringConvertible {
 }
 
 extension File {
-    package func readBlocks(
+    public func readBlocks(
         into blocks: UnsafeMutableRawBufferPointer, at offset: UInt64
     ) throws(FileError) -> Int {
         BlockBuffer.check(UnsafeRawBufferPointer(blocks), at: offset)
@@ -131,7 +131,7 @@ extension File {
 
     /// Reads `count` bytes at any `offset`, bypassing the page cache. The result is short only at
     /// the end of the file.
-    package func readDirectly(_ count: Int, at offset: UInt64) throws(FileError) -> [UInt8] {
+    public func readDirectly(_ count: Int, at offset: UInt64) throws(FileError) -> [UInt8] {
         guard count > 0 else { return [] }
         let before = Int(offset % UInt64(BlockBuffer.blockBytes))
         let buffer = BlockBuffer(capacityBytes: before + count)
@@ -139,14 +139,14 @@ extension File {
         return Array(buffer.bytes[min(before, read)..<min(before + count, read)])
     }
 
-    package func writeBlocks(
+    public func writeBlocks(
         _ blocks: UnsafeRawBufferPointer, at offset: UInt64
     ) throws(FileError) {
         BlockBuffer.check(blocks, at: offset)
         try self.write([blocks], at: offset)
     }
 
-    package func write(_ bytes: [UInt8], at offset: UInt64) throws(FileError) {
+    public func write(_ bytes: [UInt8], at offset: UInt64) throws(FileError) {
         let result: Result<Void, FileError> = bytes.withUnsafeBytes { buffer in
             do throws(FileError) { return .success(try self.write([buffer], at: offset)) } catch {
                 return .failure(error)
@@ -156,7 +156,7 @@ extension File {
     }
 
     /// Reads `count` bytes at `offset`. The result is short only at the end of the file.
-    package func read(_ count: Int, at offset: UInt64) throws(FileError) -> [UInt8] {
+    public func read(_ count: Int, at offset: UInt64) throws(FileError) -> [UInt8] {
         var failure: FileError?
         let bytes = [UInt8](unsafeUninitializedCapacity: count) { buffer, initialized in
             do throws(FileError) {
@@ -170,13 +170,13 @@ extension File {
 
 extension FileSystem {
     /// The default for file systems without pipes or devices.
-    package func streamedContents(of path: String, limit: Int) throws(FileError) -> [UInt8]? { nil }
+    public func streamedContents(of path: String, limit: Int) throws(FileError) -> [UInt8]? { nil }
 
     /// Creates a directory and any missing parents, and makes their entries durable.
     ///
     /// The parent is synced even if the directory exists, because an earlier process may have
     /// crashed between creating and syncing it.
-    package func makeDirectoryDurably(_ path: String) throws(FileError) {
+    public func makeDirectoryDurably(_ path: String) throws(FileError) {
         let slash = path.lastByteIndex(of: "/")
         let parent = slash.map { String(path[..<$0]) } ?? "."
         if !parent.isEmpty, parent != ".", try self.status(parent) == nil {
@@ -189,7 +189,7 @@ extension FileSystem {
     /// Reads a whole file or pipe.
     ///
     /// - Throws: `FileError.system` if it has more than `limit` bytes.
-    package func contents(of path: String, limit: Int = 16 << 20) throws(FileError) -> [UInt8] {
+    public func contents(of path: String, limit: Int = 16 << 20) throws(FileError) -> [UInt8] {
         // Pipes have no size and cannot seek.
         if let bytes = try self.streamedContents(of: path, limit: limit) { return bytes }
         let file = try self.open(path, .read)
@@ -203,7 +203,7 @@ extension FileSystem {
 
     /// Replaces a small file atomically and durably: writes a temporary file, syncs it, renames it
     /// and syncs the directory.
-    package func replace(_ path: String, with bytes: [UInt8]) throws(FileError) {
+    public func replace(_ path: String, with bytes: [UInt8]) throws(FileError) {
         let temporary = path + ".new"
         if try self.status(temporary) != nil { try self.remove(temporary) }
         let file = try self.open(temporary, .create)

@@ -4,7 +4,7 @@ import Primitives
 ///
 /// Paths are bytes relative to the root, joined by `/`; the empty path is the root. No call follows
 /// a symbolic link in any component: a path that leads through one is `FileError.notFound`.
-package protocol FolderTree: AnyObject, Sendable {
+public protocol FolderTree: AnyObject, Sendable {
     /// Returns an entry's metadata, or `nil` if it does not exist.
     func status(_ path: [UInt8]) throws(FileError) -> EntryStatus?
     /// Returns a folder's entries, sorted by name.
@@ -52,7 +52,7 @@ package protocol FolderTree: AnyObject, Sendable {
 }
 
 /// Reports changes to the entries of folders. Events only say where to look.
-package protocol FolderWatcher: AnyObject, Sendable {
+public protocol FolderWatcher: AnyObject, Sendable {
     /// Watches a folder's own entries. It may block.
     ///
     /// - Returns: The watch's number, which is the same for the same folder even after a move, or
@@ -66,7 +66,7 @@ package protocol FolderWatcher: AnyObject, Sendable {
 }
 
 /// A hint that something has changed.
-package enum FolderEvent: Sendable, Equatable {
+public enum FolderEvent: Sendable, Equatable {
     /// An entry was created, written, closed after writing, given other attributes, moved or
     /// deleted.
     case changed(watch: Int32, name: [UInt8])
@@ -75,30 +75,30 @@ package enum FolderEvent: Sendable, Equatable {
 }
 
 /// Identifies a file across renames. File systems reuse inode numbers at once, but not birth times.
-@Memberwise package struct FileIdentity: Sendable, Hashable {
-    package var inode: UInt64
+@Memberwise public struct FileIdentity: Sendable, Hashable {
+    public var inode: UInt64
     /// The birth time, or 0 if the file system doesn't record it.
-    package var createdNanoseconds: Int64
+    public var createdNanoseconds: Int64
 }
 
 /// The metadata of an entry in a `FolderTree`. Times are in nanoseconds since 1970.
-@Memberwise package struct EntryStatus: Sendable, Equatable {
-    package var kind: FileKind
-    package var identity: FileIdentity
+@Memberwise public struct EntryStatus: Sendable, Equatable {
+    public var kind: FileKind
+    public var identity: FileIdentity
     /// The size of a file or of a link's target, and 0 for anything else.
-    package var sizeBytes: UInt64
-    package var modifiedNanoseconds: Int64
+    public var sizeBytes: UInt64
+    public var modifiedNanoseconds: Int64
     /// When the content, the attributes or the name last changed. Programs can't set it.
-    package var changedNanoseconds: Int64
+    public var changedNanoseconds: Int64
     /// Whether it is a regular file that its owner may execute.
-    package var isExecutable: Bool
+    public var isExecutable: Bool
     /// Whether it is a file with further names, for which its changes cause no events.
-    package var hasHardLinks = false
-    package var isMountPoint = false
+    public var hasHardLinks = false
+    public var isMountPoint = false
 }
 
 /// A name in a folder, with its metadata.
-@Memberwise package struct FolderEntry: Sendable, Equatable {
-    package var name: [UInt8]
-    package var status: EntryStatus
+@Memberwise public struct FolderEntry: Sendable, Equatable {
+    public var name: [UInt8]
+    public var status: EntryStatus
 }

@@ -3,14 +3,14 @@ import Primitives
 
 /// A job for a sandboxed child process, which runs this executable with `arguments`. It writes
 /// records, each after its length as 32 bits in little-endian order.
-@Memberwise package struct IsolatedWork: Sendable {
-    @Label("_") package let arguments: [String]
-    @Label("on") package let input: [UInt8]
-    package let outputLimitBytes: Int
+@Memberwise public struct IsolatedWork: Sendable {
+    @Label("_") public let arguments: [String]
+    @Label("on") public let input: [UInt8]
+    public let outputLimitBytes: Int
 }
 
 /// The outcome of `Environment.isolate`.
-package enum IsolatedResult: Equatable, Sendable {
+public enum IsolatedResult: Equatable, Sendable {
     case done(records: [[UInt8]])
     /// The input cannot be processed, and retrying will not help.
     case invalidInput
@@ -24,7 +24,7 @@ extension IsolatedResult {
     private static let maxRecords = 16
 
     /// Parses the length-prefixed records that a child process has written.
-    package init(output: [UInt8]) {
+    public init(output: [UInt8]) {
         var (rest, records) = (output[...], [[UInt8]]())
         while rest.count >= 4, records.count < Self.maxRecords {
             let count = rest.prefix(4).reversed().reduce(0) { $0 << 8 | Int($1) }
@@ -37,7 +37,7 @@ extension IsolatedResult {
 }
 
 extension RealEnvironment {
-    package func isolate(_ work: IsolatedWork, by deadline: Instant) async -> IsolatedResult {
+    public func isolate(_ work: IsolatedWork, by deadline: Instant) async -> IsolatedResult {
         // Use /proc, because an upgrade may have replaced the executable on disk.
         var command = ChildCommand(program: "/proc/self/exe", arguments: work.arguments)
         command.environment = [:]

@@ -1,15 +1,15 @@
 import Primitives
 
 /// A table of media types by file extension, in the format of `/etc/mime.types`.
-package struct MediaTypes: Sendable {
+public struct MediaTypes: Sendable {
     /// The file of the system's table. Debian's package `media-types` installs it.
-    package static let systemPath = "/etc/mime.types"
+    public static let systemPath = "/etc/mime.types"
 
     /// The system's table, read once per process. Empty if the file can't be read.
     ///
     /// It is constant data like Unicode's tables, so simulated nodes use it too. Commands must not
     /// depend on it, because it may differ between replicas.
-    package static let system: MediaTypes = {
+    public static let system: MediaTypes = {
         do throws(FileError) {
             let bytes = try PosixFileSystem().contents(of: MediaTypes.systemPath)
             return MediaTypes(parsing: String(decoding: bytes, as: UTF8.self))
@@ -17,13 +17,13 @@ package struct MediaTypes: Sendable {
     }()
 
     /// The type of a file whose type is not known.
-    package static let unknown = "application/octet-stream"
+    public static let unknown = "application/octet-stream"
 
     private var typeByExtension: [String: String] = [:]
     private var extensionByType: [String: String] = [:]
 
     /// Reads lines of a type followed by its extensions. The first line with an extension wins.
-    package init(parsing text: String) {
+    public init(parsing text: String) {
         for line in text.utf8.split(separator: UInt8(ascii: "\n")) {
             let words = line.prefix { $0 != UInt8(ascii: "#") }.split { $0 <= 0x20 }
             guard words.count > 1 else { continue }
@@ -36,13 +36,13 @@ package struct MediaTypes: Sendable {
         }
     }
 
-    package var isEmpty: Bool { self.typeByExtension.isEmpty }
+    public var isEmpty: Bool { self.typeByExtension.isEmpty }
 
     /// Returns a file's media type, or `nil` if neither its name nor its uploader gives one.
     ///
     /// - Parameter declared: The `Content-Type` of the upload. It is used if the extension is
     ///   unknown, or if it only adds parameters such as a charset to the table's type.
-    package func type(ofFileNamed name: String, declared: String? = nil) -> String? {
+    public func type(ofFileNamed name: String, declared: String? = nil) -> String? {
         guard let known = name.fileExtension.flatMap({ self.typeByExtension[$0] }) else {
             return declared
         }
@@ -50,7 +50,7 @@ package struct MediaTypes: Sendable {
     }
 
     /// The first extension of a `Content-Type`, without a dot, or `nil` if the type is not known.
-    package func fileExtension(of type: String) -> String? {
+    public func fileExtension(of type: String) -> String? {
         let type = Self.withoutParameters(type)
         return type == Self.unknown ? nil : self.extensionByType[type]
     }

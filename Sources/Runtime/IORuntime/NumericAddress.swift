@@ -110,5 +110,5 @@ final class NameLookup: TimerTarget, @unchecked Sendable {
 
 extension SocketAddress {
     /// Whether the host is an IP address, and needs no DNS lookup.
-    package var isNumeric: Bool { NumericAddress(self) != nil }
+    public var isNumeric: Bool { NumericAddress(self) != nil }
 }

@@ -2,7 +2,7 @@ import Primitives
 import Synchronization
 
 /// Passes one value to one task, which may stop waiting for it.
-package final class OneShot<Value: Sendable>: Sendable {
+public final class OneShot<Value: Sendable>: Sendable {
     private enum State {
         case open
         case awaited(UnsafeContinuation<Value?, Never>)
@@ -12,17 +12,17 @@ package final class OneShot<Value: Sendable>: Sendable {
 
     private let state = Mutex(State.open)
 
-    package init() {}
+    public init() {}
 
     /// Delivers the value, unless one was delivered before or the task has stopped waiting.
-    package func send(_ value: Value) { self.close(with: value) }
+    public func send(_ value: Value) { self.close(with: value) }
 
     /// Waits for the value, and returns `nil` on timeout or cancellation. Call it only once.
     ///
     /// - Parameters:
     ///   - loop: The caller's loop.
     ///   - isAbandoned: Ends the wait early. It is asked after each `interval`.
-    package func receive(
+    public func receive(
         on loop: any EventLoop, by deadline: Instant, checkingEvery interval: Duration? = nil,
         unless isAbandoned: @escaping @Sendable () -> Bool = { false }
     ) async -> Value? {

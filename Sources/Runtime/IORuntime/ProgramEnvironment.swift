@@ -3,16 +3,16 @@ import Glibc
 import Primitives
 
 /// The arguments, environment variables and properties of this process.
-package enum ProgramEnvironment {
+public enum ProgramEnvironment {
     /// The command-line arguments, without the program name.
-    package static var arguments: [String] { Array(CommandLine.arguments.dropFirst()) }
+    public static var arguments: [String] { Array(CommandLine.arguments.dropFirst()) }
 
-    package static func variable(_ name: String) -> String? {
+    public static func variable(_ name: String) -> String? {
         getenv(name).map { String(cString: $0) }
     }
 
     /// All environment variables.
-    package static var variables: [String: String] {
+    public static var variables: [String: String] {
         var variables: [String: String] = [:]
         var next = holdfast_environment()
         while let entry = next.pointee {
@@ -25,17 +25,17 @@ package enum ProgramEnvironment {
     }
 
     /// The working directory, or `nil` if it has been removed.
-    package static var currentDirectory: String? {
+    public static var currentDirectory: String? {
         withUnsafeTemporaryAllocation(of: CChar.self, capacity: Int(PATH_MAX)) { buffer in
             getcwd(buffer.baseAddress, buffer.count).map { String(cString: $0) }
         }
     }
 
     /// The path of this process's executable.
-    package static var executablePath: String? { Self.realPath("/proc/self/exe") }
+    public static var executablePath: String? { Self.realPath("/proc/self/exe") }
 
     /// Returns an absolute path without symbolic links, or `nil` if nothing is there. Blocks.
-    package static func realPath(_ path: String) -> String? {
+    public static func realPath(_ path: String) -> String? {
         realpath(path, nil).map { path in
             defer { free(path) }
             return String(cString: path)
@@ -43,7 +43,7 @@ package enum ProgramEnvironment {
     }
 
     /// The machine's host name, in lower case.
-    package static var hostName: String {
+    public static var hostName: String {
         var name = [CChar](repeating: 0, count: 256)
         let result = gethostname(&name, name.count - 1)
         invariant(result == 0, "gethostname failed")
@@ -51,10 +51,10 @@ package enum ProgramEnvironment {
             .lowercased()
     }
 
-    package static var processID: Int32 { getpid() }
+    public static var processID: Int32 { getpid() }
 
     /// The CPU time used by all threads of the process.
-    package static var processorTime: Duration {
+    public static var processorTime: Duration {
         var time = timespec()
         let result = clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &time)
         invariant(result == 0, "clock_gettime failed")
@@ -62,16 +62,16 @@ package enum ProgramEnvironment {
     }
 
     /// The number of online CPUs, at least 1.
-    package static var processorCount: Int { max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN))) }
+    public static var processorCount: Int { max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN))) }
 
     /// Sets the umask so that only the owner can access new files. A data directory holds keys.
-    package static func keepNewFilesPrivate() { umask(0o077) }
+    public static func keepNewFilesPrivate() { umask(0o077) }
 
     /// Gives a file that root has written to the owner of its directory, who must be able to read
     /// it. Does nothing for other users. Blocks.
     ///
     /// - Throws: `FileError` if the owner can't be read or set.
-    package static func giveToDirectoryOwner(_ path: String) throws(FileError) {
+    public static func giveToDirectoryOwner(_ path: String) throws(FileError) {
         guard geteuid() == 0 else { return }
         var status = stat()
         let directory = path.lastByteIndex(of: "/").map { String(path[...$0]) } ?? "."
@@ -84,7 +84,7 @@ package enum ProgramEnvironment {
     /// can use the files that it creates there.
     ///
     /// - Throws: `FileError` if the user can't be changed.
-    package static func becomeOwner(of path: String) throws(FileError) {
+    public static func becomeOwner(of path: String) throws(FileError) {
         var status = stat()
         guard geteuid() == 0, stat(path, &status) == 0, status.st_uid != 0 else { return }
         guard setgroups(0, nil) == 0, setgid(status.st_gid) == 0, setuid(status.st_uid) == 0 else {
@@ -96,17 +96,17 @@ package enum ProgramEnvironment {
     /// individually. Blocks.
     ///
     /// - Throws: `FileError` if `syncfs` fails.
-    package static func syncFileSystem(of path: String) throws(FileError) {
+    public static func syncFileSystem(of path: String) throws(FileError) {
         let result = holdfast_sync_file_system(path)
         if result < 0 { throw FileError(call: "syncfs", path: path, errno: -result) }
     }
 }
 
 /// Process-wide tuning of resource limits.
-package enum ResourceLimits {
+public enum ResourceLimits {
     /// Raises the limit on open files to the hard limit and returns it, or `nil` on failure.
     @discardableResult
-    package static func raiseDescriptorLimit() -> UInt64? {
+    public static func raiseDescriptorLimit() -> UInt64? {
         var limit: UInt64 = 0
         return holdfast_raise_descriptor_limit(&limit) == 0 ? limit : nil
     }
@@ -114,5 +114,5 @@ package enum ResourceLimits {
     /// Tunes the allocator to reuse large buffers, for processes that transfer chunks. This halves
     /// the CPU time of a 1 MiB call between nodes (2.3 to 1.2 ms). Call it once, before starting
     /// threads.
-    package static func keepLargeBuffers() { holdfast_keep_large_buffers() }
+    public static func keepLargeBuffers() { holdfast_keep_large_buffers() }
 }

@@ -5,7 +5,7 @@ import Synchronization
 
 /// The production `Environment`: epoll loops, thread pools, and the machine's files and clocks. It
 /// requires Linux 5.11 or later, for epoll_pwait2.
-package final class RealEnvironment: Environment {
+public final class RealEnvironment: Environment {
     /// Longer log lines are truncated. This is PIPE_BUF, the size up to which pipe writes are
     /// atomic.
     private static let logLineBytes = 4096
@@ -17,10 +17,10 @@ package final class RealEnvironment: Environment {
     private let listeners = ListenerRegistry()
     private let droppedLogLines = Mutex(0)
 
-    package let files: any FileSystem = PosixFileSystem()
-    package var loops: [any EventLoop] { self.epollLoops }
+    public let files: any FileSystem = PosixFileSystem()
+    public var loops: [any EventLoop] { self.epollLoops }
 
-    package init(loopCount: Int = 2) {
+    public init(loopCount: Int = 2) {
         invariant(loopCount > 0, "an environment needs at least one loop")
         // Writing to a closed connection should fail the call, not kill the process.
         _ = holdfast_ignore_signal(SIGPIPE)
@@ -32,16 +32,16 @@ package final class RealEnvironment: Environment {
     }
 
     /// Closes all sockets and stops all threads. Tasks never resume, so use this only in tests.
-    package func stop() {
+    public func stop() {
         for loop in self.epollLoops { loop.stop() }
         for pool in self.pools { pool.stop() }
     }
 
-    package var now: Instant { Instant(nanoseconds: holdfast_monotonic_time()) }
-    package var wallClock: Timestamp { Timestamp(milliseconds: holdfast_wall_time()) }
+    public var now: Instant { Instant(nanoseconds: holdfast_monotonic_time()) }
+    public var wallClock: Timestamp { Timestamp(milliseconds: holdfast_wall_time()) }
 
     /// The second number in `statm`, in pages. See proc(5). Reading it never blocks.
-    package var residentBytes: UInt64? {
+    public var residentBytes: UInt64? {
         let file = holdfast_open("/proc/self/statm", O_RDONLY, 0)
         guard file >= 0 else { return nil }
         defer { Glibc.close(file) }
@@ -51,11 +51,11 @@ package final class RealEnvironment: Environment {
         return UInt64(String(decoding: field, as: UTF8.self)).map { $0 * UInt64(getpagesize()) }
     }
 
-    package func releaseFreeMemory() { holdfast_release_free_memory() }
+    public func releaseFreeMemory() { holdfast_release_free_memory() }
 
-    package func randomBytes(_ count: Int) -> [UInt8] { Self.randomBytes(count) }
+    public func randomBytes(_ count: Int) -> [UInt8] { Self.randomBytes(count) }
 
-    package static func randomBytes(_ count: Int) -> [UInt8] {
+    public static func randomBytes(_ count: Int) -> [UInt8] {
         [UInt8](unsafeUninitializedCapacity: count) { buffer, initialized in
             guard let base = buffer.baseAddress else { return }
             let result = holdfast_random(base, count)
@@ -64,11 +64,11 @@ package final class RealEnvironment: Environment {
         }
     }
 
-    package func openFolder(_ path: String) throws(FileError) -> any FolderTree {
+    public func openFolder(_ path: String) throws(FileError) -> any FolderTree {
         try PosixFolderTree(path)
     }
 
-    package func blocking<Value: Sendable>(
+    public func blocking<Value: Sendable>(
         _ lane: BlockingLane, _ work: @escaping @Sendable () -> Value
     ) async -> Value {
         let pool = self.pools[lane.rawValue]
@@ -80,7 +80,7 @@ package final class RealEnvironment: Environment {
 // MARK: - Network
 
 extension RealEnvironment {
-    package func connect(
+    public func connect(
         to address: SocketAddress, on loop: any EventLoop, deadline: Instant
     ) async throws(StreamError) -> any ByteStream {
         let loop = self.ours(loop)
@@ -99,7 +99,7 @@ extension RealEnvironment {
 
     /// Listens on an IP address. Host names are rejected, because resolving one could block or
     /// yield several addresses.
-    package func listen(
+    public func listen(
         on address: SocketAddress, loop: any EventLoop
     ) throws(StreamError) -> any Listener {
         try TCPListener(on: address, loop: self.ours(loop), registry: self.listeners)
@@ -116,7 +116,7 @@ extension RealEnvironment {
 extension RealEnvironment {
     /// Writes a line to standard error with one write(2). If that would block, the line is dropped,
     /// and the next line that is written reports the number dropped.
-    package func log(_ line: String) {
+    public func log(_ line: String) {
         self.droppedLogLines.withLock { dropped in
             guard holdfast_is_writable(STDERR_FILENO) else {
                 dropped += 1
@@ -133,7 +133,7 @@ extension RealEnvironment {
         }
     }
 
-    package func terminate(status: Int32, reason: String) -> Never {
+    public func terminate(status: Int32, reason: String) -> Never {
         Terminal.write("error: \(reason)\n", to: .errors)
         // exit(3) would run its handlers while other threads are still working.
         _exit(status)
@@ -141,7 +141,7 @@ extension RealEnvironment {
 
     /// Runs a program's `main` on the first loop of a new environment, and exits with its result.
     /// Output buffered by `print` is lost, so write through `Terminal`.
-    package static func run(
+    public static func run(
         loopCount: Int = 2, _ main: @escaping @Sendable (RealEnvironment) async -> Int32
     ) -> Never {
         let environment = RealEnvironment(loopCount: loopCount)

@@ -3,7 +3,7 @@ import Glibc
 import Primitives
 
 /// The signals that Holdfast sends or catches.
-package enum ProcessSignal: Int32, Sendable, CaseIterable {
+public enum ProcessSignal: Int32, Sendable, CaseIterable {
     case hangUp = 1
     case interrupt = 2
     case kill = 9
@@ -14,7 +14,7 @@ package enum ProcessSignal: Int32, Sendable, CaseIterable {
 }
 
 extension ProcessSignal: CustomStringConvertible {
-    package var description: String {
+    public var description: String {
         switch self {
         case .hangUp: "SIGHUP"
         case .interrupt: "SIGINT"
@@ -29,7 +29,7 @@ extension ProcessSignal: CustomStringConvertible {
 
 /// Delivers signals to a task in order. While the stream is open, their default actions are
 /// disabled. A later stream for the same signal replaces an earlier one.
-package final class SignalStream: Sendable {
+public final class SignalStream: Sendable {
     private let loop: EpollLoop
     private let signals: [ProcessSignal]
     private let reader: Descriptor
@@ -61,7 +61,7 @@ package final class SignalStream: Sendable {
     }
 
     /// Waits for the next signal, or returns `nil` after `close`. Only one task may wait.
-    package func next() async -> ProcessSignal? {
+    public func next() async -> ProcessSignal? {
         await self.loop.run {
             var byte: UInt8 = 0
             while true {
@@ -77,7 +77,7 @@ package final class SignalStream: Sendable {
     }
 
     /// Restores the signals' default actions.
-    package func close() {
+    public func close() {
         for signal in self.signals { _ = holdfast_release_signal(signal.rawValue, self.writer) }
         self.reader.close()
     }
@@ -87,7 +87,7 @@ extension RealEnvironment {
     /// Returns a stream that receives `signals` from now on.
     ///
     /// - Throws: `StreamError` if a system call fails.
-    package func catchSignals(
+    public func catchSignals(
         _ signals: [ProcessSignal]
     ) async throws(StreamError) -> SignalStream {
         let loop = self.ours(self.loops[0])

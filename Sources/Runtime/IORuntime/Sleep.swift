@@ -5,7 +5,7 @@ extension EpollLoop {
     /// resume on their own.
     ///
     /// - Throws: `CancellationError` if the task is cancelled.
-    package func sleep(for span: Duration) async throws {
+    public func sleep(for span: Duration) async throws {
         let deadline = self.now + span
         let sleep = Sleep()
         let wasCancelled = await withTaskCancellationHandler {

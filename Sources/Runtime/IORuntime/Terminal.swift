@@ -2,8 +2,8 @@ import CLinux
 import Glibc
 
 /// The standard streams of a command-line program.
-package enum Terminal {
-    package enum Stream: Sendable {
+public enum Terminal {
+    public enum Stream: Sendable {
         case output
         case errors
         fileprivate var number: Int32 {
@@ -14,17 +14,17 @@ package enum Terminal {
         }
     }
 
-    package static func isTerminal(_ stream: Stream) -> Bool { isatty(stream.number) == 1 }
+    public static func isTerminal(_ stream: Stream) -> Bool { isatty(stream.number) == 1 }
 
     /// Returns the width in columns, or `nil` if the stream is not a terminal.
-    package static func width(_ stream: Stream) -> Int? {
+    public static func width(_ stream: Stream) -> Int? {
         let columns = holdfast_terminal_columns(stream.number)
         return columns > 0 ? Int(columns) : nil
     }
 
     /// Reads `count` bytes from standard input, blocking as necessary. The result is short only at
     /// the end of the input, and `nil` on an error.
-    package static func readInput(_ count: Int) -> [UInt8]? {
+    public static func readInput(_ count: Int) -> [UInt8]? {
         var isBroken = false
         let bytes = [UInt8](unsafeUninitializedCapacity: count) { buffer, filled in
             while filled < count {
@@ -47,7 +47,7 @@ package enum Terminal {
     }
 
     /// Reads a line without echoing it. Returns `nil` at the end of the input.
-    package static func readSecret(prompt: String) -> String? {
+    public static func readSecret(prompt: String) -> String? {
         var settings = termios()
         let isTerminal = tcgetattr(STDIN_FILENO, &settings) == 0
         if isTerminal {
@@ -68,12 +68,12 @@ package enum Terminal {
     /// Writes all of `text`, blocking as necessary. Returns false on an error, such as a closed
     /// pipe or a full disk.
     @discardableResult
-    package static func write(_ text: String, to stream: Stream) -> Bool {
+    public static func write(_ text: String, to stream: Stream) -> Bool {
         Self.write(Array(text.utf8), to: stream)
     }
 
     @discardableResult
-    package static func write(_ bytes: [UInt8], to stream: Stream) -> Bool {
+    public static func write(_ bytes: [UInt8], to stream: Stream) -> Bool {
         bytes.withUnsafeBytes { buffer in
             var rest = buffer[...]
             while !rest.isEmpty {

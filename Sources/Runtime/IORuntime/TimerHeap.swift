@@ -1,7 +1,7 @@
 import Primitives
 
 /// An object with a timer. It belongs to one loop and has at most one entry in its heap.
-package protocol TimerTarget: AnyObject {
+public protocol TimerTarget: AnyObject {
     /// The target's index in the heap, or `TimerHeap.unarmed`. Only the heap writes it.
     var timerPosition: Int { get set }
     func timerExpired(at now: Instant)
@@ -9,8 +9,8 @@ package protocol TimerTarget: AnyObject {
 
 /// A binary heap of deadlines. Equal deadlines fire in the order they were set. Targets store their
 /// index, so removing or advancing a timer is O(log n).
-package struct TimerHeap {
-    package static let unarmed = -1
+public struct TimerHeap {
+    public static let unarmed = -1
 
     private struct Entry {
         var deadline: Instant
@@ -25,12 +25,12 @@ package struct TimerHeap {
     private var entries: [Entry] = []
     private var nextSequence: UInt64 = 0
 
-    package init() {}
+    public init() {}
 
-    package var firstDeadline: Instant? { self.entries.first?.deadline }
+    public var firstDeadline: Instant? { self.entries.first?.deadline }
 
     /// Sets the target's deadline, unless it already has an earlier one.
-    package mutating func arm(_ target: any TimerTarget, at deadline: Instant) {
+    public mutating func arm(_ target: any TimerTarget, at deadline: Instant) {
         let position = target.timerPosition
         if position != Self.unarmed {
             guard deadline < self.entries[position].deadline else { return }
@@ -45,12 +45,12 @@ package struct TimerHeap {
         self.siftUp(from: self.entries.count - 1)
     }
 
-    package mutating func disarm(_ target: any TimerTarget) {
+    public mutating func disarm(_ target: any TimerTarget) {
         let position = target.timerPosition
         if position != Self.unarmed { self.remove(at: position) }
     }
 
-    package mutating func removeFirst(dueAt now: Instant) -> (any TimerTarget)? {
+    public mutating func removeFirst(dueAt now: Instant) -> (any TimerTarget)? {
         guard let first = self.entries.first, first.deadline <= now else { return nil }
         self.remove(at: 0)
         return first.target

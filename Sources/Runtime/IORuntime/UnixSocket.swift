@@ -1,7 +1,7 @@
 import CLinux
 
 /// A Unix domain socket, through which the processes of one user talk to each other (unix(7)).
-package struct UnixSocket: Sendable {
+public struct UnixSocket: Sendable {
     private static let name = "socket"
 
     private let directory: String
@@ -10,13 +10,13 @@ package struct UnixSocket: Sendable {
 
     /// Refers to the file `socket` in a directory, whose path may have any length. Its streams run
     /// on the environment's first loop.
-    package init(in directory: String, _ environment: RealEnvironment) {
+    public init(in directory: String, _ environment: RealEnvironment) {
         self.directory = directory
         self.environment = environment
     }
 
     /// Replaces the file and listens on it. The caller ensures that no other process does.
-    package func listen() async throws(StreamError) -> any Listener {
+    public func listen() async throws(StreamError) -> any Listener {
         let number = try await self.open(listens: true)
         let loop = self.environment.ours(self.environment.loops[0])
         return TCPListener(adopting: number, address: self.address, loop: loop)
@@ -25,7 +25,7 @@ package struct UnixSocket: Sendable {
     /// Connects without waiting.
     ///
     /// - Throws: `StreamError` if no process listens.
-    package func connect() async throws(StreamError) -> any ByteStream {
+    public func connect() async throws(StreamError) -> any ByteStream {
         let number = try await self.open(listens: false)
         let loop = self.environment.ours(self.environment.loops[0])
         return try await loop.run { () async throws(StreamError) -> TCPStream in

@@ -90,7 +90,7 @@ struct BodyAnnouncement: Equatable {
 
 /// The payload of a request head: remaining microseconds UInt64 · body bytes UInt32 · waits for
 /// credit UInt8 · head. It carries a timeout rather than a deadline, because clocks differ.
-package struct CallRequestHead: Equatable {
+public struct CallRequestHead: Equatable, Sendable {
     var timeLeft: Duration
     var body: BodyAnnouncement
     var head: ArraySlice<UInt8>
@@ -103,7 +103,7 @@ package struct CallRequestHead: Equatable {
         CallResponseHead.append(body: body, head: head, to: &bytes)
     }
 
-    package init(reading payload: [UInt8]) throws(FormatError) {
+    public init(reading payload: [UInt8]) throws(FormatError) {
         var reader = ByteReader(payload)
         let microseconds = try reader.read(UInt64.self)
         // Timeouts are capped at an hour.
@@ -114,7 +114,7 @@ package struct CallRequestHead: Equatable {
 }
 
 /// The payload of a response head: body bytes UInt32 · waits for credit UInt8 · head.
-package struct CallResponseHead: Equatable {
+public struct CallResponseHead: Equatable, Sendable {
     var body: BodyAnnouncement
     var head: ArraySlice<UInt8>
 
@@ -124,7 +124,7 @@ package struct CallResponseHead: Equatable {
         bytes.append(contentsOf: head)
     }
 
-    package init(reading payload: [UInt8]) throws(FormatError) {
+    public init(reading payload: [UInt8]) throws(FormatError) {
         var reader = ByteReader(payload)
         self.body = try BodyAnnouncement(from: &reader, eagerBytes: PeerLimits.eagerSealedBytes)
         self.head = reader.readRest()
@@ -146,7 +146,7 @@ extension BodyAnnouncement {
 }
 
 /// The payload of a refusal: cause UInt8 · UTF-8 message. The code is the frame's tag.
-package enum RefusalCause: UInt8 {
+public enum RefusalCause: UInt8, Sendable {
     /// The responder refused the call.
     case application = 0
     /// The server has too many calls in flight on this connection.
@@ -159,7 +159,7 @@ package enum RefusalCause: UInt8 {
     /// Longer messages are truncated to this size.
     static let messageLimitBytes = 4_096
 
-    package static func error(code: UInt16, payload: [UInt8]) throws(FormatError) -> CallError {
+    public static func error(code: UInt16, payload: [UInt8]) throws(FormatError) -> CallError {
         var reader = ByteReader(payload)
         guard let cause = RefusalCause(rawValue: try reader.read()) else {
             throw .invalid(field: "cause", offset: 0)

@@ -6,12 +6,12 @@ import Telemetry
 import Wire
 
 /// A node's identity, and the TLS configuration that proves it.
-@Memberwise package struct PeerCredentials: Sendable {
-    package var node: NodeID
-    package var cluster: ClusterID
-    package var security: any ChannelSecurity
+@Memberwise public struct PeerCredentials: Sendable {
+    public var node: NodeID
+    public var cluster: ClusterID
+    public var security: any ChannelSecurity
     /// The address that the node announces to the peers that it dials.
-    package var address: SocketAddress?
+    public var address: SocketAddress?
 }
 
 /// A node's connections to its peers. It makes calls over two lanes per peer, serves the peers'
@@ -19,7 +19,7 @@ import Wire
 ///
 /// It can be called from any loop. The connections run on `loop`, so callers there avoid a thread
 /// switch. Only outgoing bulk lanes run on the other loops.
-package final class PeerConnections: Peers {
+public final class PeerConnections: Peers {
     private struct State {
         var peers: [NodeID: Peer] = [:]
         var links: [UInt64: IncomingPeerLink] = [:]
@@ -76,7 +76,7 @@ package final class PeerConnections: Peers {
     ///   - progress: Returns the sum of a node's commit indexes, or 0 if it is unknown. It decides
     ///     between two processes with one identity.
     ///   - events: Called on `loop` when a connection changes state. It must not block.
-    package init(
+    public init(
         environment: any Environment, loop: any EventLoop, identity: PeerCredentials,
         responder: any PeerResponder, limits: PeerLimits = PeerLimits(),
         metrics: PeerMetrics = PeerMetrics(MetricsRegistry()), log: Logger = .silent,
@@ -100,7 +100,7 @@ package final class PeerConnections: Peers {
 
     // MARK: Client
 
-    package func call(
+    public func call(
         _ node: NodeID, _ request: PeerRequest, lane: Lane, deadline: Instant
     ) async throws(CallError) -> PeerResponse {
         self.context.metrics.calls.add()
@@ -125,11 +125,11 @@ package final class PeerConnections: Peers {
         return await (isBulk ? peer.bulk : peer.control).call(request, deadline: deadline)
     }
 
-    package func send(_ node: NodeID, kind: UInt16, _ message: [UInt8], lane: Lane) {
+    public func send(_ node: NodeID, kind: UInt16, _ message: [UInt8], lane: Lane) {
         self.send(node, kind: kind, message, lane: lane, isUrgent: false)
     }
 
-    package func sendUrgent(_ node: NodeID, kind: UInt16, _ message: [UInt8]) {
+    public func sendUrgent(_ node: NodeID, kind: UInt16, _ message: [UInt8]) {
         self.send(node, kind: kind, message, lane: .control, isUrgent: true)
     }
 
@@ -148,14 +148,14 @@ package final class PeerConnections: Peers {
 
     /// Whether each peer is reachable, sorted by node. Peers that were never dialed are left out.
     /// Pings reveal a broken link within `PeerLimits.idleTimeout`, even if it is idle.
-    package var reachability: [(node: NodeID, isReachable: Bool)] {
+    public var reachability: [(node: NodeID, isReachable: Bool)] {
         self.state.withLock { $0.peers }.sorted { $0.key < $1.key }.compactMap { node, peer in
             (peer.control.isConnected ?? peer.bulk.isConnected).map { (node, $0) }
         }
     }
 
     /// The nodes of which two processes are running, and where, sorted by node.
-    package var clones: [(node: NodeID, accepted: String, refused: String)] {
+    public var clones: [(node: NodeID, accepted: String, refused: String)] {
         let now = self.context.environment.now
         return self.state.withLock { $0.admissions }.sorted { $0.key < $1.key }.flatMap { peer in
             peer.value.clones(at: now).map { (peer.key, $0.accepted.origin, $0.refused.origin) }
@@ -163,7 +163,7 @@ package final class PeerConnections: Peers {
     }
 
     /// When the oldest open connection from another node was accepted.
-    package var connectedSince: Instant? {
+    public var connectedSince: Instant? {
         self.state.withLock { $0.admissions.values.compactMap(\.open.first?.opened).min() }
     }
 
@@ -173,7 +173,7 @@ package final class PeerConnections: Peers {
     /// A peer that is connected to this node is dialed at the address that it announced instead.
     ///
     /// - Parameter routes: Addresses that take precedence over both, such as those of tunnels.
-    package func setAddresses(
+    public func setAddresses(
         _ addresses: [NodeID: SocketAddress], routes: [NodeID: SocketAddress] = [:]
     ) {
         let closed = self.state.withLock { state -> [Peer] in
@@ -196,7 +196,7 @@ package final class PeerConnections: Peers {
     }
 
     /// Permanently disconnects and rejects these nodes, in addition to those revoked earlier.
-    package func revoke(_ nodes: [NodeID]) {
+    public func revoke(_ nodes: [NodeID]) {
         let (peers, links) = self.state.withLock { state -> ([Peer], [IncomingPeerLink]) in
             let new = nodes.filter { state.revoked.insert($0).inserted }
             let peers = new.compactMap { state.peers.removeValue(forKey: $0) }
@@ -232,7 +232,7 @@ package final class PeerConnections: Peers {
     ///
     /// - Throws: `StreamError` if the address cannot be bound.
     @discardableResult
-    package func listen(on address: SocketAddress) throws(StreamError) -> SocketAddress {
+    public func listen(on address: SocketAddress) throws(StreamError) -> SocketAddress {
         let listener = try self.context.environment.listen(on: address, loop: self.context.loop)
         let isClosed = self.state.withLock { state in
             state.listeners.append(listener)
@@ -377,7 +377,7 @@ package final class PeerConnections: Peers {
     // MARK: Shutdown
 
     /// Refuses new calls, waits until `deadline` for those in flight, and then closes everything.
-    package func shutDown(by deadline: Instant) async {
+    public func shutDown(by deadline: Instant) async {
         let (listeners, links) = self.state.withLock { state in
             state.isDraining = true
             return (state.listeners, state.links.sorted { $0.key < $1.key }.map(\.value))
@@ -400,7 +400,7 @@ package final class PeerConnections: Peers {
     }
 
     /// Closes everything immediately. Calls in flight fail.
-    package func close() {
+    public func close() {
         let (listeners, peers, links) = self.state.withLock { state in
             state.isDraining = true
             state.isClosed = true

@@ -40,20 +40,20 @@ struct PeerContext: Sendable {
 }
 
 /// The transport's metrics.
-package struct PeerMetrics: Sendable {
-    package let calls: Counter
-    package let failedCalls: Counter
-    package let servedCalls: Counter
-    package let messages: Counter
-    package let droppedMessages: Counter
-    package let connections: Counter
-    package let lostConnections: Counter
+public struct PeerMetrics: Sendable {
+    public let calls: Counter
+    public let failedCalls: Counter
+    public let servedCalls: Counter
+    public let messages: Counter
+    public let droppedMessages: Counter
+    public let connections: Counter
+    public let lostConnections: Counter
     /// Connections whose peer had an unexpected identity.
-    package let refusedIdentities: Counter
+    public let refusedIdentities: Counter
     /// Connections from nodes that were removed from the cluster.
-    package let refusedCertificates: Counter
+    public let refusedCertificates: Counter
 
-    package init(_ registry: MetricsRegistry) {
+    public init(_ registry: MetricsRegistry) {
         self.calls = registry.counter("holdfast_peer_calls_total", help: "Calls to other nodes.")
         self.failedCalls = registry.counter(
             "holdfast_peer_calls_failed_total", help: "Calls to other nodes that failed.")

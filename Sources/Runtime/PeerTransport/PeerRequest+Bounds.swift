@@ -14,7 +14,7 @@ extension PeerRequest {
 
 extension PeerResponse {
     /// Whether the response exceeds the size limits, so that its call fails.
-    package var isTooLarge: Bool {
+    public var isTooLarge: Bool {
         self.head.count > PeerLimits.headLimitBytes
             || self.body.reduce(0) { $0 + $1.count } > PeerLimits.bodyLimitBytes
     }

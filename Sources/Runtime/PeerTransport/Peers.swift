@@ -8,43 +8,43 @@ import IORuntime
 import Primitives
 
 /// A request to another node. The transport does not interpret its kind or bytes.
-@Memberwise package struct PeerRequest: Sendable, Equatable {
-    package var kind: UInt16
+@Memberwise public struct PeerRequest: Sendable, Equatable {
+    public var kind: UInt16
     /// The encoded request, at most `PeerLimits.headLimitBytes`.
-    package var head: [UInt8]
+    public var head: [UInt8]
     /// Bulk data, sent as one sequence of bytes. The boundaries between pieces are not preserved.
-    package var body: [[UInt8]] = []
+    public var body: [[UInt8]] = []
     /// Whether the body is already encrypted, so that the transport only authenticates it. The
     /// receiver does not see this flag.
-    package var isSealed: Bool = false
+    public var isSealed: Bool = false
 }
 
 /// The response to a `PeerRequest`.
-@Memberwise package struct PeerResponse: Sendable, Equatable {
-    package var head: [UInt8] = []
+@Memberwise public struct PeerResponse: Sendable, Equatable {
+    public var head: [UInt8] = []
     /// Bulk data, which may be received in several pieces.
-    package var body: [[UInt8]] = []
+    public var body: [[UInt8]] = []
     /// Whether the body is already encrypted. See `PeerRequest.isSealed`.
-    package var isSealed: Bool = false
+    public var isSealed: Bool = false
 }
 
 /// A responder's result: a response or a refusal.
-package enum PeerReply: Sendable, Equatable {
+public enum PeerReply: Sendable, Equatable {
     case response(PeerResponse)
     /// The call was refused. The application defines the codes.
     case refused(code: UInt16, message: String)
 }
 
 /// The authenticated sender of a call or message.
-@Memberwise package struct Caller: Sendable, Equatable {
-    @Label("_") package let node: NodeID
+@Memberwise public struct Caller: Sendable, Equatable {
+    @Label("_") public let node: NodeID
     /// The roles in the node's certificate. They are empty if it states none, and for a node's
     /// calls to itself.
-    package let roles: NodeRoles
+    public let roles: NodeRoles
 }
 
 /// Serves a node's incoming calls and messages, including those from itself.
-package protocol PeerResponder: Sendable {
+public protocol PeerResponder: Sendable {
     /// Serves a call. It runs in its own task on the connection's loop, and is cancelled when the
     /// caller cancels or times out.
     func respond(to request: PeerRequest, from caller: Caller) async -> PeerReply
@@ -61,22 +61,22 @@ package protocol PeerResponder: Sendable {
 }
 
 extension PeerResponder {
-    package func adopt(_ channel: any SecureChannel, of node: NodeID) async { channel.close() }
+    public func adopt(_ channel: any SecureChannel, of node: NodeID) async { channel.close() }
 
-    package func enroll(_ applicant: Applicant, over channel: any SecureChannel) async {
+    public func enroll(_ applicant: Applicant, over channel: any SecureChannel) async {
         channel.close()
     }
 }
 
 /// One of the two connections from a node to a peer, which keep small calls from queuing behind
 /// large ones. The raw values are on the wire and must never change.
-package enum Lane: UInt8, Sendable, CaseIterable, CustomStringConvertible {
+public enum Lane: UInt8, Sendable, CaseIterable, CustomStringConvertible {
     /// Small calls, Raft messages and heartbeats.
     case control = 1
     /// Requests and responses with large bodies.
     case bulk = 2
 
-    package var description: String {
+    public var description: String {
         switch self {
         case .control: "control"
         case .bulk: "bulk"
@@ -85,7 +85,7 @@ package enum Lane: UInt8, Sendable, CaseIterable, CustomStringConvertible {
 }
 
 /// Sends calls and messages to any node of the cluster, including this one.
-package protocol Peers: Sendable {
+public protocol Peers: Sendable {
     /// Calls `node` and waits for its response.
     ///
     /// - Parameter lane: Pass `.bulk` if the *response* will be large. A request body of
@@ -113,19 +113,19 @@ extension Peers {
     /// Calls a peer on the control lane.
     ///
     /// - Throws: `CallError` if the call fails or the deadline passes.
-    package func call(
+    public func call(
         _ node: NodeID, _ request: PeerRequest, deadline: Instant
     ) async throws(CallError) -> PeerResponse {
         try await self.call(node, request, lane: .control, deadline: deadline)
     }
 
-    package func send(_ node: NodeID, kind: UInt16, _ message: [UInt8]) {
+    public func send(_ node: NodeID, kind: UInt16, _ message: [UInt8]) {
         self.send(node, kind: kind, message, lane: .control)
     }
 }
 
 /// A change in the state of the connection to a node.
-package enum PeerEvent: Sendable, Equatable {
+public enum PeerEvent: Sendable, Equatable {
     /// The node is reachable.
     case up(NodeID)
     /// The connection was lost and is being redialed.
@@ -136,7 +136,7 @@ package enum PeerEvent: Sendable, Equatable {
 }
 
 /// The reason that a call has no response.
-package enum CallError: Error, Equatable, Sendable {
+public enum CallError: Error, Equatable, Sendable {
     /// The node's address is unknown or no connection could be established. The call has not run.
     case unreachable(NodeID)
     /// The deadline passed.
@@ -159,12 +159,12 @@ package enum CallError: Error, Equatable, Sendable {
     case responseTooLarge
 
     /// Whether a size limit was exceeded, which a retry would do again.
-    package var isTooLarge: Bool {
+    public var isTooLarge: Bool {
         if case .tooLarge = self { true } else { self == .responseTooLarge }
     }
 
     /// False if the call has certainly not run, so that retrying it is always safe.
-    package var mayHaveRun: Bool {
+    public var mayHaveRun: Bool {
         switch self {
         case .unreachable, .overloaded, .shuttingDown, .tooLarge: false
         case .deadlineExceeded(let mayHaveRun), .connectionLost(let mayHaveRun),
@@ -177,7 +177,7 @@ package enum CallError: Error, Equatable, Sendable {
 }
 
 extension CallError: CustomStringConvertible {
-    package var description: String {
+    public var description: String {
         switch self {
         case .unreachable(let node): "node \(node) is unreachable"
         case .deadlineExceeded: "timed out"

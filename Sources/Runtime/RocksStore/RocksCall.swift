@@ -15,7 +15,7 @@ func rocksCall<Value>(
 extension StoreError {
     /// Classifies a RocksDB error. The C API provides only the text of `Status::ToString`
     /// (util/status.cc), in the form "code: subcode: message".
-    package init(rocksStatus text: String) {
+    public init(rocksStatus text: String) {
         if text.hasPrefix("Corruption") {
             self = .corrupt(text)
         } else if text.contains("No space left on device") || text.contains("Space limit reached") {

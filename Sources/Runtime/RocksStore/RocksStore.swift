@@ -12,7 +12,7 @@ import Synchronization
 /// A logged store syncs its write-ahead log for each `.synced` batch. A torn tail is tolerated, but
 /// any other damage to the log is reported as corruption. An unlogged store flushes its families
 /// atomically, so that a crash leaves a prefix of the batches.
-package final class RocksStore: OrderedStore {
+public final class RocksStore: OrderedStore {
     private let options: StoreOptions
     private let state: Mutex<State>
     /// Whether the log may contain unsynced writes. It is never cleared, because a buffered write
@@ -33,7 +33,7 @@ package final class RocksStore: OrderedStore {
         self.state = Mutex(State(database: database))
     }
 
-    package func write(
+    public func write(
         _ batch: WriteBatch, _ durability: WriteDurability
     ) throws(StoreError) {
         try batch.check(durability, for: self.options)
@@ -45,17 +45,17 @@ package final class RocksStore: OrderedStore {
         }
     }
 
-    package func get(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
+    public func get(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
         try self.open().get(family, key)
     }
 
-    package func getIfCached(_ family: Family, _ key: [UInt8]) -> CachedLookup {
+    public func getIfCached(_ family: Family, _ key: [UInt8]) -> CachedLookup {
         do throws(StoreError) { return try self.open().getIfCached(family, key) } catch {
             return .unknown
         }
     }
 
-    package func getDurable(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
+    public func getDurable(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
         let database = try self.open()
         let value = try database.getDurable(family, key)
         // RocksDB treats everything in the log as persisted, so sync to make that true. Read first:
@@ -64,39 +64,39 @@ package final class RocksStore: OrderedStore {
         return value
     }
 
-    package func scan(_ family: Family, _ range: KeyRange) -> any OrderedCursor {
+    public func scan(_ family: Family, _ range: KeyRange) -> any OrderedCursor {
         do throws(StoreError) { return makeRocksCursor(try self.open(), family, range) } catch {
             return EmptyCursor(error: error)
         }
     }
 
-    package func snapshot() -> any OrderedSnapshot {
+    public func snapshot() -> any OrderedSnapshot {
         do throws(StoreError) { return RocksSnapshot(try self.open()) } catch {
             return ClosedSnapshot()
         }
     }
 
-    package func flush() throws(StoreError) {
+    public func flush() throws(StoreError) {
         let isLogged = self.options.isLogged
         try self.change { (database) throws(StoreError) in
             if isLogged { try database.syncLog() } else { try database.flushFamilies() }
         }
     }
 
-    package func reclaim() throws(StoreError) {
+    public func reclaim() throws(StoreError) {
         try self.change { (database) throws(StoreError) in
             try database.flushFamilies()
             database.compact()
         }
     }
 
-    package func checkpoint(into directory: String) throws(StoreError) {
+    public func checkpoint(into directory: String) throws(StoreError) {
         try self.openForChange().checkpoint(into: directory)
     }
 
     /// Closes the store, which flushes unlogged data. The files stay open until calls in progress
     /// on other threads have returned.
-    package func close() {
+    public func close() {
         let database = self.state.withLock { state in
             let last = state.database
             state.database = nil
@@ -108,7 +108,7 @@ package final class RocksStore: OrderedStore {
     }
 
     /// Closes the store if no call, snapshot or cursor holds a reference to the database.
-    package func closeIfUnused() -> Bool {
+    public func closeIfUnused() -> Bool {
         let (isClosed, database) = self.state.withLock { state -> (Bool, RocksDatabase?) in
             guard state.database != nil else { return (true, nil) }
             guard isKnownUniquelyReferenced(&state.database) else { return (false, nil) }
@@ -146,14 +146,14 @@ package final class RocksStore: OrderedStore {
 /// factory.
 ///
 /// `@unchecked Sendable`: the cache pointer is immutable, and the cache is thread-safe.
-package final class RocksStoreFactory: StoreFactory, @unchecked Sendable {
+public final class RocksStoreFactory: StoreFactory, @unchecked Sendable {
     private let cache: OpaquePointer
     private let filesPerStore: Int
 
     /// The initial size of the cache, which determines its number of shards.
     private static let initialCacheBytes = 8 << 20
 
-    package init(cacheBytes: Int = 16 << 20, filesPerStore: Int? = nil) {
+    public init(cacheBytes: Int = 16 << 20, filesPerStore: Int? = nil) {
         self.filesPerStore = filesPerStore ?? RocksTuning.openFiles
         guard let cache = rocksdb_cache_create_lru(Self.initialCacheBytes) else {
             brokenInvariant("cannot allocate the block cache")
@@ -169,7 +169,7 @@ package final class RocksStoreFactory: StoreFactory, @unchecked Sendable {
     ///
     /// - Throws: `StoreError.full` if there is too little free space to open it safely, or the
     ///   error that RocksDB reports.
-    package func open(
+    public func open(
         _ directory: String, _ options: StoreOptions
     ) throws(StoreError) -> any OrderedStore {
         try options.check()
@@ -186,7 +186,7 @@ package final class RocksStoreFactory: StoreFactory, @unchecked Sendable {
 
     /// Opens the durable data of an existing store without locking or changing its directory.
     /// Writes throw.
-    package func openReadOnly(
+    public func openReadOnly(
         _ directory: String, _ options: StoreOptions
     ) throws(StoreError) -> any OrderedStore {
         try options.check()
@@ -196,7 +196,7 @@ package final class RocksStoreFactory: StoreFactory, @unchecked Sendable {
 
     /// Like `openReadOnly`, but leaves out the batches in corrupt parts of the write-ahead log.
     /// Later batches are still applied, so the result need not be a state that the store ever had.
-    package func openDamaged(
+    public func openDamaged(
         _ directory: String, _ options: StoreOptions
     ) throws(StoreError) -> any OrderedStore {
         try options.check()

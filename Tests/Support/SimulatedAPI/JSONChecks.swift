@@ -22,7 +22,7 @@ package func expectTrue(
 }
 
 extension JSONValue: ExpressibleByIntegerLiteral, ExpressibleByStringInterpolation {
-    package init(integerLiteral value: Int) { self = .integer(value) }
+    public init(integerLiteral value: Int) { self = .integer(value) }
 
     /// Returns a copy of an object in which members are added or replaced.
     package func with(_ other: JSONValue) -> JSONValue {

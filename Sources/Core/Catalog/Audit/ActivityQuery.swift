@@ -4,11 +4,11 @@ import Wire
 
 /// Returns the latest changes to an item from the audit log, newest first. Anyone who can read the
 /// item may ask, and sees the changes since they got access.
-@Wire package struct ActivityQuery: SubjectQuery {
-    package static let rules = QueryRules(tag: 127, mayAnswerFromMemory: false)
+@Wire public struct ActivityQuery: SubjectQuery {
+    public static let rules = QueryRules(tag: 127, mayAnswerFromMemory: false)
 
-    @Label("of") package let item: DriveItem
-    @Label("for") @Convertible package let subject: Subject
+    @Label("of") public let item: DriveItem
+    @Label("for") @Convertible public let subject: Subject
 
     private static let maxEntries = 50
     /// The log has no index by item, so older changes in a busy drive are omitted.
@@ -17,9 +17,9 @@ import Wire
         .created, .changed, .renamed, .moved, .deleted, .restored,
     ]
 
-    package var drive: BucketName { self.item.drive }
+    public var drive: BucketName { self.item.drive }
 
-    package func answer(in drive: DriveView, from view: CatalogView) throws -> [AuditEntry] {
+    public func answer(in drive: DriveView, from view: CatalogView) throws -> [AuditEntry] {
         let target = try drive.require(ItemPath(from: self.item.number), for: self.subject)
         let item = target.item
         let cursor = view.scan(Tables.audit.prefix(drive.name))

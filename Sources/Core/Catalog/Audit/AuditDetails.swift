@@ -2,9 +2,9 @@ import Primitives
 import Wire
 
 /// What an audited action changed, beyond the name of its item or account.
-@Wire package struct AuditDetails: WireMessage, Equatable, ExpressibleByDictionaryLiteral {
+@Wire public struct AuditDetails: WireMessage, Equatable, ExpressibleByDictionaryLiteral {
     /// Raw values are stored and never change. The files API exposes the case names.
-    package enum Key: UInt8, CaseIterable, Comparable, WireMessage {
+    public enum Key: UInt8, CaseIterable, Comparable, WireMessage {
         /// The user or team that gained or lost a grant, or whose lock was broken.
         case user = 1
         /// The new role of a grant, link or team member, or `none`.
@@ -39,7 +39,7 @@ import Wire
         /// The seconds for which a link allows public caching, or `none`.
         case publicCache = 31
 
-        package static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
+        public static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
     }
 
     private static let valueLimitBytes = 1_024
@@ -47,24 +47,24 @@ import Wire
     @Limit(Key.allCases.count, Self.valueLimitBytes) private var values: [Key: String] = [:]
 
     /// Creates details from the pairs that have a value.
-    package init(dictionaryLiteral pairs: (Key, String?)...) {
+    public init(dictionaryLiteral pairs: (Key, String?)...) {
         for (key, value) in pairs { self[key] = value }
     }
 
-    package subscript(key: Key) -> String? {
+    public subscript(key: Key) -> String? {
         get { self.values[key] }
         set { self.values[key] = newValue?.prefix(bytes: Self.valueLimitBytes) }
     }
 
-    package var isEmpty: Bool { self.values.isEmpty }
+    public var isEmpty: Bool { self.values.isEmpty }
 
     /// The details in the order of their keys.
-    package var pairs: [(key: Key, value: String)] {
+    public var pairs: [(key: Key, value: String)] {
         self.values.sorted { $0.key < $1.key }
     }
 
     /// Returns the value for a setting that may be absent.
-    package static func text(_ setting: (some Any)?) -> String { setting.map { "\($0)" } ?? "none" }
+    public static func text(_ setting: (some Any)?) -> String { setting.map { "\($0)" } ?? "none" }
 }
 
 extension AuditDetails {

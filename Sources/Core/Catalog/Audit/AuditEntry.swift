@@ -3,19 +3,19 @@ import Primitives
 import Wire
 
 /// An event in a drive or an account, and the user who caused it. Entries are kept for 90 days.
-@Wire package struct AuditEntry: WireMessage, Equatable {
-    @Label("_") package let action: AuditAction
-    @Label("by") package let user: UserName
-    @Label("from") package let origin: RequestOrigin
-    @Label("at") package internal(set) var time: Timestamp
+@Wire public struct AuditEntry: WireMessage, Equatable {
+    @Label("_") public let action: AuditAction
+    @Label("by") public let user: UserName
+    @Label("from") public let origin: RequestOrigin
+    @Label("at") public internal(set) var time: Timestamp
     /// The affected item, or `nil` for an account event.
-    package private(set) var item: ItemNumber?
+    public private(set) var item: ItemNumber?
     /// The item's name at the time of the event, or the name of the affected account.
-    @Limit(CatalogLimits.itemNameBytes.upperBound) package let name: String
+    @Limit(CatalogLimits.itemNameBytes.upperBound) public let name: String
     /// The number of events that this entry aggregates. Reads are aggregated, and so are the files
     /// that one command stores in a folder; in that case `item` and `name` identify the folder.
-    package private(set) var count: UInt32 = 1
-    package fileprivate(set) var details: AuditDetails = [:]
+    public private(set) var count: UInt32 = 1
+    public fileprivate(set) var details: AuditDetails = [:]
 
     /// Whether the entry belongs to a change that the `ItemQuota` has charged, or undoes one.
     fileprivate var isPaidFor: Bool {
@@ -29,7 +29,7 @@ import Wire
 
 /// The kind of an audit event. Raw values are stored and never change. The files API exposes the
 /// case names.
-package enum AuditAction: UInt8, CaseIterable, WireMessage {
+public enum AuditAction: UInt8, CaseIterable, WireMessage {
     case read = 1
     case created = 2
     case changed = 3

@@ -4,26 +4,26 @@ import Wire
 
 /// Appends events to a drive's audit log that no command in its group records itself: reads, which
 /// edges aggregate, copied links, and account changes.
-@Wire package struct RecordAudit: Command {
-    package static let rules = CommandRules(
+@Wire public struct RecordAudit: Command {
+    public static let rules = CommandRules(
         tag: 83, scope: .dataGroups, proposer: .edge)
 
-    @Label("_") @Limit(CatalogLimits.auditEntriesPerCommand) package let entries: [AuditEntry]
-    @Label("in") package let drive: BucketName
+    @Label("_") @Limit(CatalogLimits.auditEntriesPerCommand) public let entries: [AuditEntry]
+    @Label("in") public let drive: BucketName
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case auditRecorded = 33
         case noSuchBucket = 21
     }
 
-    package var slot: Slot? { self.drive.slot }
+    public var slot: Slot? { self.drive.slot }
 
     /// Account changes are accepted on a full cluster, so their audit entries must be too.
-    package var grows: Bool {
+    public var grows: Bool {
         self.entries.contains { $0.action == .read || $0.action == .signInFailed }
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let bucket = try entry.anyBucket(self.drive) else { return .noSuchBucket }
         for (ordinal, var event) in self.entries.enumerated() {
             // The date decides how long the entry is kept, so a wrong clock must not set it.

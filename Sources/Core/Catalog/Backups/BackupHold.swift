@@ -7,24 +7,24 @@ import Wire
 /// Until it expires, a data group authorizes no deletions, so the chunks of the backup's rows stay
 /// readable. In group 0 it keeps other such processes out. The row outlives the hold, so that its
 /// holder can still renew it if nobody else has held it since.
-@Wire package struct BackupHold: WireMessage, Equatable {
+@Wire public struct BackupHold: WireMessage, Equatable {
     /// How long a hold lasts unless it is renewed.
-    package static let lifetime = Duration.seconds(60)
+    public static let lifetime = Duration.seconds(60)
 
     /// A random number that the process has chosen.
-    package let holder: UInt64
-    package let expires: Timestamp
+    public let holder: UInt64
+    public let expires: Timestamp
 
     var lifespan: Lifespan { Lifespan(until: self.expires, for: Self.lifetime) }
 }
 
 /// Acquires, renews or releases a group's `BackupHold`.
-@Wire package struct SetBackupHold: Command {
-    package static let rules = CommandRules(
+@Wire public struct SetBackupHold: Command {
+    public static let rules = CommandRules(
         tag: 166, scope: .anyGroup, proposer: .metaNode, isIdempotent: true)
 
     /// Raw values never change.
-    package enum Action: UInt8, WireMessage {
+    public enum Action: UInt8, WireMessage {
         /// Refused while another process's hold is valid.
         case acquire = 1
         /// Refused if another process has acquired the hold since.
@@ -32,15 +32,15 @@ import Wire
         case release = 3
     }
 
-    @Label("_") package let action: Action
-    package let holder: UInt64
+    @Label("_") public let action: Action
+    public let holder: UInt64
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case backupHoldSet = 166
         case backupHoldTaken = 167
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let before = try entry.view.backupHold()
         let isFree = before.map { entry.clock.hasEnded($0.lifespan) } ?? true
         guard before?.holder == self.holder || (self.action == .acquire && isFree) else {

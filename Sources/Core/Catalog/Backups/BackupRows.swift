@@ -3,14 +3,14 @@ import Primitives
 import Wire
 
 /// Parses the rows that say which chunks a backup needs, for readers that have no store.
-package enum BackupRows {
+public enum BackupRows {
     /// The range of the chunks' rows in the `rows` family.
-    package static let chunks = Tables.chunks.all.keys
+    public static let chunks = Tables.chunks.all.keys
     /// The range of the buckets' rows in the `rows` family.
-    package static let buckets = Tables.buckets.all.keys
+    public static let buckets = Tables.buckets.all.keys
 
     /// Returns the chunk, its stored size and checksum if `row` is the row of a referenced chunk.
-    package static func referencedChunk(
+    public static func referencedChunk(
         _ row: KeyValue
     ) throws(FormatError) -> (key: ChunkKey, sealedBytes: UInt32, checksum: UInt32)? {
         guard row.key.first == Tables.chunks.kind.byte else { return nil }
@@ -20,7 +20,7 @@ package enum BackupRows {
     }
 
     /// Parses a key of the `manifests` family.
-    package static func manifest(
+    public static func manifest(
         ofKey key: [UInt8]
     ) throws(FormatError) -> (bucket: BucketName, id: ManifestID) {
         var reader = KeyReader(key)

@@ -3,20 +3,20 @@ import Primitives
 import Wire
 
 /// Returns a bucket's row.
-@Wire package struct BucketQuery: Query {
-    package static let rules = QueryRules(tag: 3, mayAnswerFromMemory: true)
+@Wire public struct BucketQuery: Query {
+    public static let rules = QueryRules(tag: 3, mayAnswerFromMemory: true)
 
-    @Label("_") package let name: BucketName
+    @Label("_") public let name: BucketName
 
-    package var slot: Slot? { self.name.slot }
+    public var slot: Slot? { self.name.slot }
 
-    package func answer(
+    public func answer(
         from view: CatalogView
     ) throws(StoreError) -> QueryResult<Bucket> {
         try view.bucket(self.name).map { .found($0) } ?? .noSuchBucket
     }
 
-    package static func withoutSecrets(_ answer: Bucket) -> Bucket {
+    public static func withoutSecrets(_ answer: Bucket) -> Bucket {
         answer.withoutKey
     }
 }

@@ -6,7 +6,7 @@ import Wire
 /// stay small. CORS rules and versioning are in the bucket's row.
 ///
 /// No API exposes policies or Object Lock yet. Their raw values are reserved, and never change.
-package enum BucketSetting: UInt8, CaseIterable, WireMessage {
+public enum BucketSetting: UInt8, CaseIterable, WireMessage {
     /// The access policy (Amazon S3, "Bucket policies").
     case policy = 1
     /// Amazon S3, "Using cost allocation S3 bucket tags".
@@ -18,7 +18,7 @@ package enum BucketSetting: UInt8, CaseIterable, WireMessage {
     case publicAccessBlock = 4
 
     /// The cluster version that introduced the setting. Older releases can't decode it.
-    package var since: ClusterVersion {
+    public var since: ClusterVersion {
         switch self {
         case .policy, .tags, .objectLock: .first
         case .publicAccessBlock: .publicAccessBlock

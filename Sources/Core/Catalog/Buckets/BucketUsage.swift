@@ -7,19 +7,19 @@ import Wire
 /// The quota belongs to the owner's drive, which may be in another group. Commands therefore check
 /// `limitBytes`, while the leader periodically charges the bucket to the drive (`ChargeBucket`) and
 /// renews the limit (`SetBucketLimit`). The row outlives its bucket until the charge is removed.
-@Wire package struct BucketUsage: WireMessage, Equatable {
-    package let bucket: BucketName
-    package let owner: OwnerID
-    package internal(set) var isDeleted = false
+@Wire public struct BucketUsage: WireMessage, Equatable {
+    public let bucket: BucketName
+    public let owner: OwnerID
+    public internal(set) var isDeleted = false
     /// Bytes added minus bytes removed.
     var balance: Int64 = 0
     /// The bucket's maximum size. It is `UInt64.max` without a quota, and `nil` if the owner has no
     /// drive to charge.
-    package internal(set) var limitBytes: UInt64?
+    public internal(set) var limitBytes: UInt64?
     /// The `ItemQuota` weight of all versions, delete markers, open uploads and small parts.
-    package internal(set) var items: UInt64 = 0
-    package internal(set) var maxItems: UInt64 = .max
+    public internal(set) var items: UInt64 = 0
+    public internal(set) var maxItems: UInt64 = .max
 
     /// The total size of all object versions and of the parts of open multipart uploads.
-    package var sizeBytes: UInt64 { UInt64(clamping: self.balance) }
+    public var sizeBytes: UInt64 { UInt64(clamping: self.balance) }
 }

@@ -3,21 +3,21 @@ import Primitives
 import Wire
 
 /// Returns one page of the group's buckets.
-@Wire package struct BucketsQuery: Query {
-    package static let rules = QueryRules(tag: 4, mayAnswerFromMemory: false)
+@Wire public struct BucketsQuery: Query {
+    public static let rules = QueryRules(tag: 4, mayAnswerFromMemory: false)
 
-    @Label("_") package let list: ListBuckets
+    @Label("_") public let list: ListBuckets
 
-    package func answer(
+    public func answer(
         from view: CatalogView
     ) throws(StoreError) -> QueryResult<BucketPage> {
         .found(BucketPage(try view.buckets(self.list), of: try view.ownedSlots()))
     }
 
-    package static func withoutSecrets(_ answer: BucketPage) -> BucketPage {
+    public static func withoutSecrets(_ answer: BucketPage) -> BucketPage {
         // Listings don't show CORS rules.
         answer.map { $0.withoutKey.with(crossOrigin: []) }
     }
 }
 
-package typealias BucketPage = GroupPage<Bucket, BucketName>
+public typealias BucketPage = GroupPage<Bucket, BucketName>

@@ -4,14 +4,14 @@ import Primitives
 /// Per-bucket state that has its own rows.
 extension CatalogView {
     /// Returns a setting's value, or `nil` if it isn't set.
-    package func setting(
+    public func setting(
         _ setting: BucketSetting, of bucket: BucketName
     ) throws(StoreError) -> [UInt8]? {
         try self.get(Tables.settings[bucket, setting])?.bytes
     }
 
     /// Returns a bucket's individually revoked URLs, in order of expiry.
-    package func revokedURLs(
+    public func revokedURLs(
         of bucket: BucketName, limit: Int
     ) throws(StoreError) -> [RevokedURL] {
         try self.collect(Tables.revokedURLs.prefix(bucket), limit: limit) {
@@ -24,26 +24,26 @@ extension CatalogView {
     // MARK: Quota
 
     /// Returns a bucket's usage.
-    package func usage(
+    public func usage(
         of bucket: BucketName, ownedBy owner: OwnerID
     ) throws(StoreError) -> BucketUsage {
         try self.get(Tables.usages[bucket, owner]) ?? BucketUsage(bucket: bucket, owner: owner)
     }
 
     /// Returns one page of the usage rows in the group's slots.
-    package func usages(after last: BucketUsage?, limit: Int) throws(StoreError) -> [BucketUsage] {
+    public func usages(after last: BucketUsage?, limit: Int) throws(StoreError) -> [BucketUsage] {
         let rows = Tables.usages.all.after(last.map { ($0.bucket, $0.owner) })
         return try self.ownedValues(rows, limit: limit)
     }
 
-    package func bucketCharges(of drive: BucketName) throws(StoreError) -> BucketCharges {
+    public func bucketCharges(of drive: BucketName) throws(StoreError) -> BucketCharges {
         try self.get(Tables.charges[drive]) ?? BucketCharges()
     }
 
     // MARK: Versions that end by time
 
     /// Returns the first buckets that are due for a scan for expired versions.
-    package func bucketsToExpire(at reading: ClockReading) throws(StoreError) -> [BucketName] {
+    public func bucketsToExpire(at reading: ClockReading) throws(StoreError) -> [BucketName] {
         let time = try self.clock(at: reading).time
         let rows = try self.queuedRows(of: Tables.versionScans.section, through: time)
         return try rows.compactMap { $0.key(in: Tables.versionScans) }.map {

@@ -3,27 +3,27 @@ import Primitives
 import Wire
 
 /// Counts a bucket's size against the quota of its owner's drive. See `BucketUsage`.
-@Wire package struct ChargeBucket: Command {
-    package static let rules = CommandRules(
+@Wire public struct ChargeBucket: Command {
+    public static let rules = CommandRules(
         tag: 236, scope: .dataGroups, proposer: .metaNode, isIdempotent: true)
 
-    @Label("_") package let bucket: BucketName
+    @Label("_") public let bucket: BucketName
     /// Replaces the bucket's previous charge.
-    package let sizeBytes: UInt64
-    @Label("to") package let owner: UserName
+    public let sizeBytes: UInt64
+    @Label("to") public let owner: UserName
     /// See `BucketUsage.items`.
-    package private(set) var items: UInt64 = 0
+    public private(set) var items: UInt64 = 0
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case bucketCharged = 236
         case noSuchDrive = 93
         /// `BucketCharges.maxBuckets` other buckets are already charged to the drive.
         case limitReached = 5
     }
 
-    package var slot: Slot? { self.owner.slot }
+    public var slot: Slot? { self.owner.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let drive = self.owner.drive
         guard try entry.tree(of: drive)?.owner == self.owner.owner else { return .noSuchDrive }
         var charges = try entry.view.bucketCharges(of: drive)
@@ -40,7 +40,7 @@ import Wire
 }
 
 /// The sizes of the non-empty buckets of a drive's owner. `Drive.reservedBytes` includes their sum.
-@Wire package struct BucketCharges: WireMessage, Equatable {
+@Wire public struct BucketCharges: WireMessage, Equatable {
     /// The maximum number of non-empty buckets of an owner with a quota.
     fileprivate static let maxBuckets = 1_000
     /// Keeps the sum from overflowing.
@@ -56,14 +56,14 @@ import Wire
 
     init() {}
 
-    package var totalBytes: UInt64 { self.entries.reduce(0) { $0 &+ $1.sizeBytes } }
+    public var totalBytes: UInt64 { self.entries.reduce(0) { $0 &+ $1.sizeBytes } }
     var totalItems: UInt64 { self.entries.reduce(0) { $0 &+ $1.items } }
 
-    package func items(of bucket: BucketName) -> UInt64 {
+    public func items(of bucket: BucketName) -> UInt64 {
         self.entries.first { $0.bucket == bucket }?.items ?? 0
     }
 
-    package func sizeBytes(of bucket: BucketName) -> UInt64 {
+    public func sizeBytes(of bucket: BucketName) -> UInt64 {
         self.entries.first { $0.bucket == bucket }?.sizeBytes ?? 0
     }
 }
@@ -73,19 +73,19 @@ extension DriveUsage {
     private static let itemsPerBucket: UInt64 = 100
 
     /// The number of buckets that the owner may have, or `nil` without a quota.
-    package var maxBuckets: Int? {
+    public var maxBuckets: Int? {
         self.row.maxItems.map { min(Int($0 / Self.itemsPerBucket), BucketCharges.maxBuckets) }
     }
 
     /// Returns the items left for one of the owner's buckets, or `UInt64.max` without a quota.
-    package func maxItems(for bucket: BucketName) -> UInt64 {
+    public func maxItems(for bucket: BucketName) -> UInt64 {
         var others = self.row
         others.bucketItems -= min(others.bucketItems, self.buckets.items(of: bucket))
         return others.freeItems(beside: self.root)
     }
 
     /// Returns the quota left for one of the owner's buckets, or `UInt64.max` without a quota.
-    package func limitBytes(for bucket: BucketName) -> UInt64 {
+    public func limitBytes(for bucket: BucketName) -> UInt64 {
         let charged = self.buckets.sizeBytes(of: bucket)
         var others = self.row
         others.reservedBytes = others.reservedBytes.adding(-Int64(clamping: charged))

@@ -3,19 +3,19 @@ import Primitives
 import Wire
 
 /// Creates a bucket if its name is available.
-@Wire package struct CreateBucket: Command {
-    package static let rules = CommandRules(
+@Wire public struct CreateBucket: Command {
+    public static let rules = CommandRules(
         tag: 4, scope: .dataGroups, proposer: .edge, grows: true)
 
-    package let name: BucketName
-    package let owner: OwnerID
+    public let name: BucketName
+    public let owner: OwnerID
     /// The bucket's key, wrapped by the master key.
-    @Limit(CatalogLimits.wrappedBytes) package let wrappedKey: [UInt8]
+    @Limit(CatalogLimits.wrappedBytes) public let wrappedKey: [UInt8]
     /// See `BucketUsage.limitBytes`.
-    package private(set) var limitBytes: UInt64?
-    package private(set) var maxItems: UInt64 = .max
+    public private(set) var limitBytes: UInt64?
+    public private(set) var maxItems: UInt64 = .max
 
-    package enum Outcome: UInt8, CommandOutcome, SecretOutcome {
+    public enum Outcome: UInt8, CommandOutcome, SecretOutcome {
         case bucketCreated = 16
         /// The owner already has this bucket. Nothing changed.
         case bucketAlreadyOwned = 17
@@ -25,9 +25,9 @@ import Wire
         case limitReached = 5
     }
 
-    package var slot: Slot? { self.name.slot }
+    public var slot: Slot? { self.name.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         if let present = try entry.anyBucket(self.name) {
             return present.owner == self.owner && !present.isDrive
                 ? .bucketAlreadyOwned : .bucketTaken

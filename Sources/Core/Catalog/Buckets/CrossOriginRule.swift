@@ -3,23 +3,23 @@ import Wire
 
 /// A CORS rule: which origins may send requests to a bucket and read its responses (Amazon S3,
 /// "CORSRule"; Fetch standard, "CORS protocol"). Strings are stored verbatim.
-@Wire package struct CrossOriginRule: WireMessage, Equatable {
+@Wire public struct CrossOriginRule: WireMessage, Equatable {
     private static let maxBytes = CatalogLimits.crossOriginBytes
 
-    @Limit(Self.maxBytes) package private(set) var id: String?
+    @Limit(Self.maxBytes) public private(set) var id: String?
     /// The allowed origins, such as `https://app.example`. Each may contain one `*` wildcard.
-    @Limit(Self.maxBytes, Self.maxBytes) package let origins: [String]
+    @Limit(Self.maxBytes, Self.maxBytes) public let origins: [String]
     /// The allowed methods, out of `GET`, `HEAD`, `PUT`, `POST` and `DELETE`.
-    @Limit(Self.maxBytes, Self.maxBytes) package let methods: [String]
+    @Limit(Self.maxBytes, Self.maxBytes) public let methods: [String]
     /// The allowed request headers beyond the safelisted ones. Each may contain one `*` wildcard.
-    @Limit(Self.maxBytes, Self.maxBytes) package private(set) var requestHeaders: [String] = []
+    @Limit(Self.maxBytes, Self.maxBytes) public private(set) var requestHeaders: [String] = []
     /// The response headers that scripts may read beyond the safelisted ones.
-    @Limit(Self.maxBytes, Self.maxBytes) package private(set) var exposedHeaders: [String] = []
+    @Limit(Self.maxBytes, Self.maxBytes) public private(set) var exposedHeaders: [String] = []
     /// How long a browser may cache a preflight response, or `nil` for the browser's default.
-    package private(set) var maxAgeSeconds: UInt32?
+    public private(set) var maxAgeSeconds: UInt32?
 
     /// Returns whether the rules fit within a bucket's limits on count and size.
-    package static func areWithinLimits(_ rules: [CrossOriginRule]) -> Bool {
+    public static func areWithinLimits(_ rules: [CrossOriginRule]) -> Bool {
         rules.count <= CatalogLimits.crossOriginRules
             && rules.reduce(0) { $0 + $1.encoded.count } <= Self.maxBytes
     }

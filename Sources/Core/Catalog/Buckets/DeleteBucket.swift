@@ -4,20 +4,20 @@ import Wire
 
 /// Deletes an empty bucket. It also aborts open uploads, whose parts can't be decrypted without the
 /// bucket's key.
-@Wire package struct DeleteBucket: Command {
-    package static let rules = CommandRules(tag: 5, scope: .dataGroups, proposer: .edge)
+@Wire public struct DeleteBucket: Command {
+    public static let rules = CommandRules(tag: 5, scope: .dataGroups, proposer: .edge)
 
-    @Label("_") package let name: BucketName
+    @Label("_") public let name: BucketName
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case bucketDeleted = 19
         case bucketNotEmpty = 20
         case noSuchBucket = 21
     }
 
-    package var slot: Slot? { self.name.slot }
+    public var slot: Slot? { self.name.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let bucket = try entry.bucket(self.name) else { return .noSuchBucket }
         guard try !entry.view.hasObjects(self.name) else { return .bucketNotEmpty }
         let maxCount = CatalogLimits.uploadsAbortedWithBucket

@@ -3,20 +3,20 @@ import Primitives
 import Wire
 
 /// Schedules the leader's next scan of a bucket for expired versions.
-@Wire package struct QueueVersionExpiry: Command {
-    package static let rules = CommandRules(
+@Wire public struct QueueVersionExpiry: Command {
+    public static let rules = CommandRules(
         tag: 118, scope: .dataGroups, proposer: .leader, isIdempotent: true)
 
-    package let bucket: BucketName
-    package let pauseSeconds: UInt32
+    public let bucket: BucketName
+    public let pauseSeconds: UInt32
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case expiryQueued = 118
     }
 
-    package var slot: Slot? { self.bucket.slot }
+    public var slot: Slot? { self.bucket.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         try entry.queueExpiry(of: self.bucket, after: .seconds(Int64(self.pauseSeconds)))
         return .expiryQueued
     }

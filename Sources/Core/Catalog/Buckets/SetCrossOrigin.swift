@@ -3,22 +3,22 @@ import Primitives
 import Wire
 
 /// Replaces the CORS rules of a bucket. The first rule that matches a request applies.
-@Wire package struct SetCrossOrigin: Command {
-    package static let rules = CommandRules(tag: 112, scope: .dataGroups, proposer: .edge)
+@Wire public struct SetCrossOrigin: Command {
+    public static let rules = CommandRules(tag: 112, scope: .dataGroups, proposer: .edge)
 
-    package let bucket: BucketName
+    public let bucket: BucketName
     /// The new rules. An empty list denies all cross-origin access.
-    @Limit(CatalogLimits.crossOriginRules) package let rules: [CrossOriginRule]
+    @Limit(CatalogLimits.crossOriginRules) public let rules: [CrossOriginRule]
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case crossOriginSet = 112
         case noSuchBucket = 21
     }
 
-    package var slot: Slot? { self.bucket.slot }
-    package var grows: Bool { !self.rules.isEmpty }
+    public var slot: Slot? { self.bucket.slot }
+    public var grows: Bool { !self.rules.isEmpty }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let bucket = try entry.bucket(self.bucket) else { return .noSuchBucket }
         entry.setBucket(self.bucket, bucket.with(crossOrigin: self.rules))
         entry.invalidateAccess(to: self.bucket)

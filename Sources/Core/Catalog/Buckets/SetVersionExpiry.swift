@@ -4,24 +4,24 @@ import Wire
 
 /// Sets how long a bucket keeps noncurrent versions, and queues it for the leader's periodic expiry
 /// scan.
-@Wire package struct SetVersionExpiry: Command {
-    package static let rules = CommandRules(
+@Wire public struct SetVersionExpiry: Command {
+    public static let rules = CommandRules(
         tag: 117, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
-    package let bucket: BucketName
+    public let bucket: BucketName
     /// The log time for which a noncurrent version is kept, or `nil` to keep it indefinitely.
-    package let lifetime: Duration?
+    public let lifetime: Duration?
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case versioningSet = 113
         case noSuchBucket = 21
     }
 
     private var isWellFormed: Bool { (self.lifetime ?? .zero) <= .seconds(UInt32.max) }
 
-    package var slot: Slot? { self.bucket.slot }
+    public var slot: Slot? { self.bucket.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let bucket = try entry.bucket(self.bucket) else { return .noSuchBucket }
         entry.setBucket(self.bucket, bucket.with(versionLifetime: self.lifetime))
         try entry.queueExpiry(of: self.bucket, after: .zero)

@@ -4,20 +4,20 @@ import Wire
 
 /// Instructs nodes to delete marked chunks whose grace period has elapsed, unless a
 /// `BackupHold` is valid.
-@Wire package struct AuthorizeDeletions: Command {
-    package static let rules = CommandRules(
+@Wire public struct AuthorizeDeletions: Command {
+    public static let rules = CommandRules(
         tag: 129, scope: .dataGroups, proposer: .leader, isIdempotent: true)
     private static let maxGrace: Duration = .seconds(1_000 * 86_400)
 
     /// The log time that must have elapsed since a chunk's last reference was removed.
-    package let grace: Duration
+    public let grace: Duration
     /// At most `CatalogLimits.chunksPerSweep` chunks with their homes, which may hold copies that
     /// the row doesn't list.
-    @Limit(CatalogLimits.chunksPerSweep) package let chunks: [PlacedChunk]
+    @Limit(CatalogLimits.chunksPerSweep) public let chunks: [PlacedChunk]
 
-    package typealias Outcome = ChunkOutcome
+    public typealias Outcome = ChunkOutcome
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let isSuspended = try entry.view.isDeletionSuspended(by: entry.clock)
         return .chunks(
             try entry.chunks.decide(self.chunks.map(\.key)) { (position, key) throws(StoreError) in

@@ -6,7 +6,7 @@ extension CatalogView {
     // MARK: Deletion
 
     /// Returns one page of the chunks that a node must delete.
-    package func deletions(_ list: ListDeletions) throws(StoreError) -> DeletionPage {
+    public func deletions(_ list: ListDeletions) throws(StoreError) -> DeletionPage {
         let after = list.after.map { (list.node, $0) }
         let cursor = self.scan(Tables.deletions.prefix(list.node).after(after))
         let chunks = try PageBudget(max(1, list.limit), in: self).page(of: cursor) {
@@ -25,7 +25,7 @@ extension CatalogView {
 
     /// Returns up to `limit` of the oldest chunks that entered a queue by `time`. Skips slots that
     /// the group doesn't own.
-    package func oldest(
+    public func oldest(
         in queue: ChunkQueue, from start: Timestamp? = nil, through time: Timestamp, limit: Int
     ) throws(StoreError) -> [ChunkKey] {
         let cursor = self.scan(Tables.chunkQueues.prefix(queue))
@@ -40,13 +40,13 @@ extension CatalogView {
 
     // MARK: Repair
 
-    package func repairLedger() throws(StoreError) -> RepairLedger {
+    public func repairLedger() throws(StoreError) -> RepairLedger {
         try self.get(Tables.repairLedger.key) ?? RepairLedger()
     }
 
     /// Returns the log time at which the oldest repair of an under-replicated chunk began, or `nil`
     /// if there is none.
-    package func underReplicatedSince() throws(StoreError) -> Timestamp? {
+    public func underReplicatedSince() throws(StoreError) -> Timestamp? {
         try self.scan(Tables.chunkQueues.prefix(.underReplicated)).next()?.fields().1
     }
 
@@ -79,7 +79,7 @@ extension CatalogView {
 
     /// Returns the chunks that follow `last`, ordered by slot and name hash. Reads at most `limit`
     /// rows.
-    package func chunkRows(
+    public func chunkRows(
         after last: ChunkKey?, limit: Int
     ) throws(StoreError) -> ChunkRowPage {
         let cursor = self.scan(Tables.chunks.all.after(last))
@@ -104,17 +104,17 @@ extension CatalogView {
     }
 
     /// Returns the last hold, which may have expired.
-    package func backupHold() throws(StoreError) -> BackupHold? {
+    public func backupHold() throws(StoreError) -> BackupHold? {
         try self.get(Tables.backupHold.key)
     }
 
     /// Returns whether a backup forbids the deletion of chunks.
-    package func isDeletionSuspended(by clock: GroupClock) throws(StoreError) -> Bool {
+    public func isDeletionSuspended(by clock: GroupClock) throws(StoreError) -> Bool {
         try self.backupHold().map { !clock.hasEnded($0.lifespan) } ?? false
     }
 
     /// Returns the record of the last backup, or `nil` if there has been none.
-    package func backupStatus() throws(StoreError) -> BackupStatus? {
+    public func backupStatus() throws(StoreError) -> BackupStatus? {
         try self.get(Tables.backupStatus.key)
     }
 }

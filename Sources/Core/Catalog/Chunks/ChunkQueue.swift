@@ -1,7 +1,7 @@
 import Primitives
 
 /// A group's queues of chunks, each ordered by log time. Raw values never change.
-package enum ChunkQueue: UInt8, CaseIterable, Sendable {
+public enum ChunkQueue: UInt8, CaseIterable, Sendable {
     /// Unreferenced chunks, ordered by when they lost their last reference.
     case unreferenced = 1
     /// Chunks marked for deletion, ordered by when they lost their last reference.

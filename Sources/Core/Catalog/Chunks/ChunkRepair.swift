@@ -31,17 +31,17 @@ import Wire
 ///   restores the chunk.
 /// - *A node is removed, or unreachable for a long time.* It stops being a holder. If it returns,
 ///   its copies are strays, which its store reports to the groups.
-@Wire package struct ChunkRepair: WireMessage, Equatable {
+@Wire public struct ChunkRepair: WireMessage, Equatable {
     /// The log time since which the chunk has needed repair.
-    package var since: Timestamp
+    public var since: Timestamp
     /// The nodes that must create or verify a copy, in ascending order.
-    @Limit(CatalogLimits.nodesPerChunk) package var pendingCopies: [NodeID] = []
+    @Limit(CatalogLimits.nodesPerChunk) public var pendingCopies: [NodeID] = []
     /// The nodes that must delete their copy and haven't confirmed it yet, in ascending order.
-    @Limit(CatalogLimits.nodesPerChunk) package var pendingDeletions: [NodeID] = []
+    @Limit(CatalogLimits.nodesPerChunk) public var pendingDeletions: [NodeID] = []
     /// The log index at which a node was last instructed to create, verify or delete a copy.
-    package var instructedAt: LogIndex = .zero
+    public var instructedAt: LogIndex = .zero
     /// Whether the leader must check the chunk against the layout.
-    package var isUnplaced = false
+    public var isUnplaced = false
 
     var isComplete: Bool {
         self.pendingCopies.isEmpty && self.pendingDeletions.isEmpty && !self.isUnplaced
@@ -50,7 +50,7 @@ import Wire
 
 extension ChunkRow {
     /// Whether the chunk is referenced, or can still gain a reference.
-    package var isLive: Bool {
+    public var isLive: Bool {
         switch self.lifecycle {
         case .referenced, .unreferenced: true
         case .markedForDeletion, .authorized, .deleted: false
@@ -58,7 +58,7 @@ extension ChunkRow {
     }
 
     /// Every node that may have a copy according to this row, in ascending order.
-    package var nodes: [NodeID] {
+    public var nodes: [NodeID] {
         Set(
             self.holders + (self.repair?.pendingCopies ?? [])
                 + (self.repair?.pendingDeletions ?? [])
@@ -74,7 +74,7 @@ extension ChunkRow {
     ///     unreachable.
     ///   - index: The log index of the change.
     ///   - time: The log time of the change.
-    package func placed(
+    public func placed(
         at homes: [NodeID], without uncounted: [NodeID], index: LogIndex, time: Timestamp
     ) -> ChunkRow {
         var row = self
@@ -101,7 +101,7 @@ extension ChunkRow {
 }
 
 /// A chunk and its homes according to the proposer's layout.
-@Wire package struct PlacedChunk: WireMessage, Equatable {
-    package let key: ChunkKey
-    @Limit(1...CatalogLimits.homesPerChunk) package let homes: [NodeID]
+@Wire public struct PlacedChunk: WireMessage, Equatable {
+    public let key: ChunkKey
+    @Limit(1...CatalogLimits.homesPerChunk) public let homes: [NodeID]
 }

@@ -3,35 +3,35 @@ import Wire
 
 /// Identifies a chunk in commands, queries and stores. Each chunk belongs to one bucket and thus to
 /// one slot, whose owner counts its references.
-@Wire package struct ChunkKey: WireMessage, Hashable, Comparable, CustomStringConvertible {
-    package let slot: Slot
-    package let name: ChunkName
+@Wire public struct ChunkKey: WireMessage, Hashable, Comparable, CustomStringConvertible {
+    public let slot: Slot
+    public let name: ChunkName
 
-    package static func < (a: Self, b: Self) -> Bool { (a.slot, a.name) < (b.slot, b.name) }
-    package var description: String { "\(self.slot)/\(self.name)" }
+    public static func < (a: Self, b: Self) -> Bool { (a.slot, a.name) < (b.slot, b.name) }
+    public var description: String { "\(self.slot)/\(self.name)" }
 }
 
 /// A chunk's metadata.
-@Wire package struct ChunkRow: WireMessage, Equatable {
-    package var lifecycle: ChunkLifecycle
+@Wire public struct ChunkRow: WireMessage, Equatable {
+    public var lifecycle: ChunkLifecycle
     /// The stored size in bytes, or 0 if no manifest ever referenced the chunk.
-    package var sealedLength: UInt32
+    public var sealedLength: UInt32
     /// See `ChunkReference.checksum`.
-    package var checksum: UInt32 = 0
+    public var checksum: UInt32 = 0
     /// The nodes with a verified copy, in ascending order. For a marked chunk, this includes stores
     /// that merely reported one.
-    @Limit(CatalogLimits.nodesPerChunk) package var holders: [NodeID]
+    @Limit(CatalogLimits.nodesPerChunk) public var holders: [NodeID]
     /// The outstanding repair, or `nil` if none is known to be needed.
-    package var repair: ChunkRepair?
+    public var repair: ChunkRepair?
     /// The log index at which the reference count was last corrected, or zero if it never was.
     /// Corrections from recounts of earlier states are refused.
-    package var corrected: LogIndex = .zero
+    public var corrected: LogIndex = .zero
     /// The fingerprint of the plaintext, if the client supplied its hash. It is cleared when the
     /// chunk is marked for deletion.
-    package var fingerprint: ChunkFingerprint?
+    public var fingerprint: ChunkFingerprint?
 
     /// The reference count. A manifest that lists the chunk twice counts twice.
-    package var references: UInt64 {
+    public var references: UInt64 {
         switch self.lifecycle {
         case .referenced(let count): count
         case .unreferenced, .markedForDeletion, .authorized, .deleted: 0
@@ -82,7 +82,7 @@ import Wire
 ///   exists, since it outlasts any upload. After days there is no row, and the commit is refused
 ///   because its chunks are too old (`CatalogLimits.newChunkLifetime`). This is the only decision
 ///   that depends on a clock, namely the edge's.
-@Wire package enum ChunkLifecycle: WireMessage, Equatable {
+@Wire public enum ChunkLifecycle: WireMessage, Equatable {
     /// Manifests reference the chunk this many times. Ends when the last reference is removed.
     @Tag(1) case referenced(UInt64)
     /// No manifest references the chunk. Ends when it is referenced again or marked for deletion.
@@ -99,9 +99,9 @@ import Wire
     @Tag(5) case deleted(at: Timestamp)
 
     /// When a chunk became unreferenced.
-    @Wire package struct Unreferenced: WireMessage, Equatable {
+    @Wire public struct Unreferenced: WireMessage, Equatable {
         /// The log index at which the last reference was removed, or at which an orphan was marked.
-        package let index: LogIndex
-        package let time: Timestamp
+        public let index: LogIndex
+        public let time: Timestamp
     }
 }

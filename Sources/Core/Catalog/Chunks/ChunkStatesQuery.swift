@@ -3,12 +3,12 @@ import Primitives
 import Wire
 
 /// Returns the state of each given chunk, in the same order.
-@Wire package struct ChunkStatesQuery: Query {
-    package static let rules = QueryRules(tag: 129, mayAnswerFromMemory: false)
+@Wire public struct ChunkStatesQuery: Query {
+    public static let rules = QueryRules(tag: 129, mayAnswerFromMemory: false)
 
-    @Label("_") @Limit(CatalogLimits.chunksPerSweep) package let chunks: [ChunkKey]
+    @Label("_") @Limit(CatalogLimits.chunksPerSweep) public let chunks: [ChunkKey]
 
-    package func answer(
+    public func answer(
         from view: CatalogView
     ) throws(StoreError) -> QueryResult<[ChunkState]> {
         var states: [ChunkState] = []

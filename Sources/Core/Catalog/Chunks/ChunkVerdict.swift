@@ -2,7 +2,7 @@ import Primitives
 import Wire
 
 /// A command's outcome for one chunk. Raw values never change.
-package enum ChunkVerdict: UInt8, WireMessage {
+public enum ChunkVerdict: UInt8, WireMessage {
     /// The chunk is in the requested state.
     case done = 1
     /// A manifest references the chunk.

@@ -193,11 +193,11 @@ struct Chunks {
 }
 
 /// The outcome of a command that handles each of its chunks separately.
-@Wire package enum ChunkOutcome: CommandOutcome {
+@Wire public enum ChunkOutcome: CommandOutcome {
     /// One verdict per chunk, in the command's order.
     @Tag(129) @Limit(CatalogLimits.chunksPerSweep) case chunks([ChunkVerdict])
 
-    package var verdicts: [ChunkVerdict] {
+    public var verdicts: [ChunkVerdict] {
         switch self {
         case .chunks(let verdicts): verdicts
         }

@@ -3,20 +3,20 @@ import Primitives
 import Wire
 
 /// Reports that a store holds durable copies of these chunks and has read them back.
-@Wire package struct ConfirmCopies: Command {
-    package static let rules = CommandRules(
+@Wire public struct ConfirmCopies: Command {
+    public static let rules = CommandRules(
         tag: 136, scope: .dataGroups, proposer: nil, isIdempotent: true)
 
-    package let node: NodeID
+    public let node: NodeID
     /// The log index of the state from which the store read its instructions.
-    package let asOf: LogIndex
-    @Limit(CatalogLimits.chunksPerSweep) package let chunks: [ChunkKey]
+    public let asOf: LogIndex
+    @Limit(CatalogLimits.chunksPerSweep) public let chunks: [ChunkKey]
 
-    package typealias Outcome = ChunkOutcome
+    public typealias Outcome = ChunkOutcome
 
-    package var proposer: CommandProposer { .node(self.node) }
+    public var proposer: CommandProposer { .node(self.node) }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         .chunks(
             try entry.chunks.decide(self.chunks) { (_, key) throws(StoreError) in
                 guard let before = try entry.view.chunk(key.name, in: key.slot),

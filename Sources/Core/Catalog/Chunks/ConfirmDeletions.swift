@@ -3,18 +3,18 @@ import Primitives
 import Wire
 
 /// Reports that a store has durably deleted these chunks.
-@Wire package struct ConfirmDeletions: Command {
-    package static let rules = CommandRules(
+@Wire public struct ConfirmDeletions: Command {
+    public static let rules = CommandRules(
         tag: 130, scope: .dataGroups, proposer: nil, isIdempotent: true)
 
-    package let node: NodeID
-    @Limit(CatalogLimits.chunksPerSweep) package let chunks: [ChunkKey]
+    public let node: NodeID
+    @Limit(CatalogLimits.chunksPerSweep) public let chunks: [ChunkKey]
 
-    package typealias Outcome = ChunkOutcome
+    public typealias Outcome = ChunkOutcome
 
-    package var proposer: CommandProposer { .node(self.node) }
+    public var proposer: CommandProposer { .node(self.node) }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         .chunks(
             try entry.chunks.decide(self.chunks) { (_, key) throws(StoreError) in
                 guard let before = try entry.view.chunk(key.name, in: key.slot) else {

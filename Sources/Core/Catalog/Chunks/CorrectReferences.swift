@@ -4,29 +4,29 @@ import Wire
 
 /// Applies the differences found by a reference recount. Additions commute, so commands applied
 /// since the recount don't matter. Repeating the command has no effect.
-@Wire package struct CorrectReferences: Command {
-    package static let rules = CommandRules(
+@Wire public struct CorrectReferences: Command {
+    public static let rules = CommandRules(
         tag: 133, scope: .dataGroups, proposer: .leader, isIdempotent: true)
 
     /// The log index of the recounted state.
-    package let asOf: LogIndex
-    @Limit(CatalogLimits.chunksPerSweep) package let chunks: [Correction]
+    public let asOf: LogIndex
+    @Limit(CatalogLimits.chunksPerSweep) public let chunks: [Correction]
 
     /// An adjustment to one chunk's reference count.
-    @Wire package struct Correction: WireMessage, Equatable {
-        package let key: ChunkKey
+    @Wire public struct Correction: WireMessage, Equatable {
+        public let key: ChunkKey
         /// The actual number of references minus the count in the chunk's row.
-        package let delta: Int64
+        public let delta: Int64
         /// The length recorded in the manifests. It is used if the chunk has no row or is marked
         /// for deletion.
-        package let sealedLength: UInt32
+        public let sealedLength: UInt32
         /// The checksum in the manifests, which is used likewise.
-        package private(set) var checksum: UInt32 = 0
+        public private(set) var checksum: UInt32 = 0
     }
 
-    package typealias Outcome = ChunkOutcome
+    public typealias Outcome = ChunkOutcome
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         .chunks(
             try entry.chunks.decide(self.chunks.map(\.key)) { (position, key) throws(StoreError) in
                 try self.apply(self.chunks[position], to: key, in: entry)

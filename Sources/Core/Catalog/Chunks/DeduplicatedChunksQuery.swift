@@ -3,16 +3,16 @@ import Primitives
 import Wire
 
 /// Looks up a bucket's chunks by fingerprint. Only referenced chunks are found.
-@Wire package struct DeduplicatedChunksQuery: Query {
-    package static let rules = QueryRules(tag: 20, mayAnswerFromMemory: true)
+@Wire public struct DeduplicatedChunksQuery: Query {
+    public static let rules = QueryRules(tag: 20, mayAnswerFromMemory: true)
 
     @Label("_") @Limit(CatalogLimits.fingerprintsPerQuery)
-    package let fingerprints: [ChunkFingerprint]
-    @Label("in") package let bucket: BucketName
+    public let fingerprints: [ChunkFingerprint]
+    @Label("in") public let bucket: BucketName
 
-    package var slot: Slot? { self.bucket.slot }
+    public var slot: Slot? { self.bucket.slot }
 
-    package func answer(
+    public func answer(
         from view: CatalogView
     ) throws(StoreError) -> QueryResult<FoundChunks> {
         var chunks: [ChunkReference?] = []
@@ -24,7 +24,7 @@ import Wire
 }
 
 /// The result of a `DeduplicatedChunksQuery`.
-@Wire package struct FoundChunks: WireMessage, Equatable {
+@Wire public struct FoundChunks: WireMessage, Equatable {
     /// The chunk for each fingerprint in order, or `nil` where there is none.
-    @Label("_") @Limit(CatalogLimits.fingerprintsPerQuery) package let chunks: [ChunkReference?]
+    @Label("_") @Limit(CatalogLimits.fingerprintsPerQuery) public let chunks: [ChunkReference?]
 }

@@ -4,35 +4,35 @@ import Wire
 /// Identifies a chunk's plaintext within a bucket. It is a MAC of the plaintext's SHA-256 under a
 /// key derived from the bucket's key, so it reveals nothing without that key, and buckets never
 /// share a fingerprint.
-package struct ChunkFingerprint: Hashable, Comparable, Sendable {
-    package static let sizeBytes = 32
-    package let bytes: [UInt8]
+public struct ChunkFingerprint: Hashable, Comparable, Sendable {
+    public static let sizeBytes = 32
+    public let bytes: [UInt8]
 
     /// Returns `nil` unless there are exactly 32 bytes.
-    package init?(bytes: [UInt8]) {
+    public init?(bytes: [UInt8]) {
         guard bytes.count == Self.sizeBytes else { return nil }
         self.bytes = bytes
     }
 
-    package static func < (a: Self, b: Self) -> Bool { a.bytes.lexicographicallyPrecedes(b.bytes) }
+    public static func < (a: Self, b: Self) -> Bool { a.bytes.lexicographicallyPrecedes(b.bytes) }
 }
 
 /// Describes which of a command's chunks are indexed for deduplication, and which are reused.
-@Wire package struct Deduplication: WireMessage, Equatable {
+@Wire public struct Deduplication: WireMessage, Equatable {
     /// A new chunk that later uploads can find by its fingerprint.
-    @Wire package struct Entry: WireMessage, Equatable {
+    @Wire public struct Entry: WireMessage, Equatable {
         /// The chunk's position in the command's list of chunks.
-        package let position: UInt16
-        package let fingerprint: ChunkFingerprint
+        public let position: UInt16
+        public let fingerprint: ChunkFingerprint
     }
 
     /// The chunks to index, in ascending order of position.
-    @Limit(CatalogLimits.chunksPerRow) package var entries: [Entry] = []
+    @Limit(CatalogLimits.chunksPerRow) public var entries: [Entry] = []
     /// The positions of reused chunks, in ascending order. If one is no longer live when the
     /// command is applied, the command is refused with `.chunkMarkedForDeletion`.
-    @Limit(CatalogLimits.chunksPerRow) package var shared: [UInt16] = []
+    @Limit(CatalogLimits.chunksPerRow) public var shared: [UInt16] = []
 
-    package static let none = Deduplication()
+    public static let none = Deduplication()
 
     /// Returns whether all positions are distinct, ascending and below `count`.
     func fits(chunkCount count: Int) -> Bool {
@@ -48,9 +48,9 @@ package struct ChunkFingerprint: Hashable, Comparable, Sendable {
 }
 
 extension ChunkFingerprint: WireMessage {
-    package func encode(into writer: inout ByteWriter) { writer.writeRaw(self.bytes) }
+    public func encode(into writer: inout ByteWriter) { writer.writeRaw(self.bytes) }
 
-    package init(from reader: inout ByteReader) throws(FormatError) {
+    public init(from reader: inout ByteReader) throws(FormatError) {
         self.bytes = Array(try reader.readRaw(Self.sizeBytes))
     }
 }

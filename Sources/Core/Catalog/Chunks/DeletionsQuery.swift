@@ -3,12 +3,12 @@ import Primitives
 import Wire
 
 /// Returns one page of the chunks that a node must delete.
-@Wire package struct DeletionsQuery: Query {
-    package static let rules = QueryRules(tag: 128, mayAnswerFromMemory: false)
+@Wire public struct DeletionsQuery: Query {
+    public static let rules = QueryRules(tag: 128, mayAnswerFromMemory: false)
 
-    @Label("_") package let list: ListDeletions
+    @Label("_") public let list: ListDeletions
 
-    package func answer(
+    public func answer(
         from view: CatalogView
     ) throws(StoreError) -> QueryResult<DeletionPage> {
         .found(try view.deletions(self.list))

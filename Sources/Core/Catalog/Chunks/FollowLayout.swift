@@ -5,17 +5,17 @@ import Wire
 
 /// Starts checking all of the group's chunks against a new layout, or records that the scan is
 /// complete.
-@Wire package struct FollowLayout: Command {
-    package static let rules = CommandRules(
+@Wire public struct FollowLayout: Command {
+    public static let rules = CommandRules(
         tag: 134, scope: .dataGroups, proposer: .leader, isIdempotent: true)
 
-    package let layout: LayoutVersion
+    public let layout: LayoutVersion
     /// The log index at which the completed scan began, or `nil` when adopting a new layout.
-    package private(set) var scannedFrom: LogIndex?
+    public private(set) var scannedFrom: LogIndex?
 
-    package typealias Outcome = LayoutOutcome
+    public typealias Outcome = LayoutOutcome
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         var ledger = try entry.repairLedger()
         guard self.layout >= ledger.layout else { return .layoutChanged(current: ledger.layout) }
         if self.layout > ledger.layout {

@@ -3,15 +3,15 @@ import Primitives
 import Wire
 
 /// Purges the tombstones of chunks deleted at least `CatalogLimits.tombstoneLifetime` ago.
-@Wire package struct ForgetChunks: Command {
-    package static let rules = CommandRules(
+@Wire public struct ForgetChunks: Command {
+    public static let rules = CommandRules(
         tag: 131, scope: .dataGroups, proposer: .leader, isIdempotent: true)
 
-    @Label("_") @Limit(CatalogLimits.chunksPerSweep) package let chunks: [ChunkKey]
+    @Label("_") @Limit(CatalogLimits.chunksPerSweep) public let chunks: [ChunkKey]
 
-    package typealias Outcome = ChunkOutcome
+    public typealias Outcome = ChunkOutcome
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         .chunks(
             try entry.chunks.decide(self.chunks) { (_, key) throws(StoreError) in
                 guard let row = try entry.view.chunk(key.name, in: key.slot) else { return .done }

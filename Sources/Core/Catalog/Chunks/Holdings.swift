@@ -3,13 +3,13 @@ import Primitives
 import Wire
 
 /// A request for one page of the live chunks that list a node as a holder.
-@Wire package struct ListHoldings: WireMessage, Equatable {
-    package let node: NodeID
+@Wire public struct ListHoldings: WireMessage, Equatable {
+    public let node: NodeID
     /// The previous page's `next`, or `nil` for the first page.
-    package let after: ChunkKey?
+    public let after: ChunkKey?
     /// The number of rows to scan, whether or not they list the node. At most
     /// `CatalogLimits.chunksPerSweep`.
-    @Limit(CatalogLimits.chunksPerSweep) package let limit: Int
+    @Limit(CatalogLimits.chunksPerSweep) public let limit: Int
 }
 
-package typealias HoldingsPage = Page<ChunkKey, ChunkKey>
+public typealias HoldingsPage = Page<ChunkKey, ChunkKey>

@@ -4,10 +4,10 @@ import Wire
 
 /// A position in a node's pending copies. Chunks with the fewest copies come first. Those with none
 /// come last, because there may be no source to copy from.
-@Wire @Memberwise package struct PendingCopyCursor: WireMessage, Equatable {
+@Wire @Memberwise public struct PendingCopyCursor: WireMessage, Equatable {
     /// The chunk's number of verified copies, or `.max` if it has none.
-    package let copyCount: UInt8
-    package let key: ChunkKey
+    public let copyCount: UInt8
+    public let key: ChunkKey
 
     init(_ row: ChunkRow, _ key: ChunkKey) {
         self.init(
@@ -16,27 +16,27 @@ import Wire
 }
 
 /// A request for one page of the copies that a node must create or verify.
-@Wire package struct ListPendingCopies: WireMessage, Equatable {
-    package let node: NodeID
+@Wire public struct ListPendingCopies: WireMessage, Equatable {
+    public let node: NodeID
     /// The previous page's `next`, or `nil` for the first page.
-    package let after: PendingCopyCursor?
-    @Limit(CatalogLimits.chunksPerSweep) package let limit: Int
+    public let after: PendingCopyCursor?
+    @Limit(CatalogLimits.chunksPerSweep) public let limit: Int
 }
 
 /// A copy that a node must create or verify.
-@Wire package struct PendingCopy: WireMessage, Equatable {
-    package let key: ChunkKey
-    package let sealedLength: UInt32
+@Wire public struct PendingCopy: WireMessage, Equatable {
+    public let key: ChunkKey
+    public let sealedLength: UInt32
     /// The other nodes that may have a copy, starting with the verified holders.
-    @Limit(CatalogLimits.nodesPerChunk) package let sources: [NodeID]
+    @Limit(CatalogLimits.nodesPerChunk) public let sources: [NodeID]
 }
 
 /// One page of a node's pending copies.
-@Wire package struct PendingCopyPage: WireMessage, Equatable {
+@Wire public struct PendingCopyPage: WireMessage, Equatable {
     /// The log index of the state that was read. Pass it to `ConfirmCopies`.
-    package let asOf: LogIndex
-    package let copies: Page<PendingCopy, PendingCopyCursor>
+    public let asOf: LogIndex
+    public let copies: Page<PendingCopy, PendingCopyCursor>
 }
 
 /// One page of a scan over the chunks in the slots that a group owns.
-package typealias ChunkRowPage = Page<(key: ChunkKey, row: ChunkRow), ChunkKey>
+public typealias ChunkRowPage = Page<(key: ChunkKey, row: ChunkRow), ChunkKey>

@@ -3,8 +3,8 @@ import Primitives
 import Wire
 
 /// Marks unreferenced chunks for deletion, after which no command may reference them.
-@Wire package struct MarkChunksForDeletion: Command {
-    package static let rules = CommandRules(
+@Wire public struct MarkChunksForDeletion: Command {
+    public static let rules = CommandRules(
         tag: 128, scope: .dataGroups, proposer: nil, isIdempotent: true)
 
     /// The store that reports stray copies, or `nil` if the leader marks unreferenced chunks.
@@ -12,15 +12,15 @@ import Wire
     /// A stray copy is one that no row lists. It comes from an upload that was never committed, or
     /// from a write that arrived after a deletion or repair. The store is later instructed to
     /// delete it, or to verify it if it is the chunk's only copy.
-    package private(set) var holder: NodeID?
-    @Limit(CatalogLimits.chunksPerSweep) package let chunks: [ChunkKey]
+    public private(set) var holder: NodeID?
+    @Limit(CatalogLimits.chunksPerSweep) public let chunks: [ChunkKey]
 
-    package typealias Outcome = ChunkOutcome
+    public typealias Outcome = ChunkOutcome
 
     /// A store may report only its own copies.
-    package var proposer: CommandProposer { self.holder.map { .node($0) } ?? .leader }
+    public var proposer: CommandProposer { self.holder.map { .node($0) } ?? .leader }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         .chunks(
             try entry.chunks.decide(self.chunks) { (_, key) throws(StoreError) in
                 guard let holder = self.holder else { return try self.mark(key, in: entry) }

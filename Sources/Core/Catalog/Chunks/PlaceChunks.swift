@@ -5,24 +5,24 @@ import Wire
 
 /// Instructs the homes of chunks to create missing copies. Once none is missing, instructs other
 /// nodes to delete theirs. See `ChunkRow.placed`.
-@Wire package struct PlaceChunks: Command {
-    package static let rules = CommandRules(
+@Wire public struct PlaceChunks: Command {
+    public static let rules = CommandRules(
         tag: 135, scope: .dataGroups, proposer: .leader, isIdempotent: true, grows: true)
 
     /// The layout from which the homes come. It must be the one that the group follows.
-    package let layout: LayoutVersion
+    public let layout: LayoutVersion
     /// Nodes whose copies don't count.
-    @Limit(CatalogLimits.nodes) package let uncounted: [NodeID]
-    @Limit(CatalogLimits.chunksPerSweep) package let chunks: [PlacedChunk]
+    @Limit(CatalogLimits.nodes) public let uncounted: [NodeID]
+    @Limit(CatalogLimits.chunksPerSweep) public let chunks: [PlacedChunk]
 
-    @Wire package enum Outcome: CommandOutcome {
+    @Wire public enum Outcome: CommandOutcome {
         /// One verdict per chunk, in the command's order.
         @Tag(129) @Limit(CatalogLimits.chunksPerSweep) case chunks([ChunkVerdict])
         /// The group follows a different layout.
         @Tag(71) case layoutChanged(current: LayoutVersion)
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let layout = try entry.repairLedger().layout
         guard self.layout == layout else { return .layoutChanged(current: layout) }
         return .chunks(

@@ -4,7 +4,7 @@ import Wire
 
 /// A resumable scan of all manifest rows, which hold references, and then of all chunk rows, which
 /// count them. It reads one snapshot in bounded steps, and keeps only its position.
-package struct ReferenceScan: Sendable {
+public struct ReferenceScan: Sendable {
     private enum Stage: Sendable {
         /// `next` is the key at which the next step begins.
         case manifests(next: [UInt8])
@@ -29,9 +29,9 @@ package struct ReferenceScan: Sendable {
         }
     }
 
-    package init() {}
+    public init() {}
 
-    package var isFinished: Bool {
+    public var isFinished: Bool {
         guard case .finished = self.stage else { return false }
         return true
     }
@@ -39,7 +39,7 @@ package struct ReferenceScan: Sendable {
     /// Scans up to `limit` more rows. This may block on the disk.
     ///
     /// - Throws: `StoreError` if the store fails or holds a corrupt row.
-    package mutating func step(
+    public mutating func step(
         over view: CatalogView, limit: Int, into count: inout some ReferenceCounting
     ) throws(StoreError) {
         switch self.stage {
@@ -81,7 +81,7 @@ package struct ReferenceScan: Sendable {
 }
 
 /// Accumulates what a `ReferenceScan` reads.
-package protocol ReferenceCounting {
+public protocol ReferenceCounting {
     /// Records one reference from a manifest to the chunk.
     mutating func addReference(to chunk: ChunkReference, in slot: Slot)
     /// Records the chunk's own row.
@@ -93,31 +93,31 @@ package protocol ReferenceCounting {
 /// Chunks are divided into `partCount` parts, each with two sums modulo 2^64. One adds a chunk's
 /// hash for every reference in a manifest; the other adds the hash times the count in the chunk's
 /// row. Row order doesn't matter. Wrong counts go undetected with a probability of 2^-64.
-package struct ReferenceSums: ReferenceCounting, Equatable, Sendable {
-    package static let partBits = 8
-    package static let partCount = 1 << partBits
+public struct ReferenceSums: ReferenceCounting, Equatable, Sendable {
+    public static let partBits = 8
+    public static let partCount = 1 << partBits
 
     private var referenced = [UInt64](repeating: 0, count: Self.partCount)
     private var counted = [UInt64](repeating: 0, count: Self.partCount)
     /// The number of chunk rows scanned. `references` is the sum of their counts.
-    package private(set) var chunks: UInt64 = 0
-    package private(set) var references: UInt64 = 0
+    public private(set) var chunks: UInt64 = 0
+    public private(set) var references: UInt64 = 0
 
-    package init() {}
+    public init() {}
 
-    package mutating func addReference(to chunk: ChunkReference, in slot: Slot) {
+    public mutating func addReference(to chunk: ChunkReference, in slot: Slot) {
         let key = ChunkKey(slot: slot, name: chunk.name)
         self.referenced[Self.part(of: key)] &+= Self.hash(of: key)
     }
 
-    package mutating func addRow(_ key: ChunkKey, _ row: ChunkRow) {
+    public mutating func addRow(_ key: ChunkKey, _ row: ChunkRow) {
         self.counted[Self.part(of: key)] &+= row.references &* Self.hash(of: key)
         self.chunks += 1
         self.references &+= row.references
     }
 
     /// The parts whose counts don't match the manifests.
-    package var differing: [ReferencePart] {
+    public var differing: [ReferencePart] {
         (0..<Self.partCount).filter { self.referenced[$0] != self.counted[$0] }.map {
             ReferencePart(bits: Self.partBits, value: UInt32($0))
         }
@@ -135,30 +135,30 @@ package struct ReferenceSums: ReferenceCounting, Equatable, Sendable {
 }
 
 /// The subset of chunks whose name hash begins with the given bits.
-@Memberwise package struct ReferencePart: Equatable, Sendable {
-    package static let maxBits = 20
+@Memberwise public struct ReferencePart: Equatable, Sendable {
+    public static let maxBits = 20
 
-    package let bits: Int
-    package let value: UInt32
+    public let bits: Int
+    public let value: UInt32
 
     func contains(_ name: ChunkName) -> Bool {
         name.partition(partitionBits: self.bits).rawValue == self.value
     }
 
     /// The first sixteenth of this part, or `nil` if that would exceed `maxBits`.
-    package var narrowed: ReferencePart? {
+    public var narrowed: ReferencePart? {
         guard self.bits + 4 <= Self.maxBits else { return nil }
         return ReferencePart(bits: self.bits + 4, value: self.value << 4)
     }
 }
 
 /// Counts the references to each chunk in one part, in bounded memory.
-package struct ReferenceTally: ReferenceCounting, Sendable {
-    package let part: ReferencePart
+public struct ReferenceTally: ReferenceCounting, Sendable {
+    public let part: ReferencePart
     private let limit: Int
     private var entries: [ChunkKey: Entry] = [:]
     /// Whether the part has too many chunks to count at once. If so, count a narrower part.
-    package private(set) var isOverfull = false
+    public private(set) var isOverfull = false
 
     private struct Entry: Sendable {
         var referenced: Int64 = 0
@@ -168,12 +168,12 @@ package struct ReferenceTally: ReferenceCounting, Sendable {
     }
 
     /// Creates a tally for at most `limit` chunks, each of which takes about 64 bytes.
-    package init(_ part: ReferencePart, limit: Int) {
+    public init(_ part: ReferencePart, limit: Int) {
         self.part = part
         self.limit = limit
     }
 
-    package mutating func addReference(to chunk: ChunkReference, in slot: Slot) {
+    public mutating func addReference(to chunk: ChunkReference, in slot: Slot) {
         self.change(ChunkKey(slot: slot, name: chunk.name)) {
             $0.referenced += 1
             $0.sealedLength = chunk.sealedLength
@@ -181,7 +181,7 @@ package struct ReferenceTally: ReferenceCounting, Sendable {
         }
     }
 
-    package mutating func addRow(_ key: ChunkKey, _ row: ChunkRow) {
+    public mutating func addRow(_ key: ChunkKey, _ row: ChunkRow) {
         self.change(key) {
             $0.counted = Int64(clamping: row.references)
             if $0.referenced == 0 { $0.sealedLength = row.sealedLength }
@@ -197,7 +197,7 @@ package struct ReferenceTally: ReferenceCounting, Sendable {
     }
 
     /// The corrections for this part, in chunk order.
-    package var corrections: [CorrectReferences.Correction] {
+    public var corrections: [CorrectReferences.Correction] {
         self.entries.filter { $0.value.referenced != $0.value.counted }
             .sorted { $0.key < $1.key }
             .map { key, entry in

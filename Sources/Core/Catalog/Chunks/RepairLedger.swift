@@ -6,38 +6,38 @@ import Wire
 ///
 /// The ledger is a single row, updated by every entry that changes a count. During a slot move,
 /// both groups count the slot's rows.
-@Wire package struct RepairLedger: WireMessage, Equatable {
+@Wire public struct RepairLedger: WireMessage, Equatable {
     /// The layout against which the group checks its chunks, or `.none` before the first.
-    package var layout: LayoutVersion = .none
+    public var layout: LayoutVersion = .none
     /// The earliest log index at which a required scan of all chunks may begin, or `nil` once it is
     /// complete. Only then does the ledger count every misplaced chunk.
-    package var scanNeededFrom: LogIndex? = .zero
-    package var count = RepairCount()
+    public var scanNeededFrom: LogIndex? = .zero
+    public var count = RepairCount()
     /// The number of copies that stores have created or verified over the group's lifetime.
-    package var copiesMade: UInt64 = 0
-    package var bytesMade: UInt64 = 0
+    public var copiesMade: UInt64 = 0
+    public var bytesMade: UInt64 = 0
 
     /// Returns whether no copies are pending under this layout. Ignores chunks without a verified
     /// copy and chunks that the leader has yet to check.
-    package func isSettled(by layout: LayoutVersion) -> Bool {
+    public func isSettled(by layout: LayoutVersion) -> Bool {
         self.layout >= layout && self.scanNeededFrom == nil && self.count.copiesPending == 0
     }
 }
 
 /// The outstanding repairs of a set of chunks.
-@Wire package struct RepairCount: WireMessage, Equatable {
+@Wire public struct RepairCount: WireMessage, Equatable {
     /// The number of chunks that the leader must check against the layout.
-    package var chunksUnplaced: UInt64 = 0
+    public var chunksUnplaced: UInt64 = 0
     /// The number of pending copies of chunks that have at least one verified copy.
-    package var copiesPending: UInt64 = 0
-    package var bytesPending: UInt64 = 0
+    public var copiesPending: UInt64 = 0
+    public var bytesPending: UInt64 = 0
     /// The number of under-replicated chunks with a single copy.
-    package var chunksWithOneCopy: UInt64 = 0
+    public var chunksWithOneCopy: UInt64 = 0
     /// The number of chunks without a verified copy. They are lost unless a node with a pending
     /// copy turns out to have one.
-    package var chunksWithoutCopy: UInt64 = 0
+    public var chunksWithoutCopy: UInt64 = 0
 
-    package init() {}
+    public init() {}
 
     /// Counts the repairs of one chunk.
     init(_ row: ChunkRow) {
@@ -53,10 +53,10 @@ import Wire
         if row.holders.count == 1 { self.chunksWithOneCopy = 1 }
     }
 
-    package static func += (a: inout Self, b: Self) { a.combine(b) { $0 &+ $1 } }
+    public static func += (a: inout Self, b: Self) { a.combine(b) { $0 &+ $1 } }
 
     /// Subtracts, saturating at zero: a wrong count must not crash every replica at the same entry.
-    package static func -= (a: inout Self, b: Self) { a.combine(b) { $0 - min($0, $1) } }
+    public static func -= (a: inout Self, b: Self) { a.combine(b) { $0 - min($0, $1) } }
 
     private mutating func combine(_ other: Self, _ combined: (UInt64, UInt64) -> UInt64) {
         self.chunksUnplaced = combined(self.chunksUnplaced, other.chunksUnplaced)

@@ -3,10 +3,10 @@ import Primitives
 import Wire
 
 /// Returns the group's outstanding repairs.
-@Wire package struct RepairLedgerQuery: Query {
-    package static let rules = QueryRules(tag: 131, mayAnswerFromMemory: false)
+@Wire public struct RepairLedgerQuery: Query {
+    public static let rules = QueryRules(tag: 131, mayAnswerFromMemory: false)
 
-    package func answer(
+    public func answer(
         from view: CatalogView
     ) throws(StoreError) -> QueryResult<RepairReport> {
         .found(
@@ -16,9 +16,9 @@ import Wire
 }
 
 /// The result of a `RepairLedgerQuery`.
-@Wire package struct RepairReport: WireMessage, Equatable {
-    @Label("_") package let ledger: RepairLedger
+@Wire public struct RepairReport: WireMessage, Equatable {
+    @Label("_") public let ledger: RepairLedger
     /// The log time at which the oldest repair of an under-replicated chunk began, or `nil` if
     /// there is none.
-    package let underReplicatedSince: Timestamp?
+    public let underReplicatedSince: Timestamp?
 }

@@ -4,22 +4,22 @@ import Wire
 
 /// Releases a user's claims in a drive after they lost access in a way that the drive's group can't
 /// see: their account was disabled or removed, or their role in a team changed.
-@Wire package struct RevokeClaims: Command {
-    package static let rules = CommandRules(
+@Wire public struct RevokeClaims: Command {
+    public static let rules = CommandRules(
         tag: 202, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
-    @Label("of") package let holder: UserName
-    @Label("in") package let drive: BucketName
+    @Label("of") public let holder: UserName
+    @Label("in") public let drive: BucketName
     /// The teams that the holder is still in, or `nil` if they have lost all access.
-    @Label("keeping") @Limit(CatalogLimits.teamsPerUser) package let teams: [Membership]?
+    @Label("keeping") @Limit(CatalogLimits.teamsPerUser) public let teams: [Membership]?
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case claimsRevoked = 202
     }
 
-    package var slot: Slot? { self.drive.slot }
+    public var slot: Slot? { self.drive.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let tree = try entry.tree(of: self.drive) else { return .claimsRevoked }
         try tree.locks.release(below: []) {
             $0.holder == self.holder && !self.remains($0.basis)

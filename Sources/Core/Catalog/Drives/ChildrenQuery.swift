@@ -3,19 +3,19 @@ import Primitives
 import Wire
 
 /// Returns one page of a folder's children, ordered by `ItemName.key`.
-@Wire package struct ChildrenQuery: SubjectQuery {
-    package static let rules = QueryRules(tag: 65, mayAnswerFromMemory: false)
+@Wire public struct ChildrenQuery: SubjectQuery {
+    public static let rules = QueryRules(tag: 65, mayAnswerFromMemory: false)
 
-    @Label("of") package let folder: ItemPath
-    @Label("in") package let drive: BucketName
-    @Label("for") @Convertible package let subject: Subject
+    @Label("of") public let folder: ItemPath
+    @Label("in") public let drive: BucketName
+    @Label("for") @Convertible public let subject: Subject
     /// The `ItemName.key` of the previous page's last child, or `nil` for the first page.
-    @Limit(CatalogLimits.itemKeyBytes.upperBound) package private(set) var after: [UInt8]?
-    @Limit(CatalogLimits.itemPage) package private(set) var limit: Int = CatalogLimits.itemPage
+    @Limit(CatalogLimits.itemKeyBytes.upperBound) public private(set) var after: [UInt8]?
+    @Limit(CatalogLimits.itemPage) public private(set) var limit: Int = CatalogLimits.itemPage
     /// Whether to find out which children are shared. Only managers learn that.
-    package var withSharing = false
+    public var withSharing = false
 
-    package func answer(in drive: DriveView, from view: CatalogView) throws -> FolderPage {
+    public func answer(in drive: DriveView, from view: CatalogView) throws -> FolderPage {
         let target = try drive.require(self.folder, for: self.subject, trash: .visible)
         let folder = target.item
         let access = target.access
@@ -49,20 +49,20 @@ import Wire
 }
 
 /// A folder and one page of its children.
-@Wire package struct FolderPage: WireMessage, Equatable {
+@Wire public struct FolderPage: WireMessage, Equatable {
     /// The requested item. If it is a file, there are no children.
-    package let folder: LocatedItem
+    public let folder: LocatedItem
     /// Never empty if more follow, since no child is skipped.
-    package fileprivate(set) var children = Page<Item, KeySuffix>()
+    public fileprivate(set) var children = Page<Item, KeySuffix>()
     /// The children that have grants of their own. See `ChildrenQuery.withSharing`.
-    @Limit(CatalogLimits.itemPage) package fileprivate(set) var shared: [ItemNumber] = []
+    @Limit(CatalogLimits.itemPage) public fileprivate(set) var shared: [ItemNumber] = []
     /// The children that have links.
-    @Limit(CatalogLimits.itemPage) package fileprivate(set) var linked: [ItemNumber] = []
+    @Limit(CatalogLimits.itemPage) public fileprivate(set) var linked: [ItemNumber] = []
     /// The user's roles on those children where they exceed the role on the folder.
     @Limit(CatalogLimits.itemPage) fileprivate var roles: [ItemNumber: DriveRole] = [:]
 
     /// Returns the user's effective role on one of `children`.
-    package func role(on child: Item) -> DriveRole { self.roles[child.number] ?? self.folder.role }
+    public func role(on child: Item) -> DriveRole { self.roles[child.number] ?? self.folder.role }
 
     /// The locks that cover the folder, and those on `children`. Some may have expired.
     @Limit(CatalogLimits.claimsPerDrive) fileprivate var locks: [Lock] = []
@@ -70,7 +70,7 @@ import Wire
     /// Returns a function that gives the unexpired locks that cover the folder or one of
     /// `children`, from the top down. Of those on the folder and above, it gives only the nearest
     /// `CatalogLimits.locksPerItem`, since a listing repeats them for each child.
-    package func locks(at now: Timestamp) -> (Item) -> [Lock] {
+    public func locks(at now: Timestamp) -> (Item) -> [Lock] {
         let locks = self.locks.filter { $0.expires > now }
         guard !locks.isEmpty else { return { _ in [] } }
         let children = Set(self.children.map(\.number))

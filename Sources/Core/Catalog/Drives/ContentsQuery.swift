@@ -4,30 +4,30 @@ import Wire
 
 /// Looks up versions of files by number, with their manifests, so that thousands of small files can
 /// be read with a few queries.
-@Wire package struct ContentsQuery: SubjectQuery {
-    package static let rules = QueryRules(tag: 210, mayAnswerFromMemory: false)
+@Wire public struct ContentsQuery: SubjectQuery {
+    public static let rules = QueryRules(tag: 210, mayAnswerFromMemory: false)
     /// The maximum number of files in one query.
-    package static let maxFiles = 256
+    public static let maxFiles = 256
 
     /// A version of a file.
-    @Wire package struct File: WireMessage, Equatable {
-        @Label("_") package let number: ItemNumber
+    @Wire public struct File: WireMessage, Equatable {
+        @Label("_") public let number: ItemNumber
         /// The version, or `nil` for the current one.
-        package private(set) var version: VersionID?
+        public private(set) var version: VersionID?
     }
 
-    @Label("_") @Limit(Self.maxFiles) package let files: [File]
-    @Label("in") package let drive: BucketName
-    @Label("for") @Convertible package let subject: Subject
+    @Label("_") @Limit(Self.maxFiles) public let files: [File]
+    @Label("in") public let drive: BucketName
+    @Label("for") @Convertible public let subject: Subject
     /// Whether to include the manifests. Without them, the query only checks permissions.
-    package private(set) var withManifests = true
+    public private(set) var withManifests = true
 
     /// A page ends with the file that brings its manifests to this size.
     private static let pageBytes = 512 << 10
     /// A page also ends once it may have looked up this many grants.
     private static let pageGrantLookups = 20_000
 
-    package func answer(in drive: DriveView, from view: CatalogView) throws -> ContentsPage {
+    public func answer(in drive: DriveView, from view: CatalogView) throws -> ContentsPage {
         var page = ContentsPage()
         var (bytes, lookups) = (0, 0)
         var folders: [Item] = []
@@ -63,18 +63,18 @@ import Wire
 }
 
 /// The answer to a `ContentsQuery`.
-@Wire package struct ContentsPage: WireMessage, Equatable {
+@Wire public struct ContentsPage: WireMessage, Equatable {
     /// The first files of the query, in order, and at least one. An element is `nil` if the version
     /// doesn't exist, the file is in the trash, or the subject may not read it.
-    @Limit(ContentsQuery.maxFiles) package fileprivate(set) var files: [FoundContent?] = []
+    @Limit(ContentsQuery.maxFiles) public fileprivate(set) var files: [FoundContent?] = []
 }
 
 /// The content of a file, and what the audit log records about reading it. The subject may not be
 /// allowed to see the folder.
-@Wire package struct FoundContent: WireMessage, Equatable {
-    package let name: ItemName
-    package let folder: ItemNumber
+@Wire public struct FoundContent: WireMessage, Equatable {
+    public let name: ItemName
+    public let folder: ItemNumber
     /// The folder's name, or `nil` for the root.
-    package let folderName: ItemName?
-    package let object: FoundObject
+    public let folderName: ItemName?
+    public let object: FoundObject
 }

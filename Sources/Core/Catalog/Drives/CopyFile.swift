@@ -3,26 +3,26 @@ import Primitives
 import Wire
 
 /// Copies a file, or an old version of it, within a drive. The copy shares the source's chunks.
-@Wire package struct CopyFile: ItemCommand {
-    package static let rules = CommandRules(
+@Wire public struct CopyFile: ItemCommand {
+    public static let rules = CommandRules(
         tag: 67, scope: .dataGroups, proposer: .edge, grows: true)
 
-    @Label("_") package let source: ItemPath
+    @Label("_") public let source: ItemPath
     /// The version of the source to copy, or `nil` for the current one.
-    package private(set) var version: VersionID?
+    public private(set) var version: VersionID?
     /// The destination. An existing file gets the content as a new version.
-    @Label("to") package let target: ItemPath
-    @Label("in") package let drive: BucketName
-    @Label("by") @Convertible package let subject: Subject
-    package private(set) var missingFolders: MissingFolders = .refused
+    @Label("to") public let target: ItemPath
+    @Label("in") public let drive: BucketName
+    @Label("by") @Convertible public let subject: Subject
+    public private(set) var missingFolders: MissingFolders = .refused
     /// The attributes of the copy, or `nil` to keep the source's.
-    package private(set) var attributes: ObjectAttributes?
+    public private(set) var attributes: ObjectAttributes?
     /// A condition on the target.
-    package private(set) var precondition: ItemPrecondition = .none
+    public private(set) var precondition: ItemPrecondition = .none
     /// The details of the copy, or `nil` to keep the source's. The content hash is always kept.
-    package var details: FileDetails?
+    public var details: FileDetails?
 
-    package func apply(to tree: DriveTree) throws -> DriveOutcome {
+    public func apply(to tree: DriveTree) throws -> DriveOutcome {
         let entry = tree.entry
         let source = try tree.view.require(self.source, for: self.subject)
         guard !source.item.isFolder else { throw DriveRefusal.wrongKind }

@@ -3,18 +3,18 @@ import Primitives
 import Wire
 
 /// Creates an additional drive for a team.
-@Wire package struct CreateDrive: Command {
-    package static let rules = CommandRules(
+@Wire public struct CreateDrive: Command {
+    public static let rules = CommandRules(
         tag: 78, scope: .dataGroups, proposer: .operator, isIdempotent: true, grows: true)
 
-    @Label("_") package let drive: BucketName
-    @Label("of") package let team: UserName
+    @Label("_") public let drive: BucketName
+    @Label("of") public let team: UserName
     /// The drive's encryption key, wrapped with the master key.
-    @Limit(CatalogLimits.wrappedBytes) package let wrappedKey: [UInt8]
+    @Limit(CatalogLimits.wrappedBytes) public let wrappedKey: [UInt8]
     /// The drive's quota in bytes, or `nil` if it is unlimited.
-    package let quotaBytes: UInt64?
+    public let quotaBytes: UInt64?
 
-    package enum Outcome: UInt8, CommandOutcome, SecretOutcome {
+    public enum Outcome: UInt8, CommandOutcome, SecretOutcome {
         case driveCreated = 88
         /// The name belongs to a user, team, drive or bucket.
         case nameTaken = 49
@@ -22,11 +22,11 @@ import Wire
         case limitReached = 5
     }
 
-    package var slot: Slot? { self.drive.slot }
+    public var slot: Slot? { self.drive.slot }
 
-    package func isAllowed(to proof: VerifiedCredential) -> Bool { proof.isAdministrator }
+    public func isAllowed(to proof: VerifiedCredential) -> Bool { proof.isAdministrator }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         if let bucket = try entry.anyBucket(self.drive) {
             return bucket.isDrive && bucket.wrappedKey == self.wrappedKey
                 ? .driveCreated : .nameTaken
@@ -40,26 +40,26 @@ import Wire
 }
 
 /// Transfers a drive to another user or team, or deletes it with all its contents.
-@Wire package struct TransferDrive: Command {
-    package static let rules = CommandRules(
+@Wire public struct TransferDrive: Command {
+    public static let rules = CommandRules(
         tag: 79, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
-    @Label("_") package let drive: BucketName
-    @Label("from") package let owner: UserName
+    @Label("_") public let drive: BucketName
+    @Label("from") public let owner: UserName
     /// The new owner, or `nil` to delete the drive.
-    @Label("to") package let newOwner: UserName?
+    @Label("to") public let newOwner: UserName?
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case driveTransferred = 89
         /// The drive doesn't exist or has a different owner.
         case noSuchDrive = 93
     }
 
-    package var slot: Slot? { self.drive.slot }
+    public var slot: Slot? { self.drive.slot }
 
-    package func isAllowed(to proof: VerifiedCredential) -> Bool { proof.isAdministrator }
+    public func isAllowed(to proof: VerifiedCredential) -> Bool { proof.isAdministrator }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let bucket = try entry.anyBucket(self.drive), bucket.isDrive else {
             return .noSuchDrive
         }

@@ -3,17 +3,17 @@ import Primitives
 import Wire
 
 /// Creates a folder in a drive.
-@Wire package struct CreateFolder: ItemCommand {
-    package static let rules = CommandRules(
+@Wire public struct CreateFolder: ItemCommand {
+    public static let rules = CommandRules(
         tag: 65, scope: .dataGroups, proposer: .edge, grows: true)
 
-    @Label("_") package let path: ItemPath
-    @Label("in") package let drive: BucketName
-    @Label("by") @Convertible package let subject: Subject
+    @Label("_") public let path: ItemPath
+    @Label("in") public let drive: BucketName
+    @Label("by") @Convertible public let subject: Subject
     /// Whether to create missing parents and accept an existing folder, like `mkdir -p`.
-    package private(set) var createsParents = false
+    public private(set) var createsParents = false
 
-    package func apply(to tree: DriveTree) throws -> DriveOutcome {
+    public func apply(to tree: DriveTree) throws -> DriveOutcome {
         let found = try tree.view.find(self.path)
         try tree.view.require(.editor, of: self.subject, on: found.items)
         if let item = found.item {

@@ -5,20 +5,20 @@ import Wire
 /// Permanently deletes old versions of a file, newest first. Requires the manager role.
 ///
 /// Versions that were replaced before the manager got access to the file are kept.
-@Wire package struct DeleteFileVersions: DriveCommand {
-    package static let rules = CommandRules(tag: 221, scope: .dataGroups, proposer: .edge)
+@Wire public struct DeleteFileVersions: DriveCommand {
+    public static let rules = CommandRules(tag: 221, scope: .dataGroups, proposer: .edge)
 
     /// The maximum number of rows that one command reads and writes for the versions.
     private static let maxRows = 1_024
 
-    package let drive: BucketName
-    package let subject: Subject
-    package let path: ItemPath
+    public let drive: BucketName
+    public let subject: Subject
+    public let path: ItemPath
     /// The first and the last of the versions to delete. The current version is never deleted.
     private let oldest: VersionID
     private let latest: VersionID
 
-    package init(
+    public init(
         _ versions: ClosedRange<VersionID>, of path: ItemPath, in drive: BucketName,
         by subject: some SubjectConvertible
     ) {
@@ -28,7 +28,7 @@ import Wire
         (self.oldest, self.latest) = (versions.lowerBound, versions.upperBound)
     }
 
-    @Wire package enum Outcome: CommandOutcome {
+    @Wire public enum Outcome: CommandOutcome {
         /// `next` is the newest version that is still to be examined, or `nil` if none is left.
         @Tag(221) case fileVersionsDeleted(count: UInt32, next: VersionID?)
         @Tag(85) case driveRefused(DriveRefusal)
@@ -36,9 +36,9 @@ import Wire
 
     private var isWellFormed: Bool { self.oldest <= self.latest }
 
-    package func outcome(refusedFor reason: DriveRefusal) -> Outcome { .driveRefused(reason) }
+    public func outcome(refusedFor reason: DriveRefusal) -> Outcome { .driveRefused(reason) }
 
-    package func apply(to tree: DriveTree) throws -> Outcome {
+    public func apply(to tree: DriveTree) throws -> Outcome {
         let entry = tree.entry
         let target = try tree.view.require(self.path, for: self.subject, trash: .visible)
         let item = target.item

@@ -3,19 +3,19 @@ import Primitives
 import Wire
 
 /// Moves a file or folder to the trash.
-@Wire package struct DeleteItem: ItemCommand {
-    package static let rules = CommandRules(tag: 68, scope: .dataGroups, proposer: .edge)
+@Wire public struct DeleteItem: ItemCommand {
+    public static let rules = CommandRules(tag: 68, scope: .dataGroups, proposer: .edge)
 
-    @Label("_") package let path: ItemPath
-    @Label("in") package let drive: BucketName
-    @Label("by") @Convertible package let subject: Subject
+    @Label("_") public let path: ItemPath
+    @Label("in") public let drive: BucketName
+    @Label("by") @Convertible public let subject: Subject
     /// Whether to also delete implicit folders (`FolderSums.isImplicit`) that become empty.
-    package private(set) var prunesImplicitParents = false
+    public private(set) var prunesImplicitParents = false
     /// The kind of item that the client expects. Any other kind is refused as `changed`.
-    package private(set) var expected: ExpectedItem = .anything
-    package private(set) var precondition: ItemPrecondition = .none
+    public private(set) var expected: ExpectedItem = .anything
+    public private(set) var precondition: ItemPrecondition = .none
 
-    package func apply(to tree: DriveTree) throws -> DriveOutcome {
+    public func apply(to tree: DriveTree) throws -> DriveOutcome {
         let found = try tree.view.find(self.path)
         guard let item = found.item, found.isPresent else { throw DriveRefusal.noSuchItem }
         try tree.requireRemovable(item, from: found.folders, by: self.subject)
@@ -37,7 +37,7 @@ import Wire
 
 /// The kind of item that an S3 client, which has no notion of folders, means to delete. Raw values
 /// are stored and never change.
-package enum ExpectedItem: UInt8, CaseIterable, WireMessage {
+public enum ExpectedItem: UInt8, CaseIterable, WireMessage {
     case anything = 0
     case file = 1
     case emptyFolder = 2

@@ -4,21 +4,21 @@ import Wire
 
 /// A drive's frequently changing state, which any change to its tree may update. The drive's key
 /// and owner are in its bucket row, which edges cache.
-@Wire package struct Drive: WireMessage, Equatable {
+@Wire public struct Drive: WireMessage, Equatable {
     /// A counter, which is added to a log entry's history ID to give the next item's number.
     var nextItem = ItemNumber(rawValue: ItemNumber.root.rawValue + 1)
     /// The quota in bytes for current files, or `nil` if it is unlimited. Trash and old versions
     /// may use the same amount again.
-    package internal(set) var quotaBytes: UInt64?
-    package internal(set) var trashBytes: UInt64 = 0
+    public internal(set) var quotaBytes: UInt64?
+    public internal(set) var trashBytes: UInt64 = 0
     /// The total size of old file versions.
-    package internal(set) var versionBytes: UInt64 = 0
+    public internal(set) var versionBytes: UInt64 = 0
     /// Bytes that count against the quota besides the files: unfinished uploads and the owner's
     /// buckets.
-    package internal(set) var reservedBytes: UInt64 = 0
+    public internal(set) var reservedBytes: UInt64 = 0
     /// The latest change whose tombstone has expired. A client whose cursor is older must list the
     /// whole tree again.
-    package internal(set) var changeHorizon = VersionID(rawValue: 0)
+    public internal(set) var changeHorizon = VersionID(rawValue: 0)
     /// A key in the drive's history index that no short-lived version precedes, so that eviction
     /// skips protected rows only once. Empty for the start of the index.
     @Limit(CatalogLimits.rowKeyBytes) var evictionCursor: [UInt8] = []
@@ -31,12 +31,12 @@ import Wire
     /// When the latest `ExtendAllowance` expires, or `nil` if there was none.
     var allowanceExtendedUntil: Timestamp?
     /// The weight of the trash and old versions. See `ItemQuota`.
-    package internal(set) var historyItems: UInt64 = 0
+    public internal(set) var historyItems: UInt64 = 0
     /// The weight of the owner's buckets, which share `maxItems` with the files.
     var bucketItems: UInt64 = 0
     /// The weight of grants, links, unfinished uploads and small parts.
-    package internal(set) var auxiliaryItems: UInt64 = 0
-    package internal(set) var thumbnailBytes: UInt64 = 0
+    public internal(set) var auxiliaryItems: UInt64 = 0
+    public internal(set) var thumbnailBytes: UInt64 = 0
     var changes = RationedBudget()
     var audited = RationedBudget()
     var auxiliaryShares = AuxiliaryShares()
@@ -47,7 +47,7 @@ import Wire
     init(quotaBytes: UInt64?) { self.quotaBytes = quotaBytes }
 
     /// Returns the unused quota in bytes, or `nil` if it is unlimited.
-    package func freeBytes(beside root: Item) -> UInt64? {
+    public func freeBytes(beside root: Item) -> UInt64? {
         let used = root.bytes.adding(Int64(clamping: self.reservedBytes))
         return self.quotaBytes.map { $0 - min($0, used) }
     }

@@ -2,7 +2,7 @@ import OrderedStorage
 import Primitives
 
 /// A user's command on one drive.
-package protocol DriveCommand: ScopedCommand {
+public protocol DriveCommand: ScopedCommand {
     var drive: BucketName { get }
 
     /// Applies the command to the drive, which exists.
@@ -13,9 +13,9 @@ package protocol DriveCommand: ScopedCommand {
 }
 
 extension DriveCommand {
-    package var slot: Slot? { self.drive.slot }
+    public var slot: Slot? { self.drive.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         try self.withTree(in: entry) { try self.apply(to: $0) }
     }
 
@@ -32,17 +32,17 @@ extension DriveCommand {
 
 /// A command that writes items on behalf of a user. `WriteRules` checks each write against the
 /// user's permissions.
-package protocol SubjectCommand: ScopedCommand {}
+public protocol SubjectCommand: ScopedCommand {}
 
 /// A command that returns the item it acted on. Consecutive ones share a `DriveTree`.
-package protocol ItemCommand: DriveCommand, SubjectCommand where Outcome == DriveOutcome {}
+public protocol ItemCommand: DriveCommand, SubjectCommand where Outcome == DriveOutcome {}
 
 extension ItemCommand {
-    package func outcome(refusedFor reason: DriveRefusal) -> DriveOutcome { .driveRefused(reason) }
+    public func outcome(refusedFor reason: DriveRefusal) -> DriveOutcome { .driveRefused(reason) }
 }
 
 /// A user's query of one drive.
-package protocol SubjectQuery: Query {
+public protocol SubjectQuery: Query {
     associatedtype Answer
 
     var drive: BucketName { get }
@@ -54,9 +54,9 @@ package protocol SubjectQuery: Query {
 }
 
 extension SubjectQuery {
-    package var slot: Slot? { self.drive.slot }
+    public var slot: Slot? { self.drive.slot }
 
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<Answer> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<Answer> {
         guard let drive = try view.drive(self.drive).opened() else { return .noSuchBucket }
         return try DriveRefusal.catching(as: { $0 == .noSuchDrive ? .noSuchBucket : .absent }) {
             .found(try self.answer(in: drive, from: view))

@@ -4,36 +4,36 @@ import Wire
 
 /// A background job that copies a folder, moves it to another drive, or rewinds it. An edge runs it
 /// and records its progress. If that edge fails, another one resumes the job.
-@Wire package struct DriveJob: WireMessage, Equatable {
-    package let id: UInt64
-    package let user: UserName
-    package let started: Timestamp
-    package let source: DriveItem
+@Wire public struct DriveJob: WireMessage, Equatable {
+    public let id: UInt64
+    public let user: UserName
+    public let started: Timestamp
+    public let source: DriveItem
     /// The source's change number when the job started. If the source has changed since, a move
     /// doesn't delete it.
-    package let sourceChange: VersionID
-    package let target: DriveItem
+    public let sourceChange: VersionID
+    public let target: DriveItem
     /// The name of the copy in the folder `target`.
-    package let name: ItemName
+    public let name: ItemName
     /// Whether the source is moved to the trash when the copy is complete.
-    package let isMove: Bool
+    public let isMove: Bool
     /// When progress was last recorded, which is every few seconds while the job runs.
-    package internal(set) var updated: Timestamp
-    package var state: State = .running
-    package var items: UInt64 = 0
-    package var bytes: UInt64 = 0
-    package let totalItems: UInt64
-    package let totalBytes: UInt64
+    public internal(set) var updated: Timestamp
+    public var state: State = .running
+    public var items: UInt64 = 0
+    public var bytes: UInt64 = 0
+    public let totalItems: UInt64
+    public let totalBytes: UInt64
     /// Set if the job rewinds `source`. Its items are then the steps of a `RewindPlan`.
-    package var rewind: Rewind?
+    public var rewind: Rewind?
 
-    @Wire package struct Rewind: WireMessage, Equatable {
-        @Label("to") package let time: Timestamp
+    @Wire public struct Rewind: WireMessage, Equatable {
+        @Label("to") public let time: Timestamp
         /// A time at which the folder was as the job found it. Rewinding to it undoes the job.
-        package let undoTime: Timestamp
+        public let undoTime: Timestamp
     }
 
-    @Wire package enum State: WireMessage, Equatable {
+    @Wire public enum State: WireMessage, Equatable {
         @Tag(1) case running
         /// `result` is the copy, or the moved item in its new location.
         @Tag(2) case finished(result: ItemNumber)
@@ -41,7 +41,7 @@ import Wire
         @Tag(3) @Limit(CatalogLimits.jobReasonBytes) case failed(reason: String)
     }
 
-    package init(
+    public init(
         _ id: UInt64, of user: UserName, started: Timestamp, source: DriveItem,
         sourceChange: VersionID, target: DriveItem, name: ItemName, isMove: Bool,
         totalItems: UInt64, totalBytes: UInt64
@@ -62,7 +62,7 @@ import Wire
 
 extension DriveJob {
     /// Returns the job with `updated` set to `time`.
-    package func recorded(at time: Timestamp) -> DriveJob {
+    public func recorded(at time: Timestamp) -> DriveJob {
         var job = self
         job.updated = time
         return job

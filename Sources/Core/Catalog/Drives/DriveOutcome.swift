@@ -2,7 +2,7 @@ import Primitives
 import Wire
 
 /// The outcome of a command that changes a drive.
-@Wire package enum DriveOutcome: CommandOutcome {
+@Wire public enum DriveOutcome: CommandOutcome {
     /// The command succeeded. Carries the item's new state.
     @Tag(84) case itemChanged(LocatedItem)
     @Tag(85) case driveRefused(DriveRefusal)
@@ -12,25 +12,25 @@ import Wire
 }
 
 /// An item and its path, limited to what one user may see.
-@Wire package struct LocatedItem: WireMessage, Equatable {
-    package let item: Item
+@Wire public struct LocatedItem: WireMessage, Equatable {
+    public let item: Item
     /// The drive's owner.
-    package let owner: OwnerID
+    public let owner: OwnerID
     /// The user's effective role on the item.
-    package let role: DriveRole
+    public let role: DriveRole
     /// The start of the path: the drive's root, or the topmost item that the user may see.
-    package let top: ItemNumber
+    public let top: ItemNumber
     /// The folders strictly between `top` and the item, from the top down.
-    @Limit(CatalogLimits.itemDepth) package let folders: [Folder]
+    @Limit(CatalogLimits.itemDepth) public let folders: [Folder]
     /// Whether neither the item nor any of its ancestors is deleted.
-    package let isPresent: Bool
+    public let isPresent: Bool
     /// Whether the path already had a file. Only a `PutFile` with conditions sets it.
-    package internal(set) var isReplacement = false
+    public internal(set) var isReplacement = false
 
-    @Wire package struct Folder: WireMessage, Equatable {
-        package let number: ItemNumber
-        package let name: ItemName
-        package let isPresent: Bool
+    @Wire public struct Folder: WireMessage, Equatable {
+        public let number: ItemNumber
+        public let name: ItemName
+        public let isPresent: Bool
     }
 
     init(_ item: Item, in folders: [Item], for access: ItemAccess) {
@@ -48,7 +48,7 @@ import Wire
 extension LocatedItem {
     /// Returns the item as an uploader may see it: under the requested name, which hides that the
     /// file was renamed to avoid a conflict. Other roles get it unchanged.
-    package func maskingName(as requested: ItemName?) -> LocatedItem {
+    public func maskingName(as requested: ItemName?) -> LocatedItem {
         guard self.role == .uploader, let requested else { return self }
         var item = self.item
         item.name = requested
@@ -58,7 +58,7 @@ extension LocatedItem {
 }
 
 /// A condition on an item that is checked when a command is applied.
-package enum ItemPrecondition: Equatable, Sendable {
+public enum ItemPrecondition: Equatable, Sendable {
     case none
     /// The item doesn't exist.
     case absent
@@ -76,7 +76,7 @@ package enum ItemPrecondition: Equatable, Sendable {
     /// `at`.
     indirect case at(ItemNumber, ItemName, and: ItemPrecondition)
 
-    package func holds(for item: Item?) -> Bool {
+    public func holds(for item: Item?) -> Bool {
         switch self {
         case .none: true
         case .absent: item == nil
@@ -93,7 +93,7 @@ package enum ItemPrecondition: Equatable, Sendable {
 
 /// Written by hand, since a derived decoder wouldn't limit how deeply `at` nests.
 extension ItemPrecondition: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
+    public func encode(into writer: inout ByteWriter) {
         switch self {
         case .none: writer.write(UInt8(0))
         case .absent: writer.write(UInt8(1))
@@ -111,7 +111,7 @@ extension ItemPrecondition: WireMessage {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatError) {
+    public init(from reader: inout ByteReader) throws(FormatError) {
         try self.init(from: &reader, isNested: false)
     }
 
@@ -135,7 +135,7 @@ extension ItemPrecondition: WireMessage {
 }
 
 /// How a command treats missing parent folders. Raw values are stored and never change.
-package enum MissingFolders: UInt8, CaseIterable, WireMessage {
+public enum MissingFolders: UInt8, CaseIterable, WireMessage {
     /// The command is refused.
     case refused = 0
     case created = 1

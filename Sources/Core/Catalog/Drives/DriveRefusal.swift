@@ -1,7 +1,7 @@
 import Wire
 
 /// The reason why a drive rejected a user's request. Raw values are stored and never change.
-package enum DriveRefusal: UInt8, Error, CaseIterable, WireMessage {
+public enum DriveRefusal: UInt8, Error, CaseIterable, WireMessage {
     /// The drive doesn't exist, or the user may not know that it does.
     case noSuchDrive = 1
     /// The item doesn't exist, or the user may not know that it does.
@@ -51,7 +51,7 @@ package enum DriveRefusal: UInt8, Error, CaseIterable, WireMessage {
 extension DriveRefusal: CustomStringConvertible {
     /// The message for users, without a final period. A missing drive and a missing item read the
     /// same, so that the message doesn't reveal which drives exist.
-    package var description: String {
+    public var description: String {
         switch self {
         case .noSuchDrive, .noSuchItem:
             "This file or folder doesn't exist, or you don't have access to it"

@@ -2,7 +2,7 @@ import Primitives
 import Wire
 
 /// A user's permissions on an item and its descendants. Raw values are stored and never change.
-package enum DriveRole: UInt8, CaseIterable, Comparable, WireMessage {
+public enum DriveRole: UInt8, CaseIterable, Comparable, WireMessage {
     /// Can add files to a folder, but can't see its contents.
     case uploader = 2
     /// Can read.
@@ -13,32 +13,32 @@ package enum DriveRole: UInt8, CaseIterable, Comparable, WireMessage {
     case manager = 4
 
     private var strength: UInt8 { self == .uploader ? 0 : self.rawValue }
-    package static func < (a: Self, b: Self) -> Bool { a.strength < b.strength }
+    public static func < (a: Self, b: Self) -> Bool { a.strength < b.strength }
 }
 
 /// A role that a user or team has been given on an item.
-@Wire package struct Grant: WireMessage, Equatable {
-    package let role: DriveRole
-    package let grantedBy: UserName
+@Wire public struct Grant: WireMessage, Equatable {
+    public let role: DriveRole
+    public let grantedBy: UserName
     /// When the recipient got this role, or an earlier one that allowed reading the item.
-    package let granted: Timestamp
+    public let granted: Timestamp
     /// The change number at the time `granted`.
-    package let change: VersionID
+    public let change: VersionID
     /// When the grant is revoked, or `nil` if it never expires.
-    package internal(set) var expires: Timestamp?
+    public internal(set) var expires: Timestamp?
     /// Once the recipient has been told of the expiry, the date when the row should be old enough
     /// to delete. Until then, a corrected clock brings the grant back.
     var keptUntil: Timestamp?
     /// See `AuxiliaryShares`.
-    package var payer: UInt64?
+    public var payer: UInt64?
 
     var moment: DriveMoment { DriveMoment(time: self.granted, change: self.change) }
 }
 
 /// A point in a drive's history: a time, and the change number at that time.
-@Wire package struct DriveMoment: WireMessage, Equatable {
-    package let time: Timestamp
-    package let change: VersionID
+@Wire public struct DriveMoment: WireMessage, Equatable {
+    public let time: Timestamp
+    public let change: VersionID
 }
 
 /// A user's effective permissions on an item, and how much of its path and history they may see.

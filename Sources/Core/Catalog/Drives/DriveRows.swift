@@ -84,11 +84,11 @@ extension Item {
 
 /// A record that an item was moved or deleted from a folder, or left the folder's trash. The change
 /// feed and `RewindPlan` read it.
-@Wire package struct ItemTombstone: WireMessage, Equatable {
-    package let number: ItemNumber
-    package let name: ItemName
-    package let time: Timestamp
-    package let change: VersionID
+@Wire public struct ItemTombstone: WireMessage, Equatable {
+    public let number: ItemNumber
+    public let name: ItemName
+    public let time: Timestamp
+    public let change: VersionID
     /// The `Item.placedChange` of the place that the item left.
     let placed: VersionID
     let isFromTrash: Bool

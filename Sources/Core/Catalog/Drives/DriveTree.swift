@@ -6,7 +6,7 @@ import Wire
 ///
 /// Each change writes the item, and updates the sums and the change number of all its ancestors. A
 /// folder's change number therefore shows whether any descendant has changed.
-package final class DriveTree {
+public final class DriveTree {
     /// An entry that changes more files invalidates all of them, to keep the streams short.
     private static let maxStaleFiles = 1_024
 

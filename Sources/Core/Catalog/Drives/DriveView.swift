@@ -4,7 +4,7 @@ import Primitives
 /// Read-only access to the items and permissions of one drive.
 ///
 /// Reads throw a `StoreError` if the store fails or a row is corrupt.
-@Memberwise package struct DriveView {
+@Memberwise public struct DriveView {
     @Label("_") let view: CatalogView
     @Label("_") let name: BucketName
     /// Modified folders whose rows haven't been written yet.
@@ -14,7 +14,7 @@ import Primitives
     @Label("ownedBy") private var knownOwner: OwnerID?
 
     /// Returns the drive's row, or `nil` if the drive doesn't exist.
-    package func row() throws(StoreError) -> Drive? { try self.view.get(Tables.drives[self.name]) }
+    public func row() throws(StoreError) -> Drive? { try self.view.get(Tables.drives[self.name]) }
 
     /// Returns the drive's owner, or `nil` if the drive doesn't exist.
     func owner() throws(StoreError) -> OwnerID? {

@@ -6,14 +6,14 @@ import Wire
 ///
 /// The command only marks the items, and the group removes their rows later, so a trash of any size
 /// can be emptied.
-@Wire package struct EmptyTrash: DriveCommand {
-    package static let rules = CommandRules(
+@Wire public struct EmptyTrash: DriveCommand {
+    public static let rules = CommandRules(
         tag: 77, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
-    @Label("of") package let drive: BucketName
-    @Label("by") @Convertible package let subject: Subject
+    @Label("of") public let drive: BucketName
+    @Label("by") @Convertible public let subject: Subject
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case trashEmptied = 90
         /// The command used up its row budget. Submit it again to continue.
         case trashNotEmpty = 91
@@ -21,11 +21,11 @@ import Wire
         case forbidden = 92
     }
 
-    package func outcome(refusedFor reason: DriveRefusal) -> Outcome {
+    public func outcome(refusedFor reason: DriveRefusal) -> Outcome {
         reason == .noSuchDrive ? .noSuchBucket : .forbidden
     }
 
-    package func apply(to tree: DriveTree) throws -> Outcome {
+    public func apply(to tree: DriveTree) throws -> Outcome {
         let entry = tree.entry
         guard let root = try tree.view.item(.root),
             let access = try tree.view.access(of: self.subject, to: [root])

@@ -4,33 +4,33 @@ import Wire
 
 /// Identifies a client and the fence after which it sent a request (Kleppmann, "How to do
 /// distributed locking", 2016).
-@Wire package struct FencingToken: WireMessage, Equatable {
+@Wire public struct FencingToken: WireMessage, Equatable {
     /// A random number that the client keeps across restarts.
-    package let writer: UInt64
+    public let writer: UInt64
     /// The log position of the client's latest `FenceWriter`.
-    package let epoch: UInt64
+    public let epoch: UInt64
 }
 
 /// Makes a drive refuse the requests that a client has sent so far, if they are still on their way.
 /// Afterwards the client can learn from the change feed which of them were applied.
-@Wire package struct FenceWriter: DriveCommand {
-    package static let rules = CommandRules(tag: 190, scope: .dataGroups, proposer: .edge)
+@Wire public struct FenceWriter: DriveCommand {
+    public static let rules = CommandRules(tag: 190, scope: .dataGroups, proposer: .edge)
 
-    @Label("_") package let writer: UInt64
+    @Label("_") public let writer: UInt64
     /// Any item that the subject may view.
-    @Label("at") package let path: ItemPath
-    @Label("in") package let drive: BucketName
-    @Label("by") @Convertible package let subject: Subject
+    @Label("at") public let path: ItemPath
+    @Label("in") public let drive: BucketName
+    @Label("by") @Convertible public let subject: Subject
 
-    @Wire package enum Outcome: CommandOutcome {
+    @Wire public enum Outcome: CommandOutcome {
         /// Carries the epoch for the client's next requests.
         @Tag(190) case writerFenced(epoch: UInt64)
         @Tag(191) case noSuchItem
     }
 
-    package func outcome(refusedFor reason: DriveRefusal) -> Outcome { .noSuchItem }
+    public func outcome(refusedFor reason: DriveRefusal) -> Outcome { .noSuchItem }
 
-    package func apply(to tree: DriveTree) throws -> Outcome {
+    public func apply(to tree: DriveTree) throws -> Outcome {
         let entry = tree.entry
         try tree.view.require(.viewer, of: self.subject, on: tree.view.find(self.path).items)
         let key = Tables.fences[self.drive, self.subject.user]

@@ -2,27 +2,27 @@ import Primitives
 import Wire
 
 /// An old version of a file's content.
-@Wire package struct FileVersion: WireMessage, Equatable {
-    package let file: StoredFile
-    package let updatedBy: UserName
-    package let replaced: Timestamp
+@Wire public struct FileVersion: WireMessage, Equatable {
+    public let file: StoredFile
+    public let updatedBy: UserName
+    public let replaced: Timestamp
     let replacedChange: VersionID
     /// The users and teams that could read the version in the drive that it was imported from. It
     /// is hidden from everyone else. Empty if the version wasn't imported.
-    @Limit(Self.maxReaders) package internal(set) var readers: [UserName] = []
+    @Limit(Self.maxReaders) public internal(set) var readers: [UserName] = []
 
     /// A lower bound for the bytes whose chunks the next newer version has too.
     var sharedBytes: UInt64 = 0
 
     /// The bytes that count against the drive's `HistoryAllowance`.
-    package var chargedBytes: UInt64 {
+    public var chargedBytes: UInt64 {
         HistoryAllowance.charge(for: self.file.head.size, sharedBytes: self.sharedBytes)
     }
 
     /// The maximum number of `readers`. Any others lose access to the version in a move.
     static let maxReaders = 32
 
-    package var weight: UInt64 { self.file.head.attributes.weight() }
+    public var weight: UInt64 { self.file.head.attributes.weight() }
     var isShortLived: Bool { self.file.isShortLived(at: self.replaced) }
 
     /// The estimated number of rows that deleting the version touches, including those of its

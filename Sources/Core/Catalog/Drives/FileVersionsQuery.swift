@@ -3,18 +3,18 @@ import Primitives
 import Wire
 
 /// Returns one page of the old versions of a file that the subject may read, newest first.
-@Wire package struct FileVersionsQuery: SubjectQuery, PagedQuery {
-    package static let rules = QueryRules(tag: 67, mayAnswerFromMemory: false)
+@Wire public struct FileVersionsQuery: SubjectQuery, PagedQuery {
+    public static let rules = QueryRules(tag: 67, mayAnswerFromMemory: false)
 
-    @Label("of") package let path: ItemPath
-    @Label("in") package let drive: BucketName
-    @Label("for") @Convertible package let subject: Subject
-    @Limit(CatalogLimits.listPage) package private(set) var limit: Int = CatalogLimits.listPage
+    @Label("of") public let path: ItemPath
+    @Label("in") public let drive: BucketName
+    @Label("for") @Convertible public let subject: Subject
+    @Limit(CatalogLimits.listPage) public private(set) var limit: Int = CatalogLimits.listPage
     /// Whether to fill in each version's `readers`, for a move to another drive.
-    package private(set) var includesReaders = false
-    package var after: KeySuffix?
+    public private(set) var includesReaders = false
+    public var after: KeySuffix?
 
-    package func answer(
+    public func answer(
         in drive: DriveView, from view: CatalogView
     ) throws -> Page<FileVersion, KeySuffix> {
         let target = try drive.require(self.path, for: self.subject, trash: .visible)

@@ -4,19 +4,19 @@ import Wire
 
 /// Returns one page of a folder's children together with the manifests of the files, so that
 /// thousands of small files can be read with a few queries.
-@Wire package struct FilesQuery: SubjectQuery {
-    package static let rules = QueryRules(tag: 78, mayAnswerFromMemory: false)
+@Wire public struct FilesQuery: SubjectQuery {
+    public static let rules = QueryRules(tag: 78, mayAnswerFromMemory: false)
 
-    @Label("in") package let folder: ItemNumber
-    @Label("of") package let drive: BucketName
-    @Label("for") @Convertible package let subject: Subject
+    @Label("in") public let folder: ItemNumber
+    @Label("of") public let drive: BucketName
+    @Label("for") @Convertible public let subject: Subject
     /// The `ItemName.key` of the previous page's last child, or `nil` for the first page.
-    @Limit(CatalogLimits.itemKeyBytes.upperBound) package private(set) var after: [UInt8]?
+    @Limit(CatalogLimits.itemKeyBytes.upperBound) public private(set) var after: [UInt8]?
 
     /// Smaller than other pages, since an edge holds one for as long as a download takes.
     private static let pageBytes = 512 << 10
 
-    package func answer(in drive: DriveView, from view: CatalogView) throws -> FilesPage {
+    public func answer(in drive: DriveView, from view: CatalogView) throws -> FilesPage {
         let folder = try drive.require(ItemPath(from: self.folder), for: self.subject).item
         guard folder.isFolder else { throw DriveRefusal.noSuchItem }
         let prefix = Tables.children(of: folder.number, in: self.drive)
@@ -32,11 +32,11 @@ import Wire
     }
 }
 
-package typealias FilesPage = Page<ListedFile, KeySuffix>
+public typealias FilesPage = Page<ListedFile, KeySuffix>
 
 /// An item and its content.
-@Wire package struct ListedFile: WireMessage, Equatable {
-    package let item: Item
+@Wire public struct ListedFile: WireMessage, Equatable {
+    public let item: Item
     /// The file's content, or `nil` for a folder.
-    package let object: FoundObject?
+    public let object: FoundObject?
 }

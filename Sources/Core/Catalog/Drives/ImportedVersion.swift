@@ -4,7 +4,7 @@ import Wire
 
 /// Directs a `PutFile` to store its content as an old version of a file that was moved from another
 /// drive.
-@Wire package struct ImportedVersion: WireMessage, Equatable {
+@Wire public struct ImportedVersion: WireMessage, Equatable {
     /// The position in the source's list of versions, where 0 is the newest.
     let rank: UInt16
     let original: FileVersion
@@ -14,7 +14,7 @@ import Wire
     /// - Parameters:
     ///   - original: A version returned by a `FileVersionsQuery` with `includesReaders`.
     ///   - rank: Its position in that result.
-    package init(_ original: FileVersion, rank: UInt16) {
+    public init(_ original: FileVersion, rank: UInt16) {
         self.rank = rank
         self.original = original
     }

@@ -2,26 +2,26 @@ import Primitives
 import Wire
 
 /// A file or folder in a drive.
-@Wire package struct Item: WireMessage, Equatable {
-    package let number: ItemNumber
+@Wire public struct Item: WireMessage, Equatable {
+    public let number: ItemNumber
     /// The parent folder, or the folder that the item was deleted from.
-    package internal(set) var folder: ItemNumber
+    public internal(set) var folder: ItemNumber
     /// `nil` for the root, whose empty name isn't valid anywhere else.
     private var storedName: ItemName?
-    package internal(set) var created: Timestamp
+    public internal(set) var created: Timestamp
     /// When the item itself last changed.
-    package internal(set) var updated: Timestamp
-    package internal(set) var updatedBy: UserName
+    public internal(set) var updated: Timestamp
+    public internal(set) var updatedBy: UserName
     /// The change number of the last change to the item itself. Change numbers are unique within a
     /// drive.
-    package internal(set) var revision: VersionID
+    public internal(set) var revision: VersionID
     /// The change number of the last change to the item or any descendant.
-    package private(set) var change: VersionID
+    public private(set) var change: VersionID
     /// The item's position in its parent's change index. It equals `change`, except that it may lag
     /// for a folder, so that a busy folder is rarely reindexed.
     private(set) var listedChange: VersionID
-    package internal(set) var content: Content
-    package internal(set) var state: State = .present
+    public internal(set) var content: Content
+    public internal(set) var state: State = .present
     /// When the item was last moved into a location that more users can see. Its earlier history is
     /// hidden from them.
     var shared: DriveMoment?
@@ -34,16 +34,16 @@ import Wire
     var arrivedChange: VersionID?
     /// A folder's client-defined properties, opaque to the catalog. A file's properties are stored
     /// in its attributes.
-    @Limit(CatalogLimits.folderPropertyBytes) package internal(set) var properties: [UInt8] = []
+    @Limit(CatalogLimits.folderPropertyBytes) public internal(set) var properties: [UInt8] = []
 
     /// The data specific to a folder or a file.
-    @Wire package enum Content: WireMessage, Equatable {
+    @Wire public enum Content: WireMessage, Equatable {
         @Tag(1) case folder(FolderSums)
         @Tag(2) case file(StoredFile)
     }
 
     /// Whether the item is live, in the trash, or permanently deleted.
-    @Wire package enum State: WireMessage, Equatable {
+    @Wire public enum State: WireMessage, Equatable {
         @Tag(0) case present
         /// In the trash. The item can be restored until it expires.
         @Tag(1) case deleted(at: Timestamp, by: UserName)
@@ -69,7 +69,7 @@ import Wire
         self.content = content
     }
 
-    package internal(set) var name: ItemName {
+    public internal(set) var name: ItemName {
         get { self.storedName ?? .root }
         set { self.storedName = self.number == .root ? nil : newValue }
     }
@@ -90,7 +90,7 @@ import Wire
     }
 
     /// The size of the file, or the total size of all files below the folder.
-    package var bytes: UInt64 {
+    public var bytes: UInt64 {
         switch self.content {
         case .folder(let sums): sums.bytes
         case .file(let file): file.head.size
@@ -98,7 +98,7 @@ import Wire
     }
 
     /// What the item and its descendants count in the `ItemQuota`.
-    package var weight: UInt64 {
+    public var weight: UInt64 {
         switch self.content {
         case .folder(let sums):
             sums.weight &+ ItemQuota.weight(metadataBytes: self.properties.count)
@@ -106,26 +106,26 @@ import Wire
         }
     }
 
-    package var file: StoredFile? {
+    public var file: StoredFile? {
         if case .file(let file) = self.content { file } else { nil }
     }
 
-    package var sums: FolderSums? {
+    public var sums: FolderSums? {
         if case .folder(let sums) = self.content { sums } else { nil }
     }
 
     /// The modification time reported by the client, or else the time when the item was stored.
-    package var modified: Timestamp {
+    public var modified: Timestamp {
         guard let file = self.file else { return self.updated }
         guard let nanoseconds = file.details.modifiedNanoseconds else { return file.head.modified }
         return Timestamp(milliseconds: nanoseconds / 1_000_000)
     }
 
     /// Who saved the file's content, or who last changed the folder.
-    package var author: UserName { self.file?.details.author ?? self.updatedBy }
+    public var author: UserName { self.file?.details.author ?? self.updatedBy }
 
-    package var isFolder: Bool { self.sums != nil }
-    package var isPresent: Bool { self.state == .present }
+    public var isFolder: Bool { self.sums != nil }
+    public var isPresent: Bool { self.state == .present }
 
     /// When the item got its current folder, name and state.
     var placed: Timestamp {
@@ -140,10 +140,10 @@ import Wire
 }
 
 /// The totals of a folder's descendants, excluding deleted ones.
-@Wire package struct FolderSums: WireMessage, Equatable {
-    package internal(set) var bytes: UInt64 = 0
-    package internal(set) var files: UInt64 = 0
-    package internal(set) var folders: UInt64 = 0
+@Wire public struct FolderSums: WireMessage, Equatable {
+    public internal(set) var bytes: UInt64 = 0
+    public internal(set) var files: UInt64 = 0
+    public internal(set) var folders: UInt64 = 0
     /// A histogram of the heights of direct subfolders, starting at height 1. It gives the folder's
     /// new height when a subfolder is removed.
     @Limit(CatalogLimits.itemDepth) var heights: [UInt32] = []
@@ -151,13 +151,13 @@ import Wire
     /// so it is deleted along with its last file.
     let isImplicit: Bool
     /// See `ItemQuota`.
-    package internal(set) var weight: UInt64 = 0
+    public internal(set) var weight: UInt64 = 0
 
     /// The number of folder levels below this one.
     var height: Int { self.heights.count }
-    package var isEmpty: Bool { self.files == 0 && self.folders == 0 }
+    public var isEmpty: Bool { self.files == 0 && self.folders == 0 }
 
-    package init(isImplicit: Bool = false) { self.isImplicit = isImplicit }
+    public init(isImplicit: Bool = false) { self.isImplicit = isImplicit }
 
     /// Applies a delta without trapping on overflow: a wrong sum must not crash all voters of a
     /// group at the same entry.
@@ -222,27 +222,27 @@ extension UInt64 {
 }
 
 /// A file's content and its client-supplied metadata.
-@Wire package struct StoredFile: WireMessage, Equatable {
-    package let head: ObjectHead
-    package internal(set) var details: FileDetails
+@Wire public struct StoredFile: WireMessage, Equatable {
+    public let head: ObjectHead
+    public internal(set) var details: FileDetails
 }
 
 /// Client-supplied metadata of a file. The catalog stores it without interpreting it.
-@Wire package struct FileDetails: WireMessage, Equatable {
+@Wire public struct FileDetails: WireMessage, Equatable {
     /// The file's modification time on the client, in nanoseconds since 1970.
-    package var modifiedNanoseconds: Int64?
-    package var isExecutable = false
+    public var modifiedNanoseconds: Int64?
+    public var isExecutable = false
     /// Whether the file is a symbolic link. Its content is then the link's target.
-    package var isSymbolicLink = false
+    public var isSymbolicLink = false
     /// The SHA-256 of the SHA-256s of each 4 MiB block (Dropbox, "Content hash"), as an edge
     /// computed it. It is `nil` if that would have meant reading a large file back.
-    @Limit(32...32) package var contentHash: [UInt8]?
+    @Limit(32...32) public var contentHash: [UInt8]?
     /// The unverified name of whoever sent the file through a file request, or `nil` if a user
     /// stored it. At most `maxSenderBytes`.
-    @Limit(Self.maxSenderBytes) package var sender: String?
+    @Limit(Self.maxSenderBytes) public var sender: String?
     /// Who saved the content. No client supplies it: the drive fills it in, unless the content was
     /// moved or restored and already has an author.
-    package var author: UserName?
+    public var author: UserName?
 
-    package static let maxSenderBytes = 100
+    public static let maxSenderBytes = 100
 }

@@ -11,27 +11,27 @@ import Wire
 /// Each entry reflects the state at the time its page is read. A pass ends only once it has caught
 /// up with the changes made between its pages, so the client ends up with the tree as of the last
 /// page.
-@Wire package struct ItemChangesQuery: SnapshotQuery {
-    package static let rules = QueryRules(tag: 68, mayAnswerFromMemory: false)
+@Wire public struct ItemChangesQuery: SnapshotQuery {
+    public static let rules = QueryRules(tag: 68, mayAnswerFromMemory: false)
 
-    @Label("below") package let folder: ItemPath
-    package let since: VersionID
+    @Label("below") public let folder: ItemPath
+    public let since: VersionID
     /// Up to `maxSeen` changes that the client relies on. Unless all are from the drive's history,
     /// the result is `.noSuchBucket`.
-    @Limit(Self.maxSeen) package private(set) var seen: [VersionID] = []
-    @Label("in") package let drive: BucketName
-    @Label("for") @Convertible package var subject: Subject
+    @Limit(Self.maxSeen) public private(set) var seen: [VersionID] = []
+    @Label("in") public let drive: BucketName
+    @Label("for") @Convertible public var subject: Subject
     /// The previous page's `next`, or empty for the first page.
-    @Limit(CatalogLimits.itemDepth) package private(set) var start: [ChangePosition] = []
-    @Limit(CatalogLimits.listPage) package private(set) var limit: Int = CatalogLimits.listPage
+    @Limit(CatalogLimits.itemDepth) public private(set) var start: [ChangePosition] = []
+    @Limit(CatalogLimits.listPage) public private(set) var limit: Int = CatalogLimits.listPage
     /// Whether to also report folders that have only a changed descendant.
-    package private(set) var includesAncestors = false
-    package var snapshot: UInt64?
-    package static let maxSeen = 66
+    public private(set) var includesAncestors = false
+    public var snapshot: UInt64?
+    public static let maxSeen = 66
 
-    package var slot: Slot? { self.drive.slot }
+    public var slot: Slot? { self.drive.slot }
 
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<ItemChanges> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<ItemChanges> {
         guard let bucket = try view.bucket(self.drive) else { return .noSuchBucket }
         let drive = DriveView(view, self.drive, ownedBy: bucket.owner)
         guard let row = try drive.row() else { return .noSuchBucket }
@@ -73,23 +73,23 @@ import Wire
 }
 
 /// One page of the changes below a folder.
-@Wire package struct ItemChanges: WireMessage, Equatable {
+@Wire public struct ItemChanges: WireMessage, Equatable {
     /// The folder's current state. After the last page, its change number is the next `since`.
-    package let folder: LocatedItem
+    public let folder: LocatedItem
     /// The drive's restore generation: when it was created, or last marked as restored.
-    package let driveCreated: Timestamp
+    public let driveCreated: Timestamp
     /// Whether all changes after `since` are available. If not, the client must list the whole tree
     /// again.
-    package let isComplete: Bool
+    public let isComplete: Bool
     /// See `SnapshotQuery.snapshot`.
-    package let snapshot: UInt64?
+    public let snapshot: UInt64?
     fileprivate var page = Page<Entry, WalkCursor<ChangePosition>>()
 
-    package var entries: [Entry] { self.page.items }
+    public var entries: [Entry] { self.page.items }
     /// The start of the next page, or empty if this is the last one.
-    package var next: [ChangePosition] { self.page.next?.positions ?? [] }
+    public var next: [ChangePosition] { self.page.next?.positions ?? [] }
 
-    @Wire package enum Entry: WireMessage, Equatable {
+    @Wire public enum Entry: WireMessage, Equatable {
         /// The item was created, changed or moved, and is now below the folder.
         @Tag(1) case item(Item)
         /// The item, which was once in `from`, is no longer anywhere below the folder.
@@ -107,8 +107,8 @@ import Wire
 }
 
 /// The change feed's position in one folder. Tombstones are read first, then changed children.
-@Wire package struct ChangePosition: WireMessage, Equatable {
-    package let folder: ItemNumber
+@Wire public struct ChangePosition: WireMessage, Equatable {
+    public let folder: ItemNumber
     /// Changes in the folder up to and including this one are not reported.
     fileprivate var since: VersionID
     /// The folder's change number when the walk entered it.

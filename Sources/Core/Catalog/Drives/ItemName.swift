@@ -2,50 +2,50 @@ import Primitives
 import Wire
 
 /// The ID of a file or folder within its drive. It is random, and never changes.
-package struct ItemNumber: RawRepresentable, Hashable, Comparable, WireMessage,
+public struct ItemNumber: RawRepresentable, Hashable, Comparable, WireMessage,
     CustomStringConvertible
 {
-    package let rawValue: UInt64
-    package init(rawValue: UInt64) { self.rawValue = rawValue }
+    public let rawValue: UInt64
+    public init(rawValue: UInt64) { self.rawValue = rawValue }
 
     /// Few enough for JavaScript's numbers, and for a Nextcloud file ID to name the drive too.
-    package static let bits: UInt64 = 40
+    public static let bits: UInt64 = 40
 
     init(random: UInt64) { self.rawValue = max(random % (1 << Self.bits), Self.root.rawValue + 1) }
 
     /// The drive's root folder.
-    package static let root = ItemNumber(rawValue: 1)
+    public static let root = ItemNumber(rawValue: 1)
     /// The parent of the root, which is not an item.
-    package static let none = ItemNumber(rawValue: 0)
+    public static let none = ItemNumber(rawValue: 0)
 
     /// The number in base 36, as it appears in file IDs.
-    package var text: String { String(self.rawValue, radix: 36) }
+    public var text: String { String(self.rawValue, radix: 36) }
 
     /// Parses the canonical form that `text` produces. Returns `nil` for anything else, and for 0.
-    package init?(text: some StringProtocol) {
+    public init?(text: some StringProtocol) {
         guard let number = UInt64(text, radix: 36), number > 0,
             String(number, radix: 36) == text
         else { return nil }
         self.rawValue = number
     }
 
-    package static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
-    package var description: String { self.text }
+    public static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
+    public var description: String { self.text }
 }
 
 /// The name of a file or folder: 1 to 255 bytes of UTF-8 without slashes or control characters, and
 /// neither `.` nor `..`.
-package struct ItemName: Hashable, Sendable, CustomStringConvertible {
+public struct ItemName: Hashable, Sendable, CustomStringConvertible {
     /// The name in its original spelling.
-    package let utf8: [UInt8]
+    public let utf8: [UInt8]
     /// The name after NFC normalization and simple case folding. Keys are unique within a folder.
     ///
     /// The edge computes the key, and rows and commands store it, since another release may use a
     /// different version of Unicode.
-    package let key: [UInt8]
+    public let key: [UInt8]
 
     /// Returns `nil` if the name is invalid.
-    package init?(_ text: String) { self.init(utf8: Array(text.utf8), key: FoldedName.of(text)) }
+    public init?(_ text: String) { self.init(utf8: Array(text.utf8), key: FoldedName.of(text)) }
 
     /// Creates a name with a key from `FoldedName`. Returns `nil` if either is invalid.
     init?(utf8: [UInt8], key: [UInt8]) {
@@ -66,17 +66,17 @@ package struct ItemName: Hashable, Sendable, CustomStringConvertible {
     /// The empty name of the root.
     static let root = ItemName()
 
-    package var description: String { String(decoding: self.utf8, as: UTF8.self) }
+    public var description: String { String(decoding: self.utf8, as: UTF8.self) }
 }
 
 extension ItemName: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
+    public func encode(into writer: inout ByteWriter) {
         writer.writeBytes(self.utf8)
         // The key is omitted if it equals the name, as it usually does.
         writer.writeOptional(self.key == self.utf8 ? nil : self.key) { $0.writeBytes($1) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatError) {
+    public init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         let utf8 = Array(
             try reader.readBytes(
@@ -94,16 +94,16 @@ extension ItemName: WireMessage {
 }
 
 /// A path relative to an item. It need not exist.
-@Wire package struct ItemPath: WireMessage, Hashable {
-    @Label("from") package private(set) var start: ItemNumber = .root
+@Wire public struct ItemPath: WireMessage, Hashable {
+    @Label("from") public private(set) var start: ItemNumber = .root
     /// The path's components. If there are none, the path refers to `start` itself.
-    @Label("_") @Limit(CatalogLimits.itemDepth) package private(set) var names: [ItemName] = []
+    @Label("_") @Limit(CatalogLimits.itemDepth) public private(set) var names: [ItemName] = []
 }
 
 extension ItemPath {
     /// Converts an S3 key to a path from the root, ignoring a trailing slash. Returns `nil` if a
     /// component is invalid or the path is too deep.
-    package init?(key: ObjectKey) {
+    public init?(key: ObjectKey) {
         let text = String(decoding: key.utf8, as: UTF8.self)
         var names: [ItemName] = []
         for word in text.withoutTrailingSlash

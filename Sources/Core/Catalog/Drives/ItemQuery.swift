@@ -4,17 +4,17 @@ import Wire
 
 /// Looks up a file or folder by path or number. The result has everything that a request needs: the
 /// item's path as the subject may see it, their role, and optionally the manifest.
-@Wire package struct ItemQuery: SubjectQuery {
-    package static let rules = QueryRules(tag: 64, mayAnswerFromMemory: true)
+@Wire public struct ItemQuery: SubjectQuery {
+    public static let rules = QueryRules(tag: 64, mayAnswerFromMemory: true)
 
-    @Label("_") package let path: ItemPath
+    @Label("_") public let path: ItemPath
     /// The version of the file, or `nil` for the current one.
-    package private(set) var version: VersionID?
-    @Label("in") package let drive: BucketName
-    @Label("for") @Convertible package let subject: Subject
-    package private(set) var withManifest = false
+    public private(set) var version: VersionID?
+    @Label("in") public let drive: BucketName
+    @Label("for") @Convertible public let subject: Subject
+    public private(set) var withManifest = false
 
-    package func answer(in drive: DriveView, from view: CatalogView) throws -> FoundItem {
+    public func answer(in drive: DriveView, from view: CatalogView) throws -> FoundItem {
         let target = try drive.require(self.path, for: self.subject, trash: .visible)
         let file = try drive.file(
             of: target.item, version: self.version, for: self.subject, with: target.access)
@@ -28,11 +28,11 @@ import Wire
 }
 
 /// The result of an `ItemQuery`.
-@Wire package struct FoundItem: WireMessage, Equatable {
-    package let located: LocatedItem
+@Wire public struct FoundItem: WireMessage, Equatable {
+    public let located: LocatedItem
     /// The file's content, if `withManifest` was set.
-    package let object: FoundObject?
+    public let object: FoundObject?
 
-    package var item: Item { self.located.item }
-    package var role: DriveRole { self.located.role }
+    public var item: Item { self.located.item }
+    public var role: DriveRole { self.located.role }
 }

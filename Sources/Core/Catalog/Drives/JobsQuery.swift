@@ -3,14 +3,14 @@ import Primitives
 import Wire
 
 /// Returns a user's jobs, including those that finished within the last day.
-@Wire package struct JobsQuery: Query {
-    package static let rules = QueryRules(tag: 55, mayAnswerFromMemory: false)
+@Wire public struct JobsQuery: Query {
+    public static let rules = QueryRules(tag: 55, mayAnswerFromMemory: false)
 
-    @Label("of") package let user: UserName
+    @Label("of") public let user: UserName
 
-    package var slot: Slot? { self.user.slot }
+    public var slot: Slot? { self.user.slot }
 
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<[DriveJob]> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<[DriveJob]> {
         .found(try view.jobs(of: self.user))
     }
 }

@@ -4,25 +4,25 @@ import Wire
 
 /// Renames or moves a file or folder, or restores it from the trash. Moving a folder costs the same
 /// as moving a file, regardless of its contents.
-@Wire package struct MoveItem: ItemCommand {
-    package static let rules = CommandRules(
+@Wire public struct MoveItem: ItemCommand {
+    public static let rules = CommandRules(
         tag: 66, scope: .dataGroups, proposer: .edge, grows: true)
 
-    @Label("_") package let source: ItemPath
+    @Label("_") public let source: ItemPath
     /// The destination. A path that starts at `ItemNumber.none` is relative to the item's current
     /// folder.
-    @Label("to") package let target: ItemPath
-    @Label("in") package let drive: BucketName
-    @Label("by") @Convertible package let subject: Subject
-    package private(set) var createsParents = false
+    @Label("to") public let target: ItemPath
+    @Label("in") public let drive: BucketName
+    @Label("by") @Convertible public let subject: Subject
+    public private(set) var createsParents = false
     /// Whether an existing file at the target gets the source's content as a new version. See
     /// `AtomicSave`.
-    package private(set) var replaces = false
+    public private(set) var replaces = false
     /// A condition on the source. With `.absent` it must be in the trash, as for a restore. With
     /// any other condition it must not.
-    package private(set) var precondition: ItemPrecondition = .none
+    public private(set) var precondition: ItemPrecondition = .none
 
-    package func apply(to tree: DriveTree) throws -> DriveOutcome {
+    public func apply(to tree: DriveTree) throws -> DriveOutcome {
         let source = try tree.view.find(self.source)
         guard let item = source.item else { throw DriveRefusal.noSuchItem }
         try tree.requireRemovable(item, from: source.folders, by: self.subject)

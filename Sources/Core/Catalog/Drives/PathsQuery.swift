@@ -4,15 +4,15 @@ import Wire
 
 /// Lists a drive like an S3 bucket: returns one page of files in the byte order of their paths. An
 /// empty folder appears as a key that ends in a slash.
-@Wire package struct PathsQuery: SubjectQuery {
-    package static let rules = QueryRules(tag: 70, mayAnswerFromMemory: false)
+@Wire public struct PathsQuery: SubjectQuery {
+    public static let rules = QueryRules(tag: 70, mayAnswerFromMemory: false)
 
-    @Label("_") package let list: ListObjects
-    @Label("for") @Convertible package let subject: Subject
+    @Label("_") public let list: ListObjects
+    @Label("for") @Convertible public let subject: Subject
 
-    package var drive: BucketName { self.list.bucket }
+    public var drive: BucketName { self.list.bucket }
 
-    package func answer(in drive: DriveView, from view: CatalogView) throws -> ObjectPage {
+    public func answer(in drive: DriveView, from view: CatalogView) throws -> ObjectPage {
         let root = try drive.require(ItemPath(), for: self.subject).item
         var listing = PathListing(drive, self.list)
         if self.list.limit > 0 { _ = try listing.visit(root, path: []) }

@@ -3,14 +3,14 @@ import Primitives
 import Wire
 
 /// Permanently deletes an item in the trash. Requires the manager role.
-@Wire package struct PurgeItem: ItemCommand {
-    package static let rules = CommandRules(tag: 69, scope: .dataGroups, proposer: .edge)
+@Wire public struct PurgeItem: ItemCommand {
+    public static let rules = CommandRules(tag: 69, scope: .dataGroups, proposer: .edge)
 
-    @Label("_") package let item: ItemNumber
-    @Label("in") package let drive: BucketName
-    @Label("by") @Convertible package let subject: Subject
+    @Label("_") public let item: ItemNumber
+    @Label("in") public let drive: BucketName
+    @Label("by") @Convertible public let subject: Subject
 
-    package func apply(to tree: DriveTree) throws -> DriveOutcome {
+    public func apply(to tree: DriveTree) throws -> DriveOutcome {
         let found = try tree.view.find(ItemPath(from: self.item))
         guard let item = found.item,
             let access = try tree.view.access(of: self.subject, to: found.folders),

@@ -3,31 +3,31 @@ import Primitives
 import Wire
 
 /// Creates or overwrites a file in a drive. Overwritten content is kept as an old version.
-@Wire package struct PutFile: ItemCommand {
-    package static let rules = CommandRules(
+@Wire public struct PutFile: ItemCommand {
+    public static let rules = CommandRules(
         tag: 64, scope: .dataGroups, proposer: .edge, grows: true)
 
     /// The name of the user metadata that holds a file's WebDAV properties.
-    package static let propertiesHeader = "dav-properties"
+    public static let propertiesHeader = "dav-properties"
 
-    @Label("_") package let file: NewFile
-    @Label("_") package let content: FileContent
-    @Label("to") package let path: ItemPath
-    @Label("in") package let drive: BucketName
-    @Label("by") @Convertible package let subject: Subject
-    package private(set) var missingFolders: MissingFolders = .refused
-    package private(set) var precondition: ItemPrecondition = .none
+    @Label("_") public let file: NewFile
+    @Label("_") public let content: FileContent
+    @Label("to") public let path: ItemPath
+    @Label("in") public let drive: BucketName
+    @Label("by") @Convertible public let subject: Subject
+    public private(set) var missingFolders: MissingFolders = .refused
+    public private(set) var precondition: ItemPrecondition = .none
     /// If set, the content is stored as an old version instead of the current one.
-    package var imported: ImportedVersion?
+    public var imported: ImportedVersion?
     /// If set, the command also does what WebDAV would otherwise look up first: it requires an
     /// editor, checks these conditions, and keeps the properties of the file that it replaces.
-    package var conditions: SaveConditions?
+    public var conditions: SaveConditions?
     /// Only used if the content is an upload.
-    package var blocks = SpanningBlocks()
+    public var blocks = SpanningBlocks()
 
     private var isWellFormed: Bool { self.content.allows(size: self.file.size) }
 
-    package func apply(to tree: DriveTree) throws -> DriveOutcome {
+    public func apply(to tree: DriveTree) throws -> DriveOutcome {
         try self.apply(to: tree, mayBeAtomicSave: true)
     }
 
@@ -140,7 +140,7 @@ extension FoundPath {
 }
 
 /// The content of a new file, whose chunks are already stored.
-@Wire package enum FileContent: WireMessage, Equatable {
+@Wire public enum FileContent: WireMessage, Equatable {
     @Tag(1) case object(ObjectContent)
     /// Content with more chunks than fit into one command. It was stored as a multipart upload,
     /// which this command completes. `leftOut` holds the uploaded parts that the file doesn't use.
@@ -164,14 +164,14 @@ extension FoundPath {
 }
 
 /// The metadata of a new file.
-@Wire package struct NewFile: WireMessage, Equatable {
-    package let size: UInt64
-    package let etag: ObjectETag
-    @Limit(32...32) package private(set) var sha256: [UInt8]?
+@Wire public struct NewFile: WireMessage, Equatable {
+    public let size: UInt64
+    public let etag: ObjectETag
+    @Limit(32...32) public private(set) var sha256: [UInt8]?
     @Limit(CatalogLimits.checksumsPerObject)
-    package var checksums: [ObjectChecksum] = []
-    package private(set) var attributes = ObjectAttributes()
-    package private(set) var details = FileDetails()
+    public var checksums: [ObjectChecksum] = []
+    public private(set) var attributes = ObjectAttributes()
+    public private(set) var details = FileDetails()
 }
 
 extension DriveTree {

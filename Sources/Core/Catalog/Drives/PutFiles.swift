@@ -6,31 +6,31 @@ import Wire
 ///
 /// The batch produces a single result in the command stream and, unless it has only one file, one
 /// audit entry per folder and action.
-@Wire package struct PutFiles: SubjectCommand {
-    package static let rules = CommandRules(
+@Wire public struct PutFiles: SubjectCommand {
+    public static let rules = CommandRules(
         tag: 90, scope: .dataGroups, proposer: .edge, grows: true)
 
     /// A file with inline content or a list of chunks. Missing parent folders are created.
-    @Wire package struct File: WireMessage, Equatable {
-        @Label("_") package let file: NewFile
-        @Label("_") package let content: ObjectContent
-        @Label("to") package let path: ItemPath
-        package private(set) var precondition: ItemPrecondition = .none
+    @Wire public struct File: WireMessage, Equatable {
+        @Label("_") public let file: NewFile
+        @Label("_") public let content: ObjectContent
+        @Label("to") public let path: ItemPath
+        public private(set) var precondition: ItemPrecondition = .none
         /// Whether the file may complete an editor's save. See `AtomicSave`.
-        package var mayBeAtomicSave = false
+        public var mayBeAtomicSave = false
 
         private var isWellFormed: Bool { self.content.allows(size: self.file.size) }
     }
 
-    @Label("_") @Limit(CatalogLimits.filesPerCommand) package let files: [File]
-    @Label("in") package let drive: BucketName
-    @Label("by") @Convertible package let subject: Subject
+    @Label("_") @Limit(CatalogLimits.filesPerCommand) public let files: [File]
+    @Label("in") public let drive: BucketName
+    @Label("by") @Convertible public let subject: Subject
 
-    @Wire package enum Outcome: CommandOutcome {
+    @Wire public enum Outcome: CommandOutcome {
         /// The outcome for each file, in the order of the command.
         @Tag(99) @Limit(CatalogLimits.filesPerCommand) case filesPut([FileOutcome])
 
-        package var files: [FileOutcome] {
+        public var files: [FileOutcome] {
             switch self {
             case .filesPut(let files): files
             }
@@ -38,7 +38,7 @@ import Wire
     }
 
     /// The outcome for one file of the batch.
-    @Wire package enum FileOutcome: WireMessage, Equatable {
+    @Wire public enum FileOutcome: WireMessage, Equatable {
         @Tag(5) case stored(Stored)
         @Tag(2) case refused(DriveRefusal)
         /// See `PutObject.Outcome`.
@@ -48,18 +48,18 @@ import Wire
 
     /// What the drive assigned to a file. Command streams keep every outcome, so it omits what the
     /// sender already knows.
-    @Wire package struct Stored: WireMessage, Equatable {
-        package let number: ItemNumber
+    @Wire public struct Stored: WireMessage, Equatable {
+        public let number: ItemNumber
         /// The stored name, which may differ from the requested one.
-        package let name: ItemName
+        public let name: ItemName
         /// The file's version and change number.
-        package let change: VersionID
+        public let change: VersionID
         /// The file's folder, or `.none` if the subject can't see it.
-        package let folder: ItemNumber
-        package let time: Timestamp
+        public let folder: ItemNumber
+        public let time: Timestamp
 
         /// Takes these from a file whose last change created its current version.
-        package init(_ located: LocatedItem) {
+        public init(_ located: LocatedItem) {
             let item = located.item
             self.number = item.number
             self.name = item.name
@@ -69,13 +69,13 @@ import Wire
         }
     }
 
-    package var slot: Slot? { self.drive.slot }
+    public var slot: Slot? { self.drive.slot }
 
-    package func outcome(refusedFor reason: DriveRefusal) -> Outcome {
+    public func outcome(refusedFor reason: DriveRefusal) -> Outcome {
         .filesPut(self.files.map { _ in .refused(reason) })
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard entry.hasVersions(for: self.files.count) else {
             return self.outcome(refusedFor: .limitReached)
         }

@@ -3,24 +3,24 @@ import Primitives
 import Wire
 
 /// Records the progress of a `DriveJob`.
-@Wire package struct RecordJob: Command {
-    package static let rules = CommandRules(
+@Wire public struct RecordJob: Command {
+    public static let rules = CommandRules(
         tag: 62, scope: .dataGroups, proposer: .edge, grows: true)
 
-    @Label("_") package let job: DriveJob
+    @Label("_") public let job: DriveJob
     /// The last `DriveJob.updated` that the edge has seen. If the stored value differs, another
     /// edge has taken over the job.
-    package let known: Timestamp
+    public let known: Timestamp
 
-    @Wire package enum Outcome: CommandOutcome {
+    @Wire public enum Outcome: CommandOutcome {
         @Tag(94) case jobRecorded(at: Timestamp)
         @Tag(95) case jobTakenOver
         @Tag(5) case limitReached
     }
 
-    package var slot: Slot? { self.job.user.slot }
+    public var slot: Slot? { self.job.user.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let key = Tables.jobs[self.job.user.drive, self.job.id]
         let present = try entry.view.get(key)
         if let present {

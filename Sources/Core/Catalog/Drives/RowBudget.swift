@@ -3,11 +3,11 @@ import Wire
 
 /// A leaky bucket for rows that expire. It drains within their lifetime, so that no more than twice
 /// its capacity ever exist, and none has to be evicted.
-@Wire package struct RowBudget: WireMessage, Equatable {
+@Wire public struct RowBudget: WireMessage, Equatable {
     private var used: UInt64 = 0
     private var drained = Timestamp(milliseconds: 0)
 
-    package init() {}
+    public init() {}
 
     /// Uses up `count` rows, or returns `false` if fewer than `reserve` would be left.
     mutating func take(

@@ -3,13 +3,13 @@ import Primitives
 import Wire
 
 /// A WebDAV client's conditions on a `PutFile`, which is refused as `changed` unless they hold.
-@Wire package struct SaveConditions: WireMessage, Equatable {
+@Wire public struct SaveConditions: WireMessage, Equatable {
     /// Whether an existing file must have the very spelling that the path has.
-    package var isCaseSensitive = false
+    public var isCaseSensitive = false
     /// The stamp that the file must have.
-    package var stamp: FileStamp?
+    public var stamp: FileStamp?
     /// A lock that must cover the path.
-    package var lock: LockToken?
+    public var lock: LockToken?
 
     func check(_ put: PutFile, at found: FoundPath, in tree: DriveTree) throws {
         try tree.view.require(.editor, of: put.subject, on: found.items)
@@ -24,16 +24,16 @@ import Wire
 }
 
 /// Identifies a file with its content and modification time. Moving the file doesn't change it.
-@Wire package struct FileStamp: WireMessage, Equatable {
-    package let item: ItemNumber
-    package let version: VersionID
+@Wire public struct FileStamp: WireMessage, Equatable {
+    public let item: ItemNumber
+    public let version: VersionID
     /// See `FileDetails.modifiedNanoseconds`.
-    package let modifiedMilliseconds: Int64?
+    public let modifiedMilliseconds: Int64?
 }
 
 extension Item {
     /// The file's stamp, or `nil` for a folder.
-    package var stamp: FileStamp? {
+    public var stamp: FileStamp? {
         self.file.map { file in
             FileStamp(
                 item: self.number, version: file.head.version,

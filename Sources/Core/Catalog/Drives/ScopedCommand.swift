@@ -1,6 +1,6 @@
 /// A command that a session or link may cause. `OpenEntry` runs it only if the subject's scope
 /// allows this kind of command. `DriveView.rights` then confines it to the scope's folder.
-package protocol ScopedCommand: Command {
+public protocol ScopedCommand: Command {
     var subject: Subject { get }
 
     /// Returns the command's outcome if it is refused or rolled back for `reason`.
@@ -35,5 +35,5 @@ extension ScopedCommand {
 
 extension Command {
     /// The result if the scope of the session or link forbids the command, and otherwise `nil`.
-    package var scopeRefusal: CommandResult? { (self as? any ScopedCommand)?.refusalByScope }
+    public var scopeRefusal: CommandResult? { (self as? any ScopedCommand)?.refusalByScope }
 }

@@ -4,21 +4,21 @@ import Wire
 
 /// Replaces a file's attributes and modification time, or its executable bit, without creating a
 /// new version.
-@Wire package struct SetFileMetadata: ItemCommand {
-    package static let rules = CommandRules(
+@Wire public struct SetFileMetadata: ItemCommand {
+    public static let rules = CommandRules(
         tag: 92, scope: .dataGroups, proposer: .edge, grows: true)
 
-    package let drive: BucketName
-    package let subject: Subject
-    package let path: ItemPath
-    package let attributes: ObjectAttributes
+    public let drive: BucketName
+    public let subject: Subject
+    public let path: ItemPath
+    public let attributes: ObjectAttributes
     /// See `FileDetails.modifiedNanoseconds`.
-    package let modifiedNanoseconds: Int64?
-    package let precondition: ItemPrecondition
+    public let modifiedNanoseconds: Int64?
+    public let precondition: ItemPrecondition
     /// If set, only the executable bit changes.
-    package private(set) var isExecutable: Bool?
+    public private(set) var isExecutable: Bool?
 
-    package init(
+    public init(
         _ path: ItemPath, in drive: BucketName, by subject: some SubjectConvertible,
         attributes: ObjectAttributes, modifiedNanoseconds: Int64?,
         precondition: ItemPrecondition = .none
@@ -31,7 +31,7 @@ import Wire
         self.precondition = precondition
     }
 
-    package init(
+    public init(
         _ path: ItemPath, in drive: BucketName, by subject: some SubjectConvertible,
         isExecutable: Bool, precondition: ItemPrecondition = .none
     ) {
@@ -41,7 +41,7 @@ import Wire
         self.isExecutable = isExecutable
     }
 
-    package func apply(to tree: DriveTree) throws -> DriveOutcome {
+    public func apply(to tree: DriveTree) throws -> DriveOutcome {
         let target = try tree.view.require(self.path, for: self.subject, as: .editor)
         guard let file = target.item.file else { throw DriveRefusal.wrongKind }
         var (head, details) = (file.head, file.details)

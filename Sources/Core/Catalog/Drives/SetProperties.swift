@@ -3,18 +3,18 @@ import Primitives
 import Wire
 
 /// Replaces a folder's client-defined properties.
-@Wire package struct SetProperties: ItemCommand {
-    package static let rules = CommandRules(
+@Wire public struct SetProperties: ItemCommand {
+    public static let rules = CommandRules(
         tag: 88, scope: .dataGroups, proposer: .edge, grows: true)
 
     /// At most `CatalogLimits.folderPropertyBytes` bytes. An empty value removes the properties.
-    @Label("_") @Limit(CatalogLimits.folderPropertyBytes) package let properties: [UInt8]
-    @Label("of") package let path: ItemPath
-    @Label("in") package let drive: BucketName
-    @Label("by") @Convertible package let subject: Subject
-    package private(set) var precondition: ItemPrecondition = .none
+    @Label("_") @Limit(CatalogLimits.folderPropertyBytes) public let properties: [UInt8]
+    @Label("of") public let path: ItemPath
+    @Label("in") public let drive: BucketName
+    @Label("by") @Convertible public let subject: Subject
+    public private(set) var precondition: ItemPrecondition = .none
 
-    package func apply(to tree: DriveTree) throws -> DriveOutcome {
+    public func apply(to tree: DriveTree) throws -> DriveOutcome {
         let target = try tree.view.require(self.path, for: self.subject, as: .editor)
         guard target.item.isFolder else { throw DriveRefusal.wrongKind }
         return try tree.update("properties", of: target, if: self.precondition) {

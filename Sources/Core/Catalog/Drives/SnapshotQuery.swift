@@ -2,7 +2,7 @@ import OrderedStorage
 import Primitives
 
 /// A query of a folder whose pages may all be read from one snapshot that the leader keeps.
-package protocol SnapshotQuery: Query {
+public protocol SnapshotQuery: Query {
     var folder: ItemPath { get }
     var drive: BucketName { get }
     var subject: Subject { get set }
@@ -13,7 +13,7 @@ package protocol SnapshotQuery: Query {
 
 extension SnapshotQuery {
     /// Returns whether the subject still has the drive or share that had the folder in `old`.
-    package func mayRead(_ old: CatalogView, current: CatalogView) throws(StoreError) -> Bool {
+    public func mayRead(_ old: CatalogView, current: CatalogView) throws(StoreError) -> Bool {
         guard try current.owns(self.drive.slot),
             try old.bucket(self.drive)?.created == current.bucket(self.drive)?.created,
             let then = try old.drive(self.drive).opened(),

@@ -5,46 +5,46 @@ import Wire
 ///
 /// The edge supplies these from a cache that is at most one second old. The drive's group
 /// authorizes the request from the subject alone.
-@Wire package struct Subject: WireMessage, Equatable {
-    @Label("_") package let user: UserName
-    @Limit(CatalogLimits.teamsPerUser) package var teams: [Membership] = []
+@Wire public struct Subject: WireMessage, Equatable {
+    @Label("_") public let user: UserName
+    @Limit(CatalogLimits.teamsPerUser) public var teams: [Membership] = []
     /// The scope, or `nil` if the session has all of the user's permissions.
-    package var scope: AccessScope?
+    public var scope: AccessScope?
     /// The origin of the request, or `nil` if it isn't audited.
-    package var origin: RequestOrigin?
+    public var origin: RequestOrigin?
     /// The lock tokens that the request presents, at most `CatalogLimits.lockTokensPerRequest`.
-    @Limit(CatalogLimits.lockTokensPerRequest) package var lockTokens: [LockToken] = []
+    @Limit(CatalogLimits.lockTokensPerRequest) public var lockTokens: [LockToken] = []
     /// The token with which a sync client lets a later `FenceWriter` cancel the request.
-    package var fencingToken: FencingToken?
+    public var fencingToken: FencingToken?
     /// The share link through which the request came, if any.
-    package var link: TokenHash?
+    public var link: TokenHash?
 }
 
 /// A user's role in a team. It applies to the drives that the team owns. Items shared with the team
 /// are equally accessible to all members.
-@Wire package struct Membership: WireMessage, Equatable {
-    @Label("_") package let role: DriveRole
-    @Label("in") package let team: UserName
+@Wire public struct Membership: WireMessage, Equatable {
+    @Label("_") public let role: DriveRole
+    @Label("in") public let team: UserName
 }
 
 /// An upper bound on the permissions of a session or link, regardless of its user's.
-@Wire package struct AccessScope: WireMessage, Equatable {
+@Wire public struct AccessScope: WireMessage, Equatable {
     /// The strongest role allowed.
-    @Label("_") package let role: DriveRole
+    @Label("_") public let role: DriveRole
     /// The subtree that may be accessed, or `nil` for all drives.
-    @Label("on") package private(set) var item: DriveItem?
+    @Label("on") public private(set) var item: DriveItem?
 }
 
 /// The origin of a request, for the audit log.
-@Wire package struct RequestOrigin: WireMessage, Equatable {
+@Wire public struct RequestOrigin: WireMessage, Equatable {
     /// The client's network address.
-    @Limit(CatalogLimits.addressBytes) package let address: String
+    @Limit(CatalogLimits.addressBytes) public let address: String
     /// The label of the session or link.
-    @Limit(CatalogLimits.userLabelBytes) package let label: String
+    @Limit(CatalogLimits.userLabelBytes) public let label: String
 }
 
 /// A subject, or a user name, which stands for that user without teams or scope.
-package protocol SubjectConvertible {
+public protocol SubjectConvertible {
     var subject: Subject { get }
 }
 
@@ -53,9 +53,9 @@ package protocol SubjectConvertible {
 macro Convertible() = #externalMacro(module: "Macros", type: "MarkerMacro")
 
 extension Subject: SubjectConvertible {
-    package var subject: Subject { self }
+    public var subject: Subject { self }
 }
 
 extension UserName: SubjectConvertible {
-    package var subject: Subject { Subject(self) }
+    public var subject: Subject { Subject(self) }
 }

@@ -3,16 +3,16 @@ import Primitives
 import Wire
 
 /// Returns one page of a drive's trash, most recently deleted first.
-@Wire package struct TrashQuery: SubjectQuery {
-    package static let rules = QueryRules(tag: 66, mayAnswerFromMemory: false)
+@Wire public struct TrashQuery: SubjectQuery {
+    public static let rules = QueryRules(tag: 66, mayAnswerFromMemory: false)
 
-    @Label("of") package let drive: BucketName
-    @Label("for") @Convertible package let subject: Subject
+    @Label("of") public let drive: BucketName
+    @Label("for") @Convertible public let subject: Subject
     /// The previous page's `next`, or `nil` for the first page.
-    package private(set) var after: TrashPosition?
-    @Limit(CatalogLimits.listPage) package private(set) var limit: Int = CatalogLimits.listPage
+    public private(set) var after: TrashPosition?
+    @Limit(CatalogLimits.listPage) public private(set) var limit: Int = CatalogLimits.listPage
 
-    package func answer(in drive: DriveView, from view: CatalogView) throws -> TrashPage {
+    public func answer(in drive: DriveView, from view: CatalogView) throws -> TrashPage {
         let after = self.after.map { (self.drive, $0.deleted, $0.item) }
         let cursor = view.scan(Tables.trash.prefix(self.drive).after(after))
         return try PageBudget(self.limit, in: view).page(of: cursor) {
@@ -30,10 +30,10 @@ import Wire
     }
 }
 
-package typealias TrashPage = Page<LocatedItem, TrashPosition>
+public typealias TrashPage = Page<LocatedItem, TrashPosition>
 
 /// A pagination cursor in the trash.
-@Wire package struct TrashPosition: WireMessage, Equatable {
-    package let deleted: Timestamp
-    package let item: ItemNumber
+@Wire public struct TrashPosition: WireMessage, Equatable {
+    public let deleted: Timestamp
+    public let item: ItemNumber
 }

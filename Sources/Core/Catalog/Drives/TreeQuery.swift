@@ -4,18 +4,18 @@ import Wire
 
 /// Returns one page of everything below a folder, depth first, with each folder before its
 /// contents.
-@Wire package struct TreeQuery: SubjectQuery, SnapshotQuery {
-    package static let rules = QueryRules(tag: 216, mayAnswerFromMemory: false)
+@Wire public struct TreeQuery: SubjectQuery, SnapshotQuery {
+    public static let rules = QueryRules(tag: 216, mayAnswerFromMemory: false)
 
-    @Label("below") package let folder: ItemPath
-    @Label("in") package let drive: BucketName
-    @Label("for") @Convertible package var subject: Subject
+    @Label("below") public let folder: ItemPath
+    @Label("in") public let drive: BucketName
+    @Label("for") @Convertible public var subject: Subject
     /// The previous page's `next`, or empty for the first page.
-    @Limit(CatalogLimits.itemDepth) package private(set) var start: [TreePosition] = []
-    @Limit(CatalogLimits.itemPage) package private(set) var limit: Int = CatalogLimits.itemPage
-    package var snapshot: UInt64?
+    @Limit(CatalogLimits.itemDepth) public private(set) var start: [TreePosition] = []
+    @Limit(CatalogLimits.itemPage) public private(set) var limit: Int = CatalogLimits.itemPage
+    public var snapshot: UInt64?
 
-    package func answer(in drive: DriveView, from view: CatalogView) throws -> TreePage {
+    public func answer(in drive: DriveView, from view: CatalogView) throws -> TreePage {
         let target = try drive.require(self.folder, for: self.subject)
         guard target.item.isFolder else { throw DriveRefusal.noSuchItem }
         var walk = try TreeWalk(below: target.item.number, in: drive, from: self.start)
@@ -31,21 +31,21 @@ import Wire
 }
 
 /// One page of a `TreeQuery`.
-@Wire package struct TreePage: WireMessage, Equatable {
-    package let folder: LocatedItem
-    package let items: Page<Item, WalkCursor<TreePosition>>
+@Wire public struct TreePage: WireMessage, Equatable {
+    public let folder: LocatedItem
+    public let items: Page<Item, WalkCursor<TreePosition>>
     /// The folders that the previous page ended in, and whose remaining contents are skipped
     /// because they or an ancestor have since been moved or deleted.
-    @Limit(CatalogLimits.itemDepth) package let interrupted: [ItemNumber]
+    @Limit(CatalogLimits.itemDepth) public let interrupted: [ItemNumber]
     /// See `SnapshotQuery.snapshot`.
-    package let snapshot: UInt64?
+    public let snapshot: UInt64?
     /// The start of the next page, or empty if this is the last one.
-    package var next: [TreePosition] { self.items.next?.positions ?? [] }
+    public var next: [TreePosition] { self.items.next?.positions ?? [] }
 }
 
 /// The position of a `TreeWalk` in one folder.
-@Wire package struct TreePosition: WireMessage, Equatable {
-    package let folder: ItemNumber
+@Wire public struct TreePosition: WireMessage, Equatable {
+    public let folder: ItemNumber
     /// The `ItemName.key` of the last child visited, or `nil` if there is none yet.
     @Limit(CatalogLimits.itemKeyBytes.upperBound) fileprivate var after: [UInt8]?
 }

@@ -4,21 +4,21 @@ import Wire
 
 /// Checks permission, destination, locks and quota before a file's content is uploaded. `PutFile`
 /// checks them again.
-@Wire package struct UploadPreflightQuery: SubjectQuery {
-    package static let rules = QueryRules(tag: 79, mayAnswerFromMemory: true)
+@Wire public struct UploadPreflightQuery: SubjectQuery {
+    public static let rules = QueryRules(tag: 79, mayAnswerFromMemory: true)
 
-    @Label("for") package let sizeBytes: UInt64
-    @Label("at") package let path: ItemPath
-    @Label("in") package let drive: BucketName
-    @Label("by") @Convertible package let subject: Subject
+    @Label("for") public let sizeBytes: UInt64
+    @Label("at") public let path: ItemPath
+    @Label("in") public let drive: BucketName
+    @Label("by") @Convertible public let subject: Subject
     /// The time at which to check locks, or `nil` to ignore them.
-    package var now: Timestamp?
+    public var now: Timestamp?
     /// The condition on the file at `path`, or `nil` if `path` may also be a folder to upload to.
-    package var precondition: ItemPrecondition?
+    public var precondition: ItemPrecondition?
     /// Whether missing folders will be created. Only used with a `precondition`.
-    package var createsParents = false
+    public var createsParents = false
 
-    package func answer(in drive: DriveView, from view: CatalogView) throws -> UploadPreflight {
+    public func answer(in drive: DriveView, from view: CatalogView) throws -> UploadPreflight {
         guard let row = try drive.row() else { throw DriveRefusal.noSuchDrive }
         let found = try drive.find(self.path)
         guard let rights = try drive.rights(of: self.subject, to: found.items)
@@ -53,7 +53,7 @@ import Wire
 }
 
 /// The result of an `UploadPreflightQuery`.
-@Wire package struct UploadPreflight: WireMessage, Equatable {
+@Wire public struct UploadPreflight: WireMessage, Equatable {
     /// Why the file would be refused, or `nil` if it would be accepted.
-    package let refusal: DriveRefusal?
+    public let refusal: DriveRefusal?
 }

@@ -7,12 +7,12 @@ import Wire
 ///
 /// The file's own row can't answer them: it has another name if the requested one was taken, and
 /// an uploader must learn neither that nor what has happened to the file since.
-@Wire package struct UploadReceipt: WireMessage, Equatable {
-    package static let lifetime: Duration = .seconds(60)
+@Wire public struct UploadReceipt: WireMessage, Equatable {
+    public static let lifetime: Duration = .seconds(60)
 
     /// The file as it was stored, under the requested name.
-    package let file: LocatedItem
-    package let expires: Timestamp
+    public let file: LocatedItem
+    public let expires: Timestamp
 }
 
 extension PutFile {
@@ -31,16 +31,16 @@ extension PutFile {
 
 /// Looks up the subject's own receipt for a name in a folder to which they may still add files.
 /// The caller checks its expiry, because a group's time doesn't advance while the group is idle.
-@Wire package struct UploadReceiptQuery: SubjectQuery {
-    package static let rules = QueryRules(tag: 207, mayAnswerFromMemory: true)
+@Wire public struct UploadReceiptQuery: SubjectQuery {
+    public static let rules = QueryRules(tag: 207, mayAnswerFromMemory: true)
 
-    @Label("of") package let name: ItemName
-    @Label("in") package let folder: DriveItem
-    @Label("for") @Convertible package let subject: Subject
+    @Label("of") public let name: ItemName
+    @Label("in") public let folder: DriveItem
+    @Label("for") @Convertible public let subject: Subject
 
-    package var drive: BucketName { self.folder.drive }
+    public var drive: BucketName { self.folder.drive }
 
-    package func answer(in drive: DriveView, from view: CatalogView) throws -> UploadReceipt {
+    public func answer(in drive: DriveView, from view: CatalogView) throws -> UploadReceipt {
         let key = Tables.receipts[
             self.folder.drive, self.folder.number, (self.subject.user, self.name.key)]
         guard let receipt = try view.get(key) else { throw DriveRefusal.noSuchItem }

@@ -3,13 +3,13 @@ import Primitives
 import Wire
 
 /// Adds a key for signing URLs, if its ID is available.
-@Wire package struct AddURLKey: Command {
-    package static let rules = CommandRules(
+@Wire public struct AddURLKey: Command {
+    public static let rules = CommandRules(
         tag: 38, scope: .systemGroup, proposer: .operator, isIdempotent: true)
 
-    @Label("_") package let key: URLKey
+    @Label("_") public let key: URLKey
 
-    package enum Outcome: UInt8, CommandOutcome, SecretOutcome {
+    public enum Outcome: UInt8, CommandOutcome, SecretOutcome {
         case urlKeyAdded = 74
         /// A different key has this ID.
         case urlKeyTaken = 75
@@ -18,7 +18,7 @@ import Wire
         case limitReached = 5
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let keys = try entry.view.urlKeys()
         if let present = keys.first(where: { $0.id == self.key.id }) {
             return present == self.key ? .urlKeyAdded : .urlKeyTaken

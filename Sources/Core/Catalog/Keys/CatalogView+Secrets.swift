@@ -4,18 +4,18 @@ import Wire
 
 /// The wrapped secrets of a group.
 extension CatalogView {
-    package func masterKeys() throws(StoreError) -> MasterKeys {
+    public func masterKeys() throws(StoreError) -> MasterKeys {
         try self.get(Tables.masterKeys.key) ?? MasterKeys()
     }
 
-    package typealias SecretPage = Page<StoredSecret, [UInt8]>
+    public typealias SecretPage = Page<StoredSecret, [UInt8]>
 
     /// Returns one page of the secrets that aren't wrapped by `key`.
     ///
     /// - Parameters:
     ///   - start: The previous page's `next`, or `nil` for the first page.
     ///   - limit: The maximum number of rows to scan.
-    package func secrets(
+    public func secrets(
         notUnder key: MasterKeyID, from start: [UInt8]?, rows limit: Int
     ) throws(StoreError) -> SecretPage {
         var page = SecretPage()

@@ -3,13 +3,13 @@ import Primitives
 import Wire
 
 /// Creates an access key, if its ID is available.
-@Wire package struct CreateAccessKey: Command {
-    package static let rules = CommandRules(
+@Wire public struct CreateAccessKey: Command {
+    public static let rules = CommandRules(
         tag: 8, scope: .dataGroups, proposer: .operator, isIdempotent: true, grows: true)
 
-    @Label("_") package let key: AccessKey
+    @Label("_") public let key: AccessKey
 
-    package enum Outcome: UInt8, CommandOutcome, SecretOutcome {
+    public enum Outcome: UInt8, CommandOutcome, SecretOutcome {
         case accessKeyCreated = 27
         /// A different key has this ID.
         case accessKeyTaken = 28
@@ -17,13 +17,13 @@ import Wire
         case limitReached = 5
     }
 
-    package var slot: Slot? { self.key.id.slot }
+    public var slot: Slot? { self.key.id.slot }
 
-    package func isAllowed(to proof: VerifiedCredential) -> Bool {
+    public func isAllowed(to proof: VerifiedCredential) -> Bool {
         proof.isUser(self.key.owner) && !self.key.id.isFromOperator
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         if let present = try entry.view.accessKey(self.key.id) {
             return present == self.key ? .accessKeyCreated : .accessKeyTaken
         }

@@ -2,22 +2,22 @@ import Primitives
 import Wire
 
 /// A stored S3 credential. Its secret is wrapped by the master key, which only meta nodes have.
-@Wire package struct AccessKey: WireMessage, Equatable {
-    package let id: AccessKeyID
-    package let owner: OwnerID
-    package private(set) var state: AccessKeyState
-    @Limit(CatalogLimits.wrappedBytes) package private(set) var wrappedSecret: [UInt8]
+@Wire public struct AccessKey: WireMessage, Equatable {
+    public let id: AccessKeyID
+    public let owner: OwnerID
+    public private(set) var state: AccessKeyState
+    @Limit(CatalogLimits.wrappedBytes) public private(set) var wrappedSecret: [UInt8]
     /// The owner's `User.keyEpoch` when the key was created, or 0 if the owner wasn't a user.
-    package private(set) var epoch: UInt32 = 0
+    public private(set) var epoch: UInt32 = 0
 }
 
 extension AccessKey {
-    package var withoutSecret: AccessKey { self.with(wrappedSecret: []) }
+    public var withoutSecret: AccessKey { self.with(wrappedSecret: []) }
 
     /// Returns whether a password change has revoked the key.
     ///
     /// - Parameter user: The key's owner, or `nil` if the owner isn't a user.
-    package func isRevoked(by user: User?) -> Bool {
+    public func isRevoked(by user: User?) -> Bool {
         self.epoch != user?.keyEpoch ?? 0
     }
 
@@ -35,29 +35,29 @@ extension AccessKey {
 }
 
 /// Whether an access key can be used. Raw values never change.
-package enum AccessKeyState: UInt8, WireMessage {
+public enum AccessKeyState: UInt8, WireMessage {
     case active = 1
     /// Requests signed with the key are refused.
     case disabled = 2
 }
 
 /// A key pair that signs URLs. Edges get only the public key.
-@Wire package struct URLKey: WireMessage, Equatable {
+@Wire public struct URLKey: WireMessage, Equatable {
     /// The ID by which signed URLs refer to the key: 1 to 64 visible characters.
-    @Limit(CatalogLimits.urlKeyIDBytes) package let id: String
-    package let algorithm: URLKeyAlgorithm
-    @Limit(CatalogLimits.publicKeyBytes) package let publicKey: [UInt8]
+    @Limit(CatalogLimits.urlKeyIDBytes) public let id: String
+    public let algorithm: URLKeyAlgorithm
+    @Limit(CatalogLimits.publicKeyBytes) public let publicKey: [UInt8]
     /// The private key, wrapped by the master key. It is empty if it was omitted from an answer, or
     /// if an owner supplied the key.
-    @Limit(CatalogLimits.wrappedBytes) package let wrappedPrivateKey: [UInt8]
+    @Limit(CatalogLimits.wrappedBytes) public let wrappedPrivateKey: [UInt8]
     /// The scope of an owner-supplied key. It is `nil` for the cluster's keys, whose URLs carry a
     /// policy issued by the cluster.
-    package private(set) var grant: URLKeyGrant?
+    public private(set) var grant: URLKeyGrant?
 
-    package var withoutPrivateKey: URLKey { self.with(wrappedPrivateKey: []) }
+    public var withoutPrivateKey: URLKey { self.with(wrappedPrivateKey: []) }
 
     /// The public key without the names of its owner, buckets and folders, for cache nodes.
-    package var anonymized: URLKey {
+    public var anonymized: URLKey {
         var key = self.withoutPrivateKey
         key.grant = self.grant.flatMap { grant in
             OwnerID("anonymous").flatMap { URLKeyGrant(owner: $0, onlySHA256: grant.onlySHA256) }
@@ -73,7 +73,7 @@ package enum AccessKeyState: UInt8, WireMessage {
 }
 
 /// The signature algorithm of a URL signing key. Raw values never change.
-package enum URLKeyAlgorithm: UInt8, WireMessage {
+public enum URLKeyAlgorithm: UInt8, WireMessage {
     /// The public key is 32 raw bytes (RFC 8032).
     case ed25519 = 1
     /// PKCS #1 v1.5. The public key is a DER SubjectPublicKeyInfo (RFC 5280 §4.1.2.7).

@@ -3,23 +3,23 @@ import Primitives
 import Wire
 
 /// Deletes an access key if it belongs to `owner`, which lets users revoke their own keys.
-@Wire package struct DeleteOwnAccessKey: Command {
-    package static let rules = CommandRules(
+@Wire public struct DeleteOwnAccessKey: Command {
+    public static let rules = CommandRules(
         tag: 10, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
-    @Label("_") package let id: AccessKeyID
-    @Label("of") package let owner: OwnerID
+    @Label("_") public let id: AccessKeyID
+    @Label("of") public let owner: OwnerID
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case accessKeyDeleted = 29
         case noSuchAccessKey = 32
     }
 
-    package var slot: Slot? { self.id.slot }
+    public var slot: Slot? { self.id.slot }
 
-    package func isAllowed(to proof: VerifiedCredential) -> Bool { proof.isUser(self.owner) }
+    public func isAllowed(to proof: VerifiedCredential) -> Bool { proof.isUser(self.owner) }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let key = try entry.view.accessKey(self.id), key.owner == self.owner else {
             return .noSuchAccessKey
         }

@@ -12,29 +12,29 @@ import Wire
 /// 3. Each group's leader rewraps its secrets, a few per command.
 /// 4. Once no group has a secret under the old key, group 0 retires the key, which may then be
 ///    deleted.
-@Wire package struct MasterKeys: WireMessage, Equatable {
+@Wire public struct MasterKeys: WireMessage, Equatable {
     /// The number of times `wrapping` has changed.
-    package var generation: UInt64 = 0
+    public var generation: UInt64 = 0
     /// The current key, which wraps new and rewrapped secrets, or `nil` if none is set yet.
-    package var wrapping: MasterKeyID?
+    public var wrapping: MasterKeyID?
     /// The number of secrets under each key, in key order.
-    @Limit(CatalogLimits.masterKeys) package var secrets: [SecretCount] = []
+    @Limit(CatalogLimits.masterKeys) public var secrets: [SecretCount] = []
     /// The previous wrapping keys, oldest first. Commands can't add secrets under them. Group 0
     /// lists only those that may still be needed.
-    @Limit(CatalogLimits.masterKeys) package var former: [MasterKeyID] = []
+    @Limit(CatalogLimits.masterKeys) public var former: [MasterKeyID] = []
     /// The last `CatalogLimits.masterKeys` keys that the cluster no longer needs, in order of
     /// retirement. Only group 0 keeps this list.
-    @Limit(CatalogLimits.masterKeys) package var retired: [MasterKeyID] = []
+    @Limit(CatalogLimits.masterKeys) public var retired: [MasterKeyID] = []
 
     /// The number of secrets wrapped by one master key.
-    @Wire package struct SecretCount: WireMessage, Equatable {
-        package let key: MasterKeyID
-        package var count: UInt64
+    @Wire public struct SecretCount: WireMessage, Equatable {
+        public let key: MasterKeyID
+        public var count: UInt64
     }
 
     /// Returns the command that makes `key` the wrapping key of group 0, whose state this must be.
     /// Other groups follow with `rotation(for:)`.
-    package func rotation(to key: MasterKeyID) -> SetWrappingKey {
+    public func rotation(to key: MasterKeyID) -> SetWrappingKey {
         let former = self.retired + self.former + (self.wrapping.map { [$0] } ?? [])
         return SetWrappingKey(
             generation: self.generation &+ 1, key: key,
@@ -43,19 +43,19 @@ import Wire
 
     /// Returns the command that brings another group in line with group 0, whose state this must
     /// be. Returns `nil` if no key is set or the other group is up to date.
-    package func rotation(for other: MasterKeys) -> SetWrappingKey? {
+    public func rotation(for other: MasterKeys) -> SetWrappingKey? {
         guard let wrapping = self.wrapping, self.generation > other.generation else { return nil }
         return SetWrappingKey(
             generation: self.generation, key: wrapping,
             former: (self.retired + self.former).suffix(CatalogLimits.masterKeys))
     }
 
-    package func secretCount(under key: MasterKeyID) -> UInt64 {
+    public func secretCount(under key: MasterKeyID) -> UInt64 {
         self.secrets.first { $0.key == key }?.count ?? 0
     }
 
     /// The number of secrets that have yet to be rewrapped with the current key.
-    package var secretsUnderOlderKeys: UInt64 {
+    public var secretsUnderOlderKeys: UInt64 {
         guard let wrapping = self.wrapping else { return 0 }
         return self.secrets.reduce(0) { $0 + ($1.key == wrapping ? 0 : $1.count) }
     }
@@ -74,7 +74,7 @@ import Wire
 }
 
 /// Identifies the row that holds a wrapped secret.
-@Wire package enum SecretLocation: WireMessage, Hashable {
+@Wire public enum SecretLocation: WireMessage, Hashable {
     @Tag(1) case bucket(BucketName)
     @Tag(2) case accessKey(AccessKeyID)
     @Tag(3) @Limit(CatalogLimits.urlKeyIDBytes) case urlKey(String)
@@ -84,21 +84,21 @@ import Wire
 }
 
 /// A wrapped secret and its location.
-@Memberwise package struct StoredSecret: Equatable, Sendable {
-    package let place: SecretLocation
-    package let envelope: [UInt8]
+@Memberwise public struct StoredSecret: Equatable, Sendable {
+    public let place: SecretLocation
+    public let envelope: [UInt8]
 }
 
 /// A secret rewrapped with the current key. It is ignored unless the stored secret is still
 /// identical to `old`.
-@Wire package struct RewrappedSecret: WireMessage, Equatable {
-    package let place: SecretLocation
-    @Limit(CatalogLimits.wrappedBytes) package let old: [UInt8]
-    @Limit(CatalogLimits.wrappedBytes) package let new: [UInt8]
+@Wire public struct RewrappedSecret: WireMessage, Equatable {
+    public let place: SecretLocation
+    @Limit(CatalogLimits.wrappedBytes) public let old: [UInt8]
+    @Limit(CatalogLimits.wrappedBytes) public let new: [UInt8]
 }
 
 extension SecretLocation: CustomStringConvertible {
-    package var description: String {
+    public var description: String {
         switch self {
         case .bucket(let name): "key of bucket \(name)"
         case .accessKey(let id), .firstAccessKey(let id): "access key \(id)"

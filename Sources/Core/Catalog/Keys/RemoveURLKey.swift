@@ -3,17 +3,17 @@ import Primitives
 import Wire
 
 /// Removes a key for signing URLs, if it exists.
-@Wire package struct RemoveURLKey: Command {
-    package static let rules = CommandRules(
+@Wire public struct RemoveURLKey: Command {
+    public static let rules = CommandRules(
         tag: 39, scope: .systemGroup, proposer: .operator, isIdempotent: true)
 
-    @Limit(CatalogLimits.urlKeyIDBytes) package let id: String
+    @Limit(CatalogLimits.urlKeyIDBytes) public let id: String
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case urlKeyRemoved = 76
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         if let present = try entry.view.urlKeys().first(where: { $0.id == self.id }) {
             try entry.secrets.count(present.wrappedPrivateKey, isAdded: false)
         }

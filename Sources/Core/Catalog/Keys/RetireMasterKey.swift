@@ -7,22 +7,22 @@ import Wire
 ///
 /// The command is refused if slots are moving or have moved since the table was read, because a
 /// secret could have moved from a group checked later to one checked earlier.
-@Wire package struct RetireMasterKey: Command {
-    package static let rules = CommandRules(
+@Wire public struct RetireMasterKey: Command {
+    public static let rules = CommandRules(
         tag: 194, scope: .systemGroup, proposer: .leader, isIdempotent: true)
 
-    package let key: MasterKeyID
+    public let key: MasterKeyID
     /// The version of the group table that the proposer read, or 0 if there was none.
-    package let tableVersion: UInt64
+    public let tableVersion: UInt64
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case masterKeyRetired = 196
         /// The key isn't a former wrapping key, or still wraps secrets in group 0. Or slots are
         /// moving or have moved, so it may wrap secrets in other groups.
         case masterKeyNeeded = 197
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         var keys = try entry.view.masterKeys()
         if keys.retired.contains(self.key) { return .masterKeyRetired }
         let table = try entry.view.groupTable()

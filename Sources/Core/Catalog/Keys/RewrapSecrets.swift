@@ -3,18 +3,18 @@ import Primitives
 import Wire
 
 /// Replaces secrets with copies wrapped by the current master key.
-@Wire package struct RewrapSecrets: Command {
-    package static let rules = CommandRules(
+@Wire public struct RewrapSecrets: Command {
+    public static let rules = CommandRules(
         tag: 193, scope: .anyGroup, proposer: .leader, isIdempotent: true)
 
-    @Label("_") @Limit(CatalogLimits.secretsPerCommand) package let secrets: [RewrappedSecret]
+    @Label("_") @Limit(CatalogLimits.secretsPerCommand) public let secrets: [RewrappedSecret]
 
-    @Wire package enum Outcome: CommandOutcome {
+    @Wire public enum Outcome: CommandOutcome {
         /// `count` secrets were replaced. The others had changed since they were read.
         @Tag(195) case secretsRewrapped(count: UInt32)
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         var keys = try entry.view.masterKeys()
         var count: UInt32 = 0
         for secret in self.secrets {

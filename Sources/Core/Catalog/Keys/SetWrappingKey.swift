@@ -3,23 +3,23 @@ import Primitives
 import Wire
 
 /// Sets the master key that wraps the group's secrets, unless the group has seen a later rotation.
-@Wire package struct SetWrappingKey: Command {
-    package static let rules = CommandRules(
+@Wire public struct SetWrappingKey: Command {
+    public static let rules = CommandRules(
         tag: 192, scope: .anyGroup, proposer: .leader, isIdempotent: true)
 
     /// The new generation: the next one for group 0, and group 0's current one for other groups.
-    package let generation: UInt64
-    package let key: MasterKeyID
+    public let generation: UInt64
+    public let key: MasterKeyID
     /// All previous wrapping keys, oldest first.
-    @Limit(CatalogLimits.masterKeys) package let former: [MasterKeyID]
+    @Limit(CatalogLimits.masterKeys) public let former: [MasterKeyID]
 
-    @Wire package enum Outcome: CommandOutcome {
+    @Wire public enum Outcome: CommandOutcome {
         @Tag(193) case wrappingKeySet(generation: UInt64)
         /// The group is already at this generation or a later one, or the key was used before.
         @Tag(194) case wrappingKeyKept(generation: UInt64)
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         var keys = try entry.view.masterKeys()
         if keys.generation == self.generation, keys.wrapping == self.key {
             return .wrappingKeySet(generation: keys.generation)

@@ -3,18 +3,18 @@ import Wire
 
 /// The scope of URLs signed with an owner-supplied key, of which the cluster has only the public
 /// half.
-@Wire package struct URLKeyGrant: WireMessage, Equatable {
+@Wire public struct URLKeyGrant: WireMessage, Equatable {
     /// The owner whose buckets the URLs may access.
-    package let owner: OwnerID
+    public let owner: OwnerID
     /// The allowed prefixes, such as `bucket/` or `bucket/folder/`. An empty list allows all of the
     /// owner's objects.
     @Limit(CatalogLimits.urlKeyPrefixes, CatalogLimits.urlKeyPrefixBytes)
-    package let prefixes: [String]
+    public let prefixes: [String]
     /// Whether SHA-1 signatures are refused.
-    package let onlySHA256: Bool
+    public let onlySHA256: Bool
 
     /// Returns `nil` if there are too many prefixes or one is malformed.
-    package init?(owner: OwnerID, prefixes: [String] = [], onlySHA256: Bool = false) {
+    public init?(owner: OwnerID, prefixes: [String] = [], onlySHA256: Bool = false) {
         self.owner = owner
         self.prefixes = prefixes
         self.onlySHA256 = onlySHA256
@@ -33,7 +33,7 @@ import Wire
     }
 
     /// Returns whether the prefixes cover an object, given as decoded `bucket/key`.
-    package func covers(_ name: [UInt8]) -> Bool {
+    public func covers(_ name: [UInt8]) -> Bool {
         self.prefixes.isEmpty || self.prefixes.contains { name.starts(with: $0.utf8) }
     }
 }

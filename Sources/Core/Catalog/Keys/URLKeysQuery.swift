@@ -3,16 +3,16 @@ import Primitives
 import Wire
 
 /// Returns all keys for signing URLs.
-@Wire package struct URLKeysQuery: Query {
-    package static let rules = QueryRules(tag: 36, mayAnswerFromMemory: false)
+@Wire public struct URLKeysQuery: Query {
+    public static let rules = QueryRules(tag: 36, mayAnswerFromMemory: false)
 
-    package func answer(
+    public func answer(
         from view: CatalogView
     ) throws(StoreError) -> QueryResult<[URLKey]> {
         .found(try view.urlKeys())
     }
 
-    package static func withoutSecrets(_ answer: [URLKey]) -> [URLKey] {
+    public static func withoutSecrets(_ answer: [URLKey]) -> [URLKey] {
         answer.map(\.withoutPrivateKey)
     }
 }

@@ -3,42 +3,42 @@ import Wire
 
 /// A write lock on a file or folder (RFC 4918 §6). It blocks every change whose subject isn't the
 /// holder presenting the token. It never blocks reading, sharing or revoking.
-@Wire package struct Lock: WireMessage, Equatable {
-    package let token: LockToken
-    package let item: ItemNumber
-    package let holder: UserName
-    package let options: Options
+@Wire public struct Lock: WireMessage, Equatable {
+    public let token: LockToken
+    public let item: ItemNumber
+    public let holder: UserName
+    public let options: Options
     var refreshed: Timestamp
     /// The log time at which the lock ends unless it is refreshed.
-    package internal(set) var expires: Timestamp
+    public internal(set) var expires: Timestamp
     /// The lock ends when this stops giving the holder write access.
     let basis: ClaimBasis
 
     var lifespan: Lifespan { Lifespan(start: self.refreshed, end: self.expires) }
 
     /// What a client chooses about a new lock.
-    @Wire package struct Options: WireMessage, Equatable {
+    @Wire public struct Options: WireMessage, Equatable {
         /// Whether the lock also covers the item's descendants.
-        package private(set) var isDeep = false
-        package private(set) var isShared = false
+        public private(set) var isDeep = false
+        public private(set) var isShared = false
         /// The client's description of itself, opaque to the catalog. At most
         /// `CatalogLimits.lockOwnerBytes`.
-        @Limit(CatalogLimits.lockOwnerBytes) package private(set) var owner = ""
+        @Limit(CatalogLimits.lockOwnerBytes) public private(set) var owner = ""
     }
 }
 
 /// The random, 128-bit ID of a lock. It is no secret: only the holder can use it.
-package struct LockToken: Hashable, Sendable, CustomStringConvertible {
-    package static let sizeBytes = 16
+public struct LockToken: Hashable, Sendable, CustomStringConvertible {
+    public static let sizeBytes = 16
     let bytes: [UInt8]
 
-    package init(random bytes: [UInt8]) {
+    public init(random bytes: [UInt8]) {
         invariant(bytes.count == Self.sizeBytes, "a lock token has a fixed size")
         self.bytes = bytes
     }
 
     /// Parses the form that `description` produces.
-    package init?(_ text: String) {
+    public init?(_ text: String) {
         let digits = String(decoding: text.utf8.filter { $0 != UInt8(ascii: "-") }, as: UTF8.self)
         guard let bytes = Hex.decode(digits), bytes.count == Self.sizeBytes else { return nil }
         self.bytes = bytes
@@ -46,16 +46,16 @@ package struct LockToken: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// The token in the format of a UUID.
-    package var description: String {
+    public var description: String {
         [0..<4, 4..<6, 6..<8, 8..<10, 10..<16].map { Hex.encode(Array(self.bytes[$0])) }
             .joined(separator: "-")
     }
 }
 
 extension LockToken: WireMessage {
-    package func encode(into writer: inout ByteWriter) { writer.writeRaw(self.bytes) }
+    public func encode(into writer: inout ByteWriter) { writer.writeRaw(self.bytes) }
 
-    package init(from reader: inout ByteReader) throws(FormatError) {
+    public init(from reader: inout ByteReader) throws(FormatError) {
         self.bytes = Array(try reader.readRaw(Self.sizeBytes))
     }
 }

@@ -3,33 +3,33 @@ import Primitives
 import Wire
 
 /// Creates or refreshes a lock (RFC 4918 §9.10).
-@Wire package struct LockItem: DriveCommand, SubjectCommand {
-    package static let rules = CommandRules(tag: 200, scope: .dataGroups, proposer: .edge)
+@Wire public struct LockItem: DriveCommand, SubjectCommand {
+    public static let rules = CommandRules(tag: 200, scope: .dataGroups, proposer: .edge)
 
-    @Label("_") package let request: Request
-    @Label("on") package let path: ItemPath
-    @Label("in") package let drive: BucketName
-    @Label("by") @Convertible package let subject: Subject
+    @Label("_") public let request: Request
+    @Label("on") public let path: ItemPath
+    @Label("in") public let drive: BucketName
+    @Label("by") @Convertible public let subject: Subject
     /// How long the lock lasts from now on, up to `CatalogLimits.lockSeconds`.
-    package let seconds: UInt32
+    public let seconds: UInt32
 
     /// Which lock the subject wants.
-    @Wire package enum Request: WireMessage, Equatable {
+    @Wire public enum Request: WireMessage, Equatable {
         @Tag(1) case new(LockToken, Lock.Options)
         /// A lock that covers the item, and whose token the subject presents.
         @Tag(0) case refresh
     }
 
-    @Wire package enum Outcome: CommandOutcome {
+    @Wire public enum Outcome: CommandOutcome {
         @Tag(200) case lockGranted(Lock)
         @Tag(85) case driveRefused(DriveRefusal)
     }
 
-    package var grows: Bool { self.request != .refresh }
+    public var grows: Bool { self.request != .refresh }
 
-    package func outcome(refusedFor reason: DriveRefusal) -> Outcome { .driveRefused(reason) }
+    public func outcome(refusedFor reason: DriveRefusal) -> Outcome { .driveRefused(reason) }
 
-    package func apply(to tree: DriveTree) throws -> Outcome {
+    public func apply(to tree: DriveTree) throws -> Outcome {
         let found = try tree.view.require(self.path, for: self.subject, as: .editor).path
         let locks = tree.locks.view
         switch self.request {

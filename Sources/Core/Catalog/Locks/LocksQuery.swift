@@ -3,16 +3,16 @@ import Primitives
 import Wire
 
 /// Returns the locks that cover an item or are on its descendants.
-@Wire package struct LocksQuery: SubjectQuery {
-    package static let rules = QueryRules(tag: 200, mayAnswerFromMemory: false)
+@Wire public struct LocksQuery: SubjectQuery {
+    public static let rules = QueryRules(tag: 200, mayAnswerFromMemory: false)
 
-    @Label("_") package let path: ItemPath
-    @Label("in") package let drive: BucketName
-    @Label("for") @Convertible package let subject: Subject
+    @Label("_") public let path: ItemPath
+    @Label("in") public let drive: BucketName
+    @Label("for") @Convertible public let subject: Subject
     /// Locks that have expired by this time are ignored. Log time stands still in an idle group.
-    @Label("at") package let now: Timestamp
+    @Label("at") public let now: Timestamp
 
-    package func answer(in drive: DriveView, from view: CatalogView) throws -> FoundLocks {
+    public func answer(in drive: DriveView, from view: CatalogView) throws -> FoundLocks {
         let target = try drive.require(self.path, for: self.subject)
         let locks = try LockView(view, self.drive, drive.row(), at: self.now)
         return FoundLocks(
@@ -26,14 +26,14 @@ import Wire
 }
 
 /// The result of a `LocksQuery`.
-@Wire package struct FoundLocks: WireMessage, Equatable {
-    package let located: LocatedItem
+@Wire public struct FoundLocks: WireMessage, Equatable {
+    public let located: LocatedItem
     /// The locks on the item, and the deep locks on its ancestors, which the subject may not see.
-    @Limit(CatalogLimits.claimsPerDrive) package let covering: [Lock]
+    @Limit(CatalogLimits.claimsPerDrive) public let covering: [Lock]
     /// The locks on the item's descendants.
-    @Limit(CatalogLimits.claimsPerDrive) package let below: [Lock]
+    @Limit(CatalogLimits.claimsPerDrive) public let below: [Lock]
     /// Whether the locks let the subject change the item, or add a child to it.
-    package let allowsChanging: Bool
+    public let allowsChanging: Bool
     /// Whether the locks let the subject move or delete the item.
-    package let allowsRemoving: Bool
+    public let allowsRemoving: Bool
 }

@@ -4,15 +4,15 @@ import Wire
 
 /// Releases a lock that covers an item (RFC 4918 §9.11). A manager of the locked item may break
 /// another user's lock, which is audited.
-@Wire package struct UnlockItem: ItemCommand {
-    package static let rules = CommandRules(tag: 201, scope: .dataGroups, proposer: .edge)
+@Wire public struct UnlockItem: ItemCommand {
+    public static let rules = CommandRules(tag: 201, scope: .dataGroups, proposer: .edge)
 
-    @Label("_") package let token: LockToken
-    @Label("on") package let path: ItemPath
-    @Label("in") package let drive: BucketName
-    @Label("by") @Convertible package let subject: Subject
+    @Label("_") public let token: LockToken
+    @Label("on") public let path: ItemPath
+    @Label("in") public let drive: BucketName
+    @Label("by") @Convertible public let subject: Subject
 
-    package func apply(to tree: DriveTree) throws -> DriveOutcome {
+    public func apply(to tree: DriveTree) throws -> DriveOutcome {
         let target = try tree.view.require(self.path, for: self.subject, as: .editor)
         let locks = try tree.locks.view.covering(target.path.items)
         guard let lock = locks.first(where: { $0.token == self.token }) else {

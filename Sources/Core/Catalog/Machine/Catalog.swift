@@ -16,10 +16,10 @@ import Wire
 ///
 /// Both steps are pure functions. A refused command changes nothing except its command stream, and
 /// doesn't affect the other commands in its entry.
-package struct Catalog: Sendable {
-    package let group: GroupID
+public struct Catalog: Sendable {
+    public let group: GroupID
 
-    package init(group: GroupID) { self.group = group }
+    public init(group: GroupID) { self.group = group }
 
     // MARK: Evaluating
 
@@ -36,7 +36,7 @@ package struct Catalog: Sendable {
     ///   - maxRows: No proposal is begun once this many rows have been read and written.
     ///   - state: The state after the previous entry, which need not be committed.
     /// - Throws: `StoreError` if the store fails. Refusals are results, not errors.
-    package func evaluate(
+    public func evaluate(
         _ proposals: [[CatalogCommand]], at index: LogIndex, clock: ClockReading,
         history: UInt64 = 0, maxRows: Int = .max, reading state: any OrderedReader
     ) throws(StoreError) -> Evaluation {
@@ -102,7 +102,7 @@ package struct Catalog: Sendable {
     /// - Parameter reader: The state after the previous entry. Entries must be applied in order,
     ///   exactly once.
     /// - Throws: `StoreError` if the store fails, or the payload can't be decoded.
-    package func apply(
+    public func apply(
         payload: [UInt8], at index: LogIndex, term: Term, reading reader: any OrderedReader
     ) throws(StoreError) -> Applied {
         var entry = RowEntry(time: AppliedPosition.start.time, batch: WriteBatch())
@@ -114,7 +114,7 @@ package struct Catalog: Sendable {
     /// it. It takes effect at this entry.
     ///
     /// - Throws: `StoreError` if the store fails or a row is corrupt.
-    package func applyConfiguration(
+    public func applyConfiguration(
         _ configuration: [UInt8], at index: LogIndex, term: Term, reading reader: any OrderedReader
     ) throws(StoreError) -> Applied {
         var batch = WriteBatch()
@@ -127,7 +127,7 @@ package struct Catalog: Sendable {
     /// the log time, but not the digest.
     ///
     /// - Throws: `StoreError.corrupt` if the payload can't be decoded.
-    package static func pendingWrites(
+    public static func pendingWrites(
         of payload: [UInt8], at index: LogIndex, term: Term
     ) throws(StoreError) -> WriteBatch {
         let entry = try Self.decode(payload, at: index)
@@ -148,25 +148,25 @@ package struct Catalog: Sendable {
 }
 
 /// What the leader gets from evaluating commands.
-package struct Evaluation: Equatable, Sendable {
-    package let entry: RowEntry
+public struct Evaluation: Equatable, Sendable {
+    public let entry: RowEntry
     /// The encoded entry.
-    package let payload: [UInt8]
+    public let payload: [UInt8]
     /// One result per evaluated command, in order. They hold only once the entry is committed.
-    package let results: [CommandResult]
+    public let results: [CommandResult]
     /// The rows that each command read and wrote, even if it was refused or rolled back.
-    package let rowCounts: [Int]
+    public let rowCounts: [Int]
     /// The number of duplicate commands, whose results came from their command streams.
-    package let duplicateCommands: Int
+    public let duplicateCommands: Int
 }
 
 /// What every replica gets from applying an entry.
-package struct Applied: Equatable, Sendable {
+public struct Applied: Equatable, Sendable {
     /// The writes, the last of which is the new applied position. They must be committed
     /// atomically.
-    package private(set) var batch: WriteBatch
-    package let invalidations: [Invalidation]
-    package let position: AppliedPosition
+    public private(set) var batch: WriteBatch
+    public let invalidations: [Invalidation]
+    public let position: AppliedPosition
 
     fileprivate init(
         _ entry: RowEntry, at index: LogIndex, term: Term, reading reader: any OrderedReader

@@ -2,7 +2,7 @@ import Primitives
 import Wire
 
 /// A group's type-erased answer to a query.
-@Wire package enum CatalogAnswer: WireMessage, Equatable {
+@Wire public enum CatalogAnswer: WireMessage, Equatable {
     @Tag(4) case found(AnyAnswer)
     /// The group doesn't own the slot. The caller should refresh the group table and retry.
     @Tag(1) case slotNotOwned(Epoch)
@@ -12,7 +12,7 @@ import Wire
 
     /// Returns the typed result, or `nil` if the group doesn't own the slot or the answer is
     /// malformed.
-    package func result<Q: Query>(of query: Q.Type) -> QueryResult<Q.Answer>? {
+    public func result<Q: Query>(of query: Q.Type) -> QueryResult<Q.Answer>? {
         switch self {
         case .found(let answer): answer.read(as: Q.self).map { .found($0) }
         case .absent: .absent
@@ -23,12 +23,12 @@ import Wire
 
     /// Returns the value that the query found, or `nil` if it found nothing or the answer is
     /// malformed.
-    package func found<Q: Query>(by query: Q.Type) -> Q.Answer? {
+    public func found<Q: Query>(by query: Q.Type) -> Q.Answer? {
         self.result(of: Q.self)?.found
     }
 
     /// See `Query.withoutSecrets`.
-    package var withoutSecrets: CatalogAnswer {
+    public var withoutSecrets: CatalogAnswer {
         switch self {
         case .found(let answer): .found(answer.withoutSecrets)
         case .slotNotOwned, .absent, .noSuchBucket: self
@@ -38,7 +38,7 @@ import Wire
 
 /// A type-erased answer: either a value read from the local state, or bytes received from another
 /// node.
-package struct AnyAnswer: WireMessage, Equatable {
+public struct AnyAnswer: WireMessage, Equatable {
     private enum Content: Sendable {
         case value(any AnswerValue)
         case bytes(ArraySlice<UInt8>)
@@ -46,22 +46,22 @@ package struct AnyAnswer: WireMessage, Equatable {
 
     private let content: Content
 
-    package init<Q: Query>(_ answer: Q.Answer, to query: Q.Type) {
+    public init<Q: Query>(_ answer: Q.Answer, to query: Q.Type) {
         self.content = .value(Value<Q>(answer: answer))
     }
 
-    package init(from reader: inout ByteReader) throws(FormatError) {
+    public init(from reader: inout ByteReader) throws(FormatError) {
         self.content = .bytes(try reader.readBytes(field: "answer"))
     }
 
-    package func encode(into writer: inout ByteWriter) {
+    public func encode(into writer: inout ByteWriter) {
         switch self.content {
         case .value(let value): writer.writeBytes(value.bytes)
         case .bytes(let bytes): writer.writeBytes(bytes)
         }
     }
 
-    package static func == (a: Self, b: Self) -> Bool { a.encoded == b.encoded }
+    public static func == (a: Self, b: Self) -> Bool { a.encoded == b.encoded }
 
     fileprivate var withoutSecrets: AnyAnswer {
         switch self.content {

@@ -2,23 +2,23 @@ import Primitives
 import Wire
 
 /// A command together with its identity, as sent to a group.
-@Wire package struct CatalogCommand: WireMessage, Equatable {
+@Wire public struct CatalogCommand: WireMessage, Equatable {
     /// Lets the group detect a duplicate. It may be `nil` only if `operation.isIdempotent`.
-    package let identity: CommandIdentity?
-    package let operation: AnyCommand
+    public let identity: CommandIdentity?
+    public let operation: AnyCommand
 
-    package init(identity: CommandIdentity? = nil, operation: AnyCommand) {
+    public init(identity: CommandIdentity? = nil, operation: AnyCommand) {
         self.identity = identity
         self.operation = operation
     }
 
-    package init(identity: CommandIdentity? = nil, _ command: some Command) {
+    public init(identity: CommandIdentity? = nil, _ command: some Command) {
         self.init(identity: identity, operation: AnyCommand(command))
     }
 
     /// Decodes a command. One that can't be decoded gets the result `.malformed`, and doesn't
     /// affect the others in its entry.
-    package init(reading bytes: ArraySlice<UInt8>) {
+    public init(reading bytes: ArraySlice<UInt8>) {
         do throws(FormatError) { self = try Self(decoding: bytes) } catch {
             self = Self(UnreadableCommand())
         }
@@ -28,16 +28,16 @@ import Wire
 }
 
 /// Uniquely identifies a command among all those that a client sends to a group (Raft thesis §6.3).
-@Wire package struct CommandIdentity: WireMessage, Equatable {
-    package let stream: CommandStreamID
+@Wire public struct CommandIdentity: WireMessage, Equatable {
+    public let stream: CommandStreamID
     /// The sequence number. It starts at the `firstSequence` that `OpenCommandStream` returned and
     /// increases by one per command. A retry reuses the number.
-    package let sequence: UInt64
+    public let sequence: UInt64
     /// The lowest sequence number whose result the client still waits for.
-    package let firstUnacknowledged: UInt64
+    public let firstUnacknowledged: UInt64
     /// Drawn at random for each command. It tells a retry from another command that repeats the
     /// sequence number. A digest would not, since two deletions of one key have the same bytes.
-    package private(set) var nonce: UInt64 = 0
+    public private(set) var nonce: UInt64 = 0
 
     private var isWellFormed: Bool {
         self.firstUnacknowledged <= self.sequence

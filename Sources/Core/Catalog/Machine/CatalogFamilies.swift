@@ -3,12 +3,12 @@ import OrderedStorage
 /// The column families of a group's state. Heads are scanned and cached, while manifests may hold
 /// inline object data and are read one at a time. Separating them keeps either from evicting the
 /// other from the cache.
-package enum CatalogFamilies {
+public enum CatalogFamilies {
     /// All rows except heads and manifests; see `Tables`.
-    package static let rows = Family(index: 0, name: "rows")
+    public static let rows = Family(index: 0, name: "rows")
     /// The current version of each object.
-    package static let heads = Family(index: 1, name: "heads")
-    package static let manifests = Family(index: 2, name: "manifests")
+    public static let heads = Family(index: 1, name: "heads")
+    public static let manifests = Family(index: 2, name: "manifests")
     /// Every family, in index order, as `StoreOptions` expects.
-    package static let all = [rows, heads, manifests]
+    public static let all = [rows, heads, manifests]
 }

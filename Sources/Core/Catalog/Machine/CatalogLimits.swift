@@ -1,218 +1,218 @@
 /// The catalog's limits. Decoders reject values that exceed them, which bounds every entry, row and
 /// answer.
-package enum CatalogLimits {
+public enum CatalogLimits {
     /// The maximum number of commands in a Raft entry. It also keeps ordinals within their 16 bits
     /// of a `VersionID`.
-    package static let commandsPerEntry = 4_096
+    public static let commandsPerEntry = 4_096
     /// The maximum size of an encoded `RowEntry`. It fits into one message between nodes.
-    package static let entryBytes = 7 << 20
+    public static let entryBytes = 7 << 20
     /// The number of rows, cached or not, that a command may read and write before it is rolled
     /// back. The most expensive command, adopting all 65,536 slots, needs three per slot.
-    package static let rowsPerCommand = 250_000
+    public static let rowsPerCommand = 250_000
     /// An entry takes no further proposal once its commands have read and written this many rows.
-    package static let rowsPerEntry = 8_192
+    public static let rowsPerEntry = 8_192
     /// What a rollback costs besides its rows: it rebuilds the entry twice, and drops its caches.
     static let rowsPerRollback = 48
     /// The number of rows at which a tenant's query fails.
-    package static let rowsPerQuery = 500_000
+    public static let rowsPerQuery = 500_000
     /// The number of rows after which deletion and expiry defer the rest to a later command.
-    package static let rowsPerResumableStep = 10_000
+    public static let rowsPerResumableStep = 10_000
     /// A page ends with the element that brings it to this size.
-    package static let pageBytes = 2 << 20
+    public static let pageBytes = 2 << 20
     /// A page also ends once it has read this many rows, including those that it doesn't list.
-    package static let rowsPerPage = 50_000
+    public static let rowsPerPage = 50_000
     /// The number of log entries for which a busy folder keeps its position in the change index.
     /// Readers look back this much further.
-    package static let changeDelay: UInt64 = 16
+    public static let changeDelay: UInt64 = 16
     /// The maximum number of files that one command stores.
-    package static let filesPerCommand = 128
+    public static let filesPerCommand = 128
     /// The number of results that a command stream keeps. A client must stay less than this far
     /// ahead of its oldest unanswered command.
-    package static let streamWindow: UInt64 = 1_024
+    public static let streamWindow: UInt64 = 1_024
     /// The maximum number of command streams per group. Opening another evicts the least recently
     /// used.
-    package static let streamsPerGroup: UInt64 = 16_384
+    public static let streamsPerGroup: UInt64 = 16_384
     /// The log time after which an idle command stream expires.
-    package static let streamLifetime: Duration = .seconds(3_600)
+    public static let streamLifetime: Duration = .seconds(3_600)
     /// The precision of a command stream's last use. It spares most commands from updating the
     /// index.
-    package static let streamTouchInterval: Duration = .seconds(60)
+    public static let streamTouchInterval: Duration = .seconds(60)
     /// A command stream opened at log index i numbers its commands from i << this. No earlier
     /// stream of the same client can have reached that number.
-    package static let sequenceBitsPerIndex: UInt64 = 20
+    public static let sequenceBitsPerIndex: UInt64 = 20
     /// The maximum number of expired command streams that one `OpenCommandStream` removes.
-    package static let streamsSweptPerOpening = 16
+    public static let streamsSweptPerOpening = 16
 
     /// The length of a bucket name in bytes (Amazon S3, "Bucket naming rules").
-    package static let bucketNameBytes = 3...63
+    public static let bucketNameBytes = 3...63
     /// The length of an object key in UTF-8 bytes (Amazon S3, "Object key names").
-    package static let objectKeyBytes = 1...1_024
-    package static let ownerBytes = 1...64
-    package static let accessKeyIDBytes = 3...128
-    package static let etagBytes = 1...64
+    public static let objectKeyBytes = 1...1_024
+    public static let ownerBytes = 1...64
+    public static let accessKeyIDBytes = 3...128
+    public static let etagBytes = 1...64
     /// Amazon S3 limits the headers of a PUT to 8 KB in total.
-    package static let contentTypeBytes = 8 << 10
+    public static let contentTypeBytes = 8 << 10
     /// The maximum length of a file's media type in a drive, whose listings include it.
-    package static let mediaTypeBytes = 255
+    public static let mediaTypeBytes = 255
     /// The total size of user metadata names and values (Amazon S3 allows 2 KB).
-    package static let userMetadataBytes = 2 << 10
+    public static let userMetadataBytes = 2 << 10
     /// The total size of stored response header names and values.
-    package static let storedHeadersBytes = 8 << 10
+    public static let storedHeadersBytes = 8 << 10
     /// More headers than fit in any request that Amazon S3 accepts.
-    package static let headersPerObject = 1_024
-    package static let checksumsPerObject = 8
-    package static let checksumBytes = 64
+    public static let headersPerObject = 1_024
+    public static let checksumsPerObject = 8
+    public static let checksumBytes = 64
     /// The maximum size of a wrapped secret, bucket key or private key.
-    package static let wrappedBytes = 4_096
+    public static let wrappedBytes = 4_096
     /// The maximum number of master keys that wrap a group's secrets, and of former keys that it
     /// tracks.
-    package static let masterKeys = 64
+    public static let masterKeys = 64
     /// The maximum number of secrets that one command rewraps.
-    package static let secretsPerCommand = 64
-    package static let publicKeyBytes = 1_024
-    package static let urlKeyIDBytes = 1...64
+    public static let secretsPerCommand = 64
+    public static let publicKeyBytes = 1_024
+    public static let urlKeyIDBytes = 1...64
     /// The maximum number of buckets and folders that a URL signing key can be restricted to.
-    package static let urlKeyPrefixes = 32
+    public static let urlKeyPrefixes = 32
     /// A bucket name, a slash and an object key.
-    package static let urlKeyPrefixBytes = 63 + 1 + 1_024
-    package static let accessKeyPage = 1_000
+    public static let urlKeyPrefixBytes = 63 + 1 + 1_024
+    public static let accessKeyPage = 1_000
     /// The maximum number of individually revoked URLs per bucket. To revoke more, the owner
     /// raises the bucket's URL epoch. Edges download the list at 16 bytes per URL.
-    package static let revokedURLsPerBucket = 4_096
+    public static let revokedURLsPerBucket = 4_096
     /// The maximum number of expired revocations that one command removes.
-    package static let revokedURLsSwept = 16
+    public static let revokedURLsSwept = 16
     /// How long a revocation is kept after its URL has expired. Log time may go back, and an
     /// edge's clock may lag behind it.
-    package static let revokedURLMargin: Duration = GroupClock.maxSetback + .seconds(60)
+    public static let revokedURLMargin: Duration = GroupClock.maxSetback + .seconds(60)
     /// The maximum number of CORS rules per bucket (Amazon S3, "CORSConfiguration").
-    package static let crossOriginRules = 100
+    public static let crossOriginRules = 100
     /// The total encoded size of a bucket's CORS rules (Amazon S3, PutBucketCors: 64 KB).
-    package static let crossOriginBytes = 64 << 10
+    public static let crossOriginBytes = 64 << 10
     /// The maximum size of a `BucketSetting`. The largest that Amazon S3 allows is a 20 KB policy.
-    package static let bucketSettingBytes = 64 << 10
+    public static let bucketSettingBytes = 64 << 10
     /// The maximum size of an encoded Raft configuration.
-    package static let configurationBytes = 4 << 10
+    public static let configurationBytes = 4 << 10
 
-    package static let userNameBytes = 3...40
+    public static let userNameBytes = 3...40
     /// The maximum length of a display name, email address or session label, in UTF-8 bytes.
-    package static let userLabelBytes = 256
+    public static let userLabelBytes = 256
     /// The maximum number of sessions per user. A new session then replaces the one closest to
     /// expiry.
-    package static let sessionsPerUser = 200
-    package static let usersPage = 1_000
+    public static let sessionsPerUser = 200
+    public static let usersPage = 1_000
     /// The precision with which the last use of a user's session is recorded.
-    package static let sessionUseInterval: Duration = .seconds(3_600)
-    package static let teamsPerUser = 100
-    package static let usersPerTeam = 1_000
-    package static let recoveryCodes = 16
+    public static let sessionUseInterval: Duration = .seconds(3_600)
+    public static let teamsPerUser = 100
+    public static let usersPerTeam = 1_000
+    public static let recoveryCodes = 16
     /// The maximum number of jobs per user within `jobLifetime`.
-    package static let jobsPerUser = 100
+    public static let jobsPerUser = 100
     /// The log time for which a job is kept after its last step.
-    package static let jobLifetime: Duration = .seconds(86_400)
-    package static let jobReasonBytes = 1_024
+    public static let jobLifetime: Duration = .seconds(86_400)
+    public static let jobReasonBytes = 1_024
     /// The retention period of the audit log.
-    package static let auditLifetime: Duration = .seconds(90 * 86_400)
-    package static let auditEntriesPerCommand = 1_024
+    public static let auditLifetime: Duration = .seconds(90 * 86_400)
+    public static let auditEntriesPerCommand = 1_024
 
     /// The length of a file or folder name in UTF-8 bytes, as allowed by Linux, macOS and Windows.
-    package static let itemNameBytes = 1...255
+    public static let itemNameBytes = 1...255
     /// The length of the case-folded name in UTF-8 bytes (`ItemName.key`).
-    package static let itemKeyBytes = 1...1_024
+    public static let itemKeyBytes = 1...1_024
     /// The maximum number of an item's ancestors, including the drive's root.
-    package static let itemDepth = 64
+    public static let itemDepth = 64
     /// The maximum number of items in one answer.
-    package static let itemPage = 10_000
+    public static let itemPage = 10_000
     /// How long deleted items and old file versions can be restored.
-    package static let historyLifetime: Duration = .seconds(30 * 86_400)
+    public static let historyLifetime: Duration = .seconds(30 * 86_400)
     /// How long a folder keeps tombstones of the items removed from it.
-    package static let itemTombstoneLifetime: Duration = .seconds(90 * 86_400)
+    public static let itemTombstoneLifetime: Duration = .seconds(90 * 86_400)
     /// The maximum number of rows that one command expires.
-    package static let expiredRowsPerCommand = 64
+    public static let expiredRowsPerCommand = 64
     /// The maximum number of grants on one item.
-    package static let grantsPerItem = 1_000
-    package static let linksPerItem = 100
+    public static let grantsPerItem = 1_000
+    public static let linksPerItem = 100
     /// The maximum number of shared items and team drives that sync clients see in a user's drive.
-    package static let mountsPerUser = 1_000
+    public static let mountsPerUser = 1_000
     /// Their total encoded size. With the former names, it stays within `rowValueBytes`.
-    package static let mountBytesPerUser = 112 << 10
+    public static let mountBytesPerUser = 112 << 10
     /// The maximum number of former mount names that stay reserved per user, at 8 bytes each.
-    package static let formerMountNames = 1_000
+    public static let formerMountNames = 1_000
     /// The total size of the properties that clients store on a folder.
-    package static let folderPropertyBytes = 4 << 10
+    public static let folderPropertyBytes = 4 << 10
     /// The highest download limit of a link, whose row records every counted download.
-    package static let downloadsPerLink = 1_000
+    public static let downloadsPerLink = 1_000
     /// How long a download can be resumed without being counted again.
-    package static let downloadLifetime: Duration = .seconds(86_400)
+    public static let downloadLifetime: Duration = .seconds(86_400)
     /// The maximum number of locks, and of unfinished file uploads, in a drive. One log entry can
     /// release them all.
-    package static let claimsPerDrive = 3_000
+    public static let claimsPerDrive = 3_000
     /// How many of them the drive's owner may have, whatever other users do.
-    package static let claimsPerOwner = 1_000
+    public static let claimsPerOwner = 1_000
     /// How many any other user may have, and all links of one user. One link may have half.
-    package static let claimsPerUser = 200
+    public static let claimsPerUser = 200
     /// The number of one sender's unanswered shares that their recipient sees at a time.
-    package static let unansweredSharesPerSender = 100
+    public static let unansweredSharesPerSender = 100
     /// The size of the blocks whose hashes make up a file's content hash.
-    package static let blockBytes: UInt64 = 4 << 20
+    public static let blockBytes: UInt64 = 4 << 20
     /// The maximum number of descendants and file versions that one command permanently deletes.
-    package static let itemsPurgedPerCommand = 128
+    public static let itemsPurgedPerCommand = 128
     /// The maximum number of shared locks on one item.
-    package static let locksPerItem = 16
+    public static let locksPerItem = 16
     /// The longest log time for which a lock lasts without being refreshed.
-    package static let lockSeconds: UInt32 = 3_600
-    package static let lockOwnerBytes = 1_024
-    package static let lockTokensPerRequest = 64
+    public static let lockSeconds: UInt32 = 3_600
+    public static let lockOwnerBytes = 1_024
+    public static let lockTokensPerRequest = 64
 
     /// The maximum plaintext size of an object that is stored inline in its manifest.
-    package static let inlineBytes = 16 << 10
+    public static let inlineBytes = 16 << 10
     /// The maximum encryption overhead of an inline object.
-    package static let inlineSealBytes = 256
+    public static let inlineSealBytes = 256
     /// The maximum length of a thumbnail's media type.
-    package static let thumbnailTypeBytes = 64
-    package static let chunkBytes: UInt32 = 16 << 20
+    public static let thumbnailTypeBytes = 64
+    public static let chunkBytes: UInt32 = 16 << 20
     /// The maximum number of chunks in a manifest row, and therefore in a command. Longer bodies
     /// are stored in parts.
-    package static let chunksPerRow = 64
+    public static let chunksPerRow = 64
     /// The highest part number (Amazon S3, "Multipart upload limits").
-    package static let partsPerUpload: UInt16 = 10_000
+    public static let partsPerUpload: UInt16 = 10_000
     /// The maximum object size, which exceeds 10,000 parts of 5 GiB.
-    package static let objectBytes: UInt64 = 64 << 40
+    public static let objectBytes: UInt64 = 64 << 40
     /// The maximum number of part rows in one answer. An answer also ends with the row that reaches
     /// `partRowsPageBytes`.
-    package static let partRowsPerPage = 64
-    package static let partRowsPageBytes = 128 << 10
+    public static let partRowsPerPage = 64
+    public static let partRowsPageBytes = 128 << 10
     /// The maximum number of part rows that one command releases, each with up to `chunksPerRow`
     /// chunks.
-    package static let partsPerSweep = 16
+    public static let partsPerSweep = 16
     /// The precision with which the time of an upload's last part is recorded.
-    package static let uploadTouchInterval: Duration = .seconds(3_600)
+    public static let uploadTouchInterval: Duration = .seconds(3_600)
     /// The log time for which the result of a completed upload is kept.
-    package static let completedUploadLifetime: Duration = .seconds(86_400)
+    public static let completedUploadLifetime: Duration = .seconds(86_400)
     /// The maximum number of expired upload results that one command removes.
-    package static let completedUploadsSwept = 4
+    public static let completedUploadsSwept = 4
     /// The maximum number of open uploads that deleting a bucket aborts. A bucket with more is
     /// treated as not empty.
-    package static let uploadsAbortedWithBucket = 1_000
+    public static let uploadsAbortedWithBucket = 1_000
     /// The maximum number of abandoned uploads or unreferenced manifests read at once.
-    package static let sweepPage = 256
-    package static let fingerprintsPerQuery = 256
+    public static let sweepPage = 256
+    public static let fingerprintsPerQuery = 256
     /// The maximum compression and encryption overhead of a chunk.
-    package static let chunkSealBytes: UInt32 = 64 << 10
+    public static let chunkSealBytes: UInt32 = 64 << 10
     /// The maximum number of holders that a manifest lists for a chunk.
-    package static let holdersPerReference = 8
+    public static let holdersPerReference = 8
     /// The maximum number of homes that a command lists for a chunk (`Layout.replicaLimit`).
-    package static let homesPerChunk = 7
+    public static let homesPerChunk = 7
     /// The maximum number of nodes in a live chunk's row: holders, pending copies and pending
     /// deletions.
-    package static let nodesPerChunk = 24
+    public static let nodesPerChunk = 24
     /// The maximum number of nodes that can be instructed to delete a chunk.
-    package static let holdersPerChunk = homesPerChunk + nodesPerChunk
+    public static let holdersPerChunk = homesPerChunk + nodesPerChunk
     /// The maximum number of chunks in one command, query or page.
-    package static let chunksPerSweep = 1_024
+    public static let chunksPerSweep = 1_024
     /// The maximum number of an object's noncurrent versions that one command expires.
-    package static let versionsPerExpiry = 64
+    public static let versionsPerExpiry = 64
     /// The log time for which a deleted chunk's tombstone is kept. Uploads take far less time.
-    package static let tombstoneLifetime: Duration = .seconds(86_400)
+    public static let tombstoneLifetime: Duration = .seconds(86_400)
     /// The maximum age at which a command may still create a chunk's row, counted from when the
     /// chunk was sealed.
     ///
@@ -227,29 +227,29 @@ package enum CatalogLimits {
     /// Even if both grace periods are zero, `tombstoneLifetime` exceeds this limit by 18 hours, so
     /// an edge's clock may be up to 18 hours ahead of log time. If it is behind, the group refuses
     /// the command earlier than necessary.
-    package static let newChunkLifetime: Duration = .seconds(6 * 3_600)
+    public static let newChunkLifetime: Duration = .seconds(6 * 3_600)
 
     /// The maximum number of objects and common prefixes per listing page (Amazon S3, `max-keys`).
-    package static let listPage = 1_000
-    package static let delimiterBytes = 1_024
-    package static let bucketPage = 1_000
+    public static let listPage = 1_000
+    public static let delimiterBytes = 1_024
+    public static let bucketPage = 1_000
 
     /// The maximum number of rows in one `ImportRows` command.
-    package static let rowsPerImport = 2_048
+    public static let rowsPerImport = 2_048
     /// The maximum number of slot rows that one command erases, not counting their index entries.
-    package static let rowsErasedPerCommand = 512
-    package static let rowKeyBytes = 4 << 10
+    public static let rowsErasedPerCommand = 512
+    public static let rowKeyBytes = 4 << 10
     /// The largest slot row is the root of a multipart manifest in which no two consecutive parts
     /// have the same size: `partsPerUpload` runs of 13 bytes.
-    package static let rowValueBytes = 128 << 10
+    public static let rowValueBytes = 128 << 10
     /// The maximum size of one row within an `ImportRows` command.
-    package static let importedRowBytes = rowKeyBytes + rowValueBytes + ImportedRow.frameBytes
+    public static let importedRowBytes = rowKeyBytes + rowValueBytes + ImportedRow.frameBytes
     /// The maximum number of concurrent slot moves.
-    package static let slotMoves = 64
+    public static let slotMoves = 64
 
-    package static let nodes = 65_536
-    package static let addressBytes = 255
-    package static let groups = 65_536
-    package static let votersPerGroup = 7
-    package static let urlKeys = 64
+    public static let nodes = 65_536
+    public static let addressBytes = 255
+    public static let groups = 65_536
+    public static let votersPerGroup = 7
+    public static let urlKeys = 64
 }

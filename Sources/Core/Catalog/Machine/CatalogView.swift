@@ -7,14 +7,14 @@ import Wire
 /// snapshot, or the state overlaid with the writes of an entry being applied.
 ///
 /// Every read throws `StoreError` if the store fails or a row is corrupt.
-package struct CatalogView: Sendable {
+public struct CatalogView: Sendable {
     private let reader: any OrderedReader
     private var meter: MeteredReader?
 
-    package init(_ reader: any OrderedReader) { self.reader = reader }
+    public init(_ reader: any OrderedReader) { self.reader = reader }
 
     /// Creates a view that counts `rowsRead`, and ends a page when the meter advises it.
-    package init(metering meter: MeteredReader) { (self.reader, self.meter) = (meter, meter) }
+    public init(metering meter: MeteredReader) { (self.reader, self.meter) = (meter, meter) }
 
     /// A view of the same rows that counts `rowsRead`.
     var metered: CatalogView {
@@ -95,14 +95,14 @@ package struct CatalogView: Sendable {
 
     /// Answers a query from this view. Only a slot's owner answers for it, so a caller with a stale
     /// group table gets `.slotNotOwned` instead of stale data.
-    package func answer(_ query: AnyQuery) throws(StoreError) -> CatalogAnswer {
+    public func answer(_ query: AnyQuery) throws(StoreError) -> CatalogAnswer {
         if let refusal = try self.refusal(for: query.slot) { return refusal }
         return try query.query.anyAnswer(
             from: query.rules.mayAnswerFromMemory ? self : self.metered)
     }
 
     /// Answers a search, and keeps the drive's index in `cache`.
-    package func answer(
+    public func answer(
         _ query: SearchQuery, using cache: inout SearchCache
     ) throws(StoreError) -> CatalogAnswer {
         if let refusal = try self.refusal(for: query.slot) { return refusal }
@@ -118,26 +118,26 @@ package struct CatalogView: Sendable {
         }
     }
 
-    package var users: UsersView { UsersView(self) }
-    package func drive(_ name: BucketName) -> DriveView { DriveView(self, name) }
+    public var users: UsersView { UsersView(self) }
+    public func drive(_ name: BucketName) -> DriveView { DriveView(self, name) }
 
     // Any group.
 
-    package func applied() throws(StoreError) -> AppliedPosition? {
+    public func applied() throws(StoreError) -> AppliedPosition? {
         try self.get(Tables.applied.key)
     }
 
-    package func stream(_ id: CommandStreamID) throws(StoreError) -> CommandStream? {
+    public func stream(_ id: CommandStreamID) throws(StoreError) -> CommandStream? {
         try self.get(Tables.streams[id])
     }
 
-    package func streamCount() throws(StoreError) -> UInt64 {
+    public func streamCount() throws(StoreError) -> UInt64 {
         try self.get(Tables.streamCount.key)?.value ?? 0
     }
 
     // Data groups.
 
-    package func ownership(of slot: Slot) throws(StoreError) -> SlotOwnership? {
+    public func ownership(of slot: Slot) throws(StoreError) -> SlotOwnership? {
         try self.get(Tables.slots[slot])
     }
 
@@ -150,7 +150,7 @@ package struct CatalogView: Sendable {
     }
 
     /// Returns the slots in `range` that the group owns or once owned, in ascending order.
-    package func ownerships(
+    public func ownerships(
         of range: SlotRange
     ) throws(StoreError) -> [(Slot, SlotOwnership)] {
         try self.collect(Tables.slots.rows(of: range)) { (row) throws(StoreError) in
@@ -158,79 +158,79 @@ package struct CatalogView: Sendable {
         }
     }
 
-    package func bucket(_ name: BucketName) throws(StoreError) -> Bucket? {
+    public func bucket(_ name: BucketName) throws(StoreError) -> Bucket? {
         try self.get(Tables.buckets[name])
     }
 
-    package func hasBucket(_ name: BucketName) throws(StoreError) -> Bool {
+    public func hasBucket(_ name: BucketName) throws(StoreError) -> Bool {
         try self.contains(Tables.buckets[name])
     }
 
     /// Returns whether the bucket has any object version or delete marker.
-    package func hasObjects(_ bucket: BucketName) throws(StoreError) -> Bool {
+    public func hasObjects(_ bucket: BucketName) throws(StoreError) -> Bool {
         if try self.contains(Tables.heads.prefix(bucket)) { return true }
         return try self.contains(Tables.versions.prefix(bucket))
     }
 
-    package func head(
+    public func head(
         _ key: ObjectKey, in bucket: BucketName
     ) throws(StoreError) -> ObjectHead? {
         try self.get(Tables.heads[bucket, key.utf8])
     }
 
-    package func manifest(
+    public func manifest(
         _ id: ManifestID, in bucket: BucketName
     ) throws(StoreError) -> Manifest? {
         try self.get(Tables.manifests[bucket, id])
     }
 
     /// Returns the number of versions and parts that reference the manifest, which must exist.
-    package func references(
+    public func references(
         to id: ManifestID, in bucket: BucketName
     ) throws(StoreError) -> UInt64 {
         try self.get(Tables.manifestReferences[bucket, id])?.value ?? 1
     }
 
-    package func chunk(_ name: ChunkName, in slot: Slot) throws(StoreError) -> ChunkRow? {
+    public func chunk(_ name: ChunkName, in slot: Slot) throws(StoreError) -> ChunkRow? {
         try self.get(Tables.chunks[ChunkKey(slot: slot, name: name)])
     }
 
     /// Returns the result of decoding a file's content, or `nil` if it hasn't been decoded yet.
-    package func thumbnails(
+    public func thumbnails(
         of manifest: ManifestID, in drive: BucketName
     ) throws(StoreError) -> ThumbnailRow? {
         try self.get(Tables.thumbnails[drive, manifest])
     }
 
-    package func accessKey(_ id: AccessKeyID) throws(StoreError) -> AccessKey? {
+    public func accessKey(_ id: AccessKeyID) throws(StoreError) -> AccessKey? {
         try self.get(Tables.accessKeys[id])
     }
 
     // The system group.
 
-    package func cluster() throws(StoreError) -> Cluster? { try self.get(Tables.cluster.key) }
+    public func cluster() throws(StoreError) -> Cluster? { try self.get(Tables.cluster.key) }
 
-    package func layout() throws(StoreError) -> Layout? { try self.get(Tables.layout.key) }
+    public func layout() throws(StoreError) -> Layout? { try self.get(Tables.layout.key) }
 
-    package func groupTable() throws(StoreError) -> GroupTable? {
+    public func groupTable() throws(StoreError) -> GroupTable? {
         try self.get(Tables.groupTable.key)
     }
 
     /// Returns the last applied Raft configuration, or `nil` if the group still has its initial
     /// one.
-    package func configuration() throws(StoreError) -> [UInt8]? {
+    public func configuration() throws(StoreError) -> [UInt8]? {
         try self.reader.get(CatalogFamilies.rows, Tables.configuration.key.bytes)
     }
 
-    package func node(_ id: NodeID) throws(StoreError) -> NodeRecord? {
+    public func node(_ id: NodeID) throws(StoreError) -> NodeRecord? {
         try self.get(Tables.nodes[id])
     }
 
     /// Returns all nodes in ID order.
-    package func nodes() throws(StoreError) -> [NodeRecord] { try self.values(Tables.nodes.all) }
+    public func nodes() throws(StoreError) -> [NodeRecord] { try self.values(Tables.nodes.all) }
 
     /// Returns all URL signing keys in ID order. Their private keys are wrapped.
-    package func urlKeys() throws(StoreError) -> [URLKey] { try self.values(Tables.urlKeys.all) }
+    public func urlKeys() throws(StoreError) -> [URLKey] { try self.values(Tables.urlKeys.all) }
 
     /// Returns the number of changes to node records, or 0 before bootstrap.
     func nodesVersion() throws(StoreError) -> UInt64 {

@@ -12,7 +12,7 @@ import Wire
 ///
 /// A command is boxed once, when the leader decodes it. `result(in:)` then runs code specialized
 /// for its type, so `apply` costs no more than a `switch` over all commands would.
-package protocol Command: WireMessage, Equatable {
+public protocol Command: WireMessage, Equatable {
     /// The command's own outcomes. Any command can also be refused with a `CommandRefusal`.
     associatedtype Outcome: CommandOutcome
 
@@ -49,13 +49,13 @@ package protocol Command: WireMessage, Equatable {
 }
 
 extension Command {
-    package var slot: Slot? { nil }
+    public var slot: Slot? { nil }
     /// Defaults to the leader if neither the rules nor the command specify a proposer.
-    package var proposer: CommandProposer { Self.rules.proposer ?? .leader }
-    package var grows: Bool { Self.rules.grows }
-    package func isAllowed(to proof: VerifiedCredential) -> Bool { false }
+    public var proposer: CommandProposer { Self.rules.proposer ?? .leader }
+    public var grows: Bool { Self.rules.grows }
+    public func isAllowed(to proof: VerifiedCredential) -> Bool { false }
 
-    package func result(in entry: OpenEntry) throws(StoreError) -> CommandResult {
+    public func result(in entry: OpenEntry) throws(StoreError) -> CommandResult {
         CommandResult(try self.apply(to: entry))
     }
 
@@ -63,22 +63,22 @@ extension Command {
 }
 
 /// The static properties of a command type.
-@Memberwise package struct CommandRules: Sendable {
+@Memberwise public struct CommandRules: Sendable {
     /// The first byte of the encoded command. Other releases send it, so it is never changed
     /// or reused.
-    package let tag: UInt8
-    package let scope: CommandScope
+    public let tag: UInt8
+    public let scope: CommandScope
     /// Who may propose the command, or `nil` if that depends on its fields and it implements
     /// `Command.proposer`.
-    package let proposer: CommandProposer?
+    public let proposer: CommandProposer?
     /// Whether applying the command twice is harmless, so that it needs no command stream.
-    package private(set) var isIdempotent: Bool = false
+    public private(set) var isIdempotent: Bool = false
     /// The default value of `Command.grows`.
-    package private(set) var grows: Bool = false
+    public private(set) var grows: Bool = false
 }
 
 /// The groups that accept a command.
-package enum CommandScope: Sendable {
+public enum CommandScope: Sendable {
     case anyGroup
     case dataGroups
     case systemGroup
@@ -93,30 +93,30 @@ package enum CommandScope: Sendable {
 }
 
 /// A type-erased command, encoded as its tag followed by its fields.
-package struct AnyCommand: Equatable, Sendable {
-    package let command: any Command
+public struct AnyCommand: Equatable, Sendable {
+    public let command: any Command
 
-    package init(_ command: any Command) { self.command = command }
+    public init(_ command: any Command) { self.command = command }
 
-    package var rules: CommandRules { type(of: self.command).rules }
-    package var slot: Slot? { self.command.slot }
-    package var proposer: CommandProposer { self.command.proposer }
-    package var grows: Bool { self.command.grows }
-    package func isAllowed(to proof: VerifiedCredential) -> Bool {
+    public var rules: CommandRules { type(of: self.command).rules }
+    public var slot: Slot? { self.command.slot }
+    public var proposer: CommandProposer { self.command.proposer }
+    public var grows: Bool { self.command.grows }
+    public func isAllowed(to proof: VerifiedCredential) -> Bool {
         self.command.isAllowed(to: proof)
     }
-    package var isIdempotent: Bool { self.rules.isIdempotent }
+    public var isIdempotent: Bool { self.rules.isIdempotent }
 
-    package static func == (a: Self, b: Self) -> Bool { a.command.isEqual(to: b.command) }
+    public static func == (a: Self, b: Self) -> Bool { a.command.isEqual(to: b.command) }
 }
 
 extension AnyCommand: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
+    public func encode(into writer: inout ByteWriter) {
         writer.write(self.rules.tag)
         self.command.encode(into: &writer)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatError) {
+    public init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         guard let type = CommandTable.type(of: try reader.read()) else {
             throw .invalid(field: "operation", offset: at)

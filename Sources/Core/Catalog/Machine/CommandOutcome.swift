@@ -6,7 +6,7 @@ import Wire
 /// An outcome is encoded as a tag followed by its fields. Command streams store outcomes, so tags
 /// never change. Equivalent outcomes have the same tag and name in every command. An enum without
 /// associated values uses its tags as raw values.
-package protocol CommandOutcome: WireMessage, Equatable {}
+public protocol CommandOutcome: WireMessage, Equatable {}
 
 extension ByteReader {
     /// The error for an unknown outcome tag that was just read.

@@ -8,7 +8,7 @@ import Wire
 /// nodes, the layout, slot ownership and keys. Otherwise a removed node could rejoin, a bad layout
 /// could hide data or copy it to the wrong nodes, and a planted key would give access long after
 /// the node's removal.
-package enum CommandProposer: Equatable, Sendable {
+public enum CommandProposer: Equatable, Sendable {
     /// An edge, or anybody else who is trusted with users' data.
     case edge
     /// Only the group's leader. It refuses such a command from any other node.
@@ -23,7 +23,7 @@ package enum CommandProposer: Equatable, Sendable {
 
     /// The node ID of the operator's processes. It is the maximum; real nodes are numbered from the
     /// bottom.
-    package static let operatorNode = NodeID(.max)
+    public static let operatorNode = NodeID(.max)
 }
 
 extension CatalogCommand {
@@ -31,7 +31,7 @@ extension CatalogCommand {
     ///
     /// - Throws: `FormatError` if this release can't decode the command, which no node may then
     ///   propose.
-    package static func proposer(ofEncoded bytes: [UInt8]) throws(FormatError) -> CommandProposer {
+    public static func proposer(ofEncoded bytes: [UInt8]) throws(FormatError) -> CommandProposer {
         guard let type = CommandTable.type(of: Self.peek(bytes).tag) else {
             throw .invalid(field: "operation", offset: 0)
         }
@@ -41,7 +41,7 @@ extension CatalogCommand {
 
     /// Returns an encoded command's tag, and whether an identity precedes it. If the input
     /// is malformed, returns the unused tag 0.
-    package static func peek(_ bytes: [UInt8]) -> (tag: UInt8, hasStream: Bool) {
+    public static func peek(_ bytes: [UInt8]) -> (tag: UInt8, hasStream: Bool) {
         var reader = ByteReader(bytes)
         do throws(FormatError) {
             _ = try reader.readFieldCount(2, to: .max)

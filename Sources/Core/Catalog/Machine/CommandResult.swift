@@ -5,17 +5,17 @@ import Wire
 /// on every replica, and a duplicate command gets the same result.
 ///
 /// Its meaning depends on the command's type; see `outcome(of:)`.
-@Wire package struct CommandResult: WireMessage, Equatable {
-    @Limit(CatalogLimits.entryBytes) package let bytes: [UInt8]
+@Wire public struct CommandResult: WireMessage, Equatable {
+    @Limit(CatalogLimits.entryBytes) public let bytes: [UInt8]
 
-    package init(_ outcome: some CommandOutcome) { self.bytes = outcome.encoded }
+    public init(_ outcome: some CommandOutcome) { self.bytes = outcome.encoded }
 
-    package static func refused(_ refusal: CommandRefusal) -> Self { Self(refusal) }
+    public static func refused(_ refusal: CommandRefusal) -> Self { Self(refusal) }
 
     /// Decodes the outcome of a command of the given type.
     ///
     /// - Throws: The group's refusal, or `.malformed` if the bytes are neither outcome nor refusal.
-    package func outcome<C: Command>(
+    public func outcome<C: Command>(
         of type: C.Type
     ) throws(CommandRefusal) -> C.Outcome {
         if let outcome = self.read(as: C.Outcome.self) { return outcome }
@@ -23,13 +23,13 @@ import Wire
     }
 
     /// Decodes the result as the given outcome type, or returns `nil` if it isn't one.
-    package func read<Outcome: CommandOutcome>(as type: Outcome.Type) -> Outcome? {
+    public func read<Outcome: CommandOutcome>(as type: Outcome.Type) -> Outcome? {
         do throws(FormatError) { return try Outcome(decoding: self.bytes) } catch { return nil }
     }
 }
 
 /// A reason for refusing any kind of command. A refused command changes nothing.
-@Wire package enum CommandRefusal: Error, CommandOutcome {
+@Wire public enum CommandRefusal: Error, CommandOutcome {
     /// The group can't decode the command, or this release can't decode the result.
     @Tag(1) case malformed
     /// A command for group 0 was sent to a data group, or vice versa.
@@ -46,7 +46,7 @@ import Wire
 }
 
 extension CommandRefusal: CustomStringConvertible {
-    package var description: String {
+    public var description: String {
         switch self {
         case .malformed: "the command or its result could not be decoded"
         case .wrongGroup: "the command was sent to the wrong kind of group"
@@ -63,7 +63,7 @@ extension CommandRefusal: CustomStringConvertible {
 extension CommandResult: CustomStringConvertible {
     /// The outcome in words, for logs. If commands share a tag, the first one in `CommandTable`
     /// names it, so prefer the typed outcome where the command is known.
-    package var description: String {
+    public var description: String {
         if let refusal = self.read(as: CommandRefusal.self) { return "\(refusal)" }
         for type in CommandTable.commands {
             if let text = type.describe(self) { return text }

@@ -1,8 +1,8 @@
 import Primitives
 
 /// The registry of all command types that a log may contain.
-package enum CommandTable {
-    package static let commands: [any Command.Type] = [
+public enum CommandTable {
+    public static let commands: [any Command.Type] = [
         // Any group.
         OpenCommandStream.self,
         SetWrappingKey.self,
@@ -159,7 +159,7 @@ package enum CommandTable {
 
     /// The commands that overtake others, a few per tenant: those that can revoke access, and the
     /// one for which all of an edge's commands wait.
-    package static let urgentTags = Set(
+    public static let urgentTags = Set(
         [
             RevokeSignedURL.rules, RaiseURLEpoch.rules, ChangeUser.rules, InviteUser.rules,
             AcceptInvitation.rules, SetPassword.rules, SetTwoFactor.rules, RemoveUser.rules,
@@ -170,7 +170,7 @@ package enum CommandTable {
         ].map(\.tag))
 
     /// Returns the command types whose rules name this proposer.
-    package static func commands(proposedBy proposer: CommandProposer) -> [any Command.Type] {
+    public static func commands(proposedBy proposer: CommandProposer) -> [any Command.Type] {
         Self.commands.filter { $0.rules.proposer == proposer }
     }
 

@@ -3,16 +3,16 @@ import Primitives
 import Wire
 
 /// Returns the group's encoded Raft configuration, or `.absent` if it still has its initial one.
-@Wire package struct ConfigurationQuery: Query {
-    package static let rules = QueryRules(tag: 10, mayAnswerFromMemory: true)
+@Wire public struct ConfigurationQuery: Query {
+    public static let rules = QueryRules(tag: 10, mayAnswerFromMemory: true)
 
-    package func answer(
+    public func answer(
         from view: CatalogView
     ) throws(StoreError) -> QueryResult<[UInt8]> {
         try view.configuration().map { .found($0) } ?? .absent
     }
 
-    package static func readAnswer(
+    public static func readAnswer(
         from reader: inout ByteReader
     ) throws(FormatError) -> [UInt8] {
         Array(

@@ -7,7 +7,7 @@ import Wire
 ///
 /// Commands change the state through small per-domain types, such as `Chunks` and `Objects`, which
 /// share the entry.
-package final class OpenEntry {
+public final class OpenEntry {
     let view: CatalogView
     /// The current version's position within the entry. Each command takes at least one.
     private var ordinal: Int

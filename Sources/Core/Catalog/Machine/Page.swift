@@ -3,42 +3,42 @@ import Wire
 
 /// One page of a listing. It ends where its `PageBudget` is spent, so it may be short or even
 /// empty although more follows. Only `next` tells.
-@Memberwise package struct Page<Element, Cursor> {
-    @Label("_") package var items: [Element] = []
+@Memberwise public struct Page<Element, Cursor> {
+    @Label("_") public var items: [Element] = []
     /// Where the next page begins, or `nil` if this is the last one.
-    package var next: Cursor?
+    public var next: Cursor?
 
-    package var hasMore: Bool { self.next != nil }
+    public var hasMore: Bool { self.next != nil }
 }
 
 extension Page: RandomAccessCollection {
-    package var startIndex: Int { 0 }
-    package var endIndex: Int { self.items.count }
-    package subscript(index: Int) -> Element { self.items[index] }
+    public var startIndex: Int { 0 }
+    public var endIndex: Int { self.items.count }
+    public subscript(index: Int) -> Element { self.items[index] }
 }
 
 extension Page: Equatable where Element: Equatable, Cursor: Equatable {}
 extension Page: Sendable where Element: Sendable, Cursor: Sendable {}
 
 extension Page: WireMessage where Element: WireMessage, Cursor: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
+    public func encode(into writer: inout ByteWriter) {
         writer.writeMessages(self.items)
         writer.writeOptionalMessage(self.next)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatError) {
+    public init(from reader: inout ByteReader) throws(FormatError) {
         self.items = try reader.readMessages(field: "page", limit: CatalogLimits.itemPage)
         self.next = try reader.readOptionalMessage()
     }
 }
 
 /// The cursor of a listing in key order: the last key read, without the prefix of all its rows.
-@Wire package struct KeySuffix: WireMessage, Equatable {
-    @Label("_") @Limit(CatalogLimits.objectKeyBytes.upperBound) package let bytes: [UInt8]
+@Wire public struct KeySuffix: WireMessage, Equatable {
+    @Label("_") @Limit(CatalogLimits.objectKeyBytes.upperBound) public let bytes: [UInt8]
 }
 
 /// The cursor of a listing that walks a tree: a position in each folder, from the top down.
-@Wire package struct WalkCursor<Position: WireMessage & Equatable>: WireMessage, Equatable {
+@Wire public struct WalkCursor<Position: WireMessage & Equatable>: WireMessage, Equatable {
     @Limit(CatalogLimits.itemDepth) let positions: [Position]
 
     /// Returns `nil` if the walk has ended.
@@ -50,12 +50,12 @@ extension Page: WireMessage where Element: WireMessage, Cursor: WireMessage {
 
 /// One group's page of a listing that spans all groups.
 @Wire
-package struct GroupPage<Row: WireMessage & Equatable, Cursor: WireMessage & Equatable>:
+public struct GroupPage<Row: WireMessage & Equatable, Cursor: WireMessage & Equatable>:
     WireMessage, Equatable
 {
-    @Label("_") package let rows: Page<Row, Cursor>
+    @Label("_") public let rows: Page<Row, Cursor>
     /// The slots that the group owned when it answered. The listing is complete for them.
-    @Label("of") package let slots: SlotTally
+    @Label("of") public let slots: SlotTally
 
     func map(_ transform: (Row) -> Row) -> Self {
         Self(Page(self.rows.map(transform), next: self.rows.next), of: self.slots)
@@ -63,7 +63,7 @@ package struct GroupPage<Row: WireMessage & Equatable, Cursor: WireMessage & Equ
 }
 
 /// A query whose pages `DriveAccess.all` can collect.
-package protocol PagedQuery: Query {
+public protocol PagedQuery: Query {
     /// The previous page's `next`, or `nil` for the first page.
     var after: KeySuffix? { get set }
 }

@@ -7,7 +7,7 @@ import Wire
 ///
 /// To add a query, write one file with its rules and its answer, and add a line to
 /// `QueryTable`. `ClusterClient.query` then returns the typed answer.
-package protocol Query: WireMessage, Equatable {
+public protocol Query: WireMessage, Equatable {
     associatedtype Answer: Equatable, Sendable
 
     static var rules: QueryRules { get }
@@ -29,26 +29,26 @@ package protocol Query: WireMessage, Equatable {
 }
 
 extension Query {
-    package var slot: Slot? { nil }
-    package static func withoutSecrets(_ answer: Answer) -> Answer { answer }
+    public var slot: Slot? { nil }
+    public static func withoutSecrets(_ answer: Answer) -> Answer { answer }
 }
 
 extension Query where Answer: WireMessage {
-    package static func write(_ answer: Answer, into writer: inout ByteWriter) {
+    public static func write(_ answer: Answer, into writer: inout ByteWriter) {
         answer.encode(into: &writer)
     }
 
-    package static func readAnswer(from reader: inout ByteReader) throws(FormatError) -> Answer {
+    public static func readAnswer(from reader: inout ByteReader) throws(FormatError) -> Answer {
         try Answer(from: &reader)
     }
 }
 
 extension Query {
-    package static func write<Row: WireMessage>(_ answer: [Row], into writer: inout ByteWriter) {
+    public static func write<Row: WireMessage>(_ answer: [Row], into writer: inout ByteWriter) {
         writer.writeMessages(answer)
     }
 
-    package static func readAnswer<Row: WireMessage>(
+    public static func readAnswer<Row: WireMessage>(
         from reader: inout ByteReader
     ) throws(FormatError) -> [Row] {
         // No list is longer than that of all nodes.
@@ -57,46 +57,46 @@ extension Query {
 }
 
 extension Query where Answer == [UInt8] {
-    package static func write(_ answer: Answer, into writer: inout ByteWriter) {
+    public static func write(_ answer: Answer, into writer: inout ByteWriter) {
         writer.writeBytes(answer)
     }
 
-    package static func readAnswer(from reader: inout ByteReader) throws(FormatError) -> Answer {
+    public static func readAnswer(from reader: inout ByteReader) throws(FormatError) -> Answer {
         Array(try reader.readBytes(field: "answer", limit: CatalogLimits.bucketSettingBytes))
     }
 }
 
 /// The result of a query, as answered by the slot's owner.
-package enum QueryResult<Answer: Equatable & Sendable>: Equatable, Sendable {
+public enum QueryResult<Answer: Equatable & Sendable>: Equatable, Sendable {
     case found(Answer)
     /// The requested row doesn't exist, although its bucket, if any, does.
     case absent
     case noSuchBucket
 
-    package var found: Answer? {
+    public var found: Answer? {
         if case .found(let answer) = self { answer } else { nil }
     }
 }
 
 /// The static properties of a query type.
-package struct QueryRules: Sendable {
+public struct QueryRules: Sendable {
     /// The first byte of the encoded query. It never changes.
-    package let tag: UInt8
+    public let tag: UInt8
     /// Whether the query does only point reads. If so, a replica first tries to answer from memory
     /// before using a thread that may block on the disk.
-    package let mayAnswerFromMemory: Bool
+    public let mayAnswerFromMemory: Bool
 }
 
 /// A type-erased query, encoded as its tag followed by its fields.
-package struct AnyQuery: Equatable, Sendable {
-    package let query: any Query
+public struct AnyQuery: Equatable, Sendable {
+    public let query: any Query
 
-    package init(_ query: any Query) { self.query = query }
+    public init(_ query: any Query) { self.query = query }
 
-    package var rules: QueryRules { type(of: self.query).rules }
-    package var slot: Slot? { self.query.slot }
+    public var rules: QueryRules { type(of: self.query).rules }
+    public var slot: Slot? { self.query.slot }
 
-    package static func == (a: Self, b: Self) -> Bool { a.query.isEqual(to: b.query) }
+    public static func == (a: Self, b: Self) -> Bool { a.query.isEqual(to: b.query) }
 }
 
 extension Query {
@@ -116,12 +116,12 @@ extension Query {
 }
 
 extension AnyQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
+    public func encode(into writer: inout ByteWriter) {
         writer.write(self.rules.tag)
         self.query.encode(into: &writer)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatError) {
+    public init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         guard let type = QueryTable.type(of: try reader.read()) else {
             throw .invalid(field: "query", offset: at)

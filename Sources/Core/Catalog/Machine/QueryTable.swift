@@ -1,8 +1,8 @@
 import Primitives
 
 /// The registry of all query types that a group answers.
-package enum QueryTable {
-    package static let queries: [any Query.Type] = [
+public enum QueryTable {
+    public static let queries: [any Query.Type] = [
         // Buckets and signed URLs.
         BucketQuery.self,
         BucketsQuery.self,

@@ -5,16 +5,16 @@ import Wire
 /// The payload of a Raft entry: the rows that its commands wrote when the leader evaluated them.
 ///
 /// It is valid only at the log position for which it was evaluated, and is never proposed again.
-@Memberwise package struct RowEntry: Equatable, Sendable {
+@Memberwise public struct RowEntry: Equatable, Sendable {
     /// The entry's *log time*. See `GroupClock`.
-    package let time: Timestamp
-    package let batch: WriteBatch
+    public let time: Timestamp
+    public let batch: WriteBatch
     /// The cache invalidations, in the order of the changes that caused them.
-    package private(set) var invalidations: [Invalidation] = []
+    public private(set) var invalidations: [Invalidation] = []
 }
 
 /// A change that makes cached answers stale.
-@Wire package enum Invalidation: WireMessage, Equatable {
+@Wire public enum Invalidation: WireMessage, Equatable {
     /// The object's current version was replaced or deleted.
     @Tag(1) case object(BucketName, ObjectKey)
     /// The bucket was created or deleted.
@@ -45,7 +45,7 @@ extension RowEntry: WireMessage {
         case deleteRange = 0x20
     }
 
-    package func encode(into writer: inout ByteWriter) {
+    public func encode(into writer: inout ByteWriter) {
         writer.write(Self.formatVersion)
         writer.write(self.time)
         writer.writeArray(self.batch.changes) { writer, change in
@@ -67,7 +67,7 @@ extension RowEntry: WireMessage {
         writer.writeMessages(self.invalidations)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatError) {
+    public init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(Self.formatVersion)
         self.time = try reader.readTimestamp()
         var batch = WriteBatch()

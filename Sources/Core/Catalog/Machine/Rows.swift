@@ -3,16 +3,16 @@ import Primitives
 import Wire
 
 /// The last entry applied to a group's state. It is written atomically with that entry's changes.
-@Wire package struct AppliedPosition: WireMessage, Equatable {
-    package let index: LogIndex
-    package let term: Term
+@Wire public struct AppliedPosition: WireMessage, Equatable {
+    public let index: LogIndex
+    public let term: Term
     /// The entry's log time. It goes back when a clock is corrected.
-    package let time: Timestamp
+    public let time: Timestamp
     /// A running hash of all writes up to this entry. If two replicas have different digests at the
     /// same index, one of them has diverged.
-    package let digest: UInt64
+    public let digest: UInt64
 
-    package static let start = AppliedPosition(
+    public static let start = AppliedPosition(
         index: .zero, term: .zero, time: Timestamp(milliseconds: 0), digest: 0)
 
     /// Returns this position with its entry's `changes` folded into the digest.
@@ -42,48 +42,48 @@ import Wire
 }
 
 /// The current version of an object.
-@Wire package struct ObjectHead: WireMessage, Equatable {
-    package let version: VersionID
-    package let manifest: ManifestID
+@Wire public struct ObjectHead: WireMessage, Equatable {
+    public let version: VersionID
+    public let manifest: ManifestID
     /// Whether the manifest holds the object's data. An inline manifest references no chunks, so it
     /// can be deleted without being read.
-    package let isInline: Bool
+    public let isInline: Bool
     /// The version of the bucket whose key encrypts the data. Readers get it together with the
     /// manifest ID, so they never use the key of an earlier bucket with the same name.
-    package let sealedFor: VersionID
-    package let size: UInt64
-    package let modified: Timestamp
-    package let etag: ObjectETag
-    @Limit(32...32) package let sha256: [UInt8]?
-    @Limit(CatalogLimits.checksumsPerObject) package let checksums: [ObjectChecksum]
-    package let attributes: ObjectAttributes
+    public let sealedFor: VersionID
+    public let size: UInt64
+    public let modified: Timestamp
+    public let etag: ObjectETag
+    @Limit(32...32) public let sha256: [UInt8]?
+    @Limit(CatalogLimits.checksumsPerObject) public let checksums: [ObjectChecksum]
+    public let attributes: ObjectAttributes
 }
 
 /// A bucket's row.
-@Wire package struct Bucket: WireMessage, Equatable {
-    package let name: BucketName
+@Wire public struct Bucket: WireMessage, Equatable {
+    public let name: BucketName
     /// Distinguishes the bucket from earlier ones with the same name, which had different keys.
-    package let version: VersionID
-    package private(set) var owner: OwnerID
+    public let version: VersionID
+    public private(set) var owner: OwnerID
     /// When the bucket was created. A restore resets it for drives, which gives them a new restore
     /// generation.
-    package internal(set) var created: Timestamp
+    public internal(set) var created: Timestamp
     /// The bucket's key, wrapped by the master key. It is empty if it was omitted from an answer.
-    @Limit(CatalogLimits.wrappedBytes) package private(set) var wrappedKey: [UInt8]
-    package private(set) var revocations: URLRevocationState
-    @Limit(CatalogLimits.crossOriginRules) package private(set) var crossOrigin: [CrossOriginRule]
-    package private(set) var versioning: Versioning
+    @Limit(CatalogLimits.wrappedBytes) public private(set) var wrappedKey: [UInt8]
+    public private(set) var revocations: URLRevocationState
+    @Limit(CatalogLimits.crossOriginRules) public private(set) var crossOrigin: [CrossOriginRule]
+    public private(set) var versioning: Versioning
     /// The log time for which a noncurrent version is kept, or `nil` to keep it indefinitely.
-    package private(set) var versionLifetime: Duration?
+    public private(set) var versionLifetime: Duration?
     /// Whether the bucket backs a drive. A drive's files have no object keys, so commands and
     /// queries that address objects by key find nothing in it.
-    package let isDrive: Bool
+    public let isDrive: Bool
 
     /// Whether every body gets a `BlockDigest` for each block, and a CRC-32.
-    package var hasBlockDigests: Bool { self.isDrive }
+    public var hasBlockDigests: Bool { self.isDrive }
 
     /// Creates a bucket's row. Pass `nil` as `revocations` for a new bucket.
-    package init(
+    public init(
         name: BucketName, version: VersionID, owner: OwnerID, created: Timestamp,
         wrappedKey: [UInt8], revocations: URLRevocationState? = nil,
         crossOrigin: [CrossOriginRule] = [],
@@ -101,7 +101,7 @@ import Wire
         self.isDrive = isDrive
     }
 
-    package var withoutKey: Bucket { self.with(wrappedKey: []) }
+    public var withoutKey: Bucket { self.with(wrappedKey: []) }
 
     func with(wrappedKey: [UInt8]) -> Bucket {
         var bucket = self
@@ -121,19 +121,19 @@ import Wire
         return bucket
     }
 
-    package func with(crossOrigin: [CrossOriginRule]) -> Bucket {
+    public func with(crossOrigin: [CrossOriginRule]) -> Bucket {
         var bucket = self
         bucket.crossOrigin = crossOrigin
         return bucket
     }
 
-    package func with(_ versioning: Versioning) -> Bucket {
+    public func with(_ versioning: Versioning) -> Bucket {
         var bucket = self
         bucket.versioning = versioning
         return bucket
     }
 
-    package func with(versionLifetime: Duration?) -> Bucket {
+    public func with(versionLifetime: Duration?) -> Bucket {
         var bucket = self
         bucket.versionLifetime = versionLifetime
         return bucket
@@ -146,14 +146,14 @@ import Wire
 }
 
 /// A group's ownership of a slot.
-@Wire package enum SlotOwnership: WireMessage, Equatable {
+@Wire public enum SlotOwnership: WireMessage, Equatable {
     /// The group owns the slot, and adds `versionBase` to the log index in the slot's versions.
     @Tag(1) case owned(Epoch, versionBase: UInt64)
     /// Another group has adopted the slot in this epoch, or is about to. No version in the slot has
     /// an index above `versionFloor`.
     @Tag(2) case released(Epoch, versionFloor: UInt64)
 
-    package var epoch: Epoch {
+    public var epoch: Epoch {
         switch self {
         case .owned(let epoch, _), .released(let epoch, _): epoch
         }
@@ -161,22 +161,22 @@ import Wire
 }
 
 /// A client's command stream in the group.
-@Wire package struct CommandStream: WireMessage, Equatable {
+@Wire public struct CommandStream: WireMessage, Equatable {
     /// The command stream's first sequence number. It exceeds any that an earlier stream of the
     /// same client can have used, so old commands are never mistaken for new ones.
-    package let firstSequence: UInt64
-    package var firstUnacknowledged: UInt64
+    public let firstSequence: UInt64
+    public var firstUnacknowledged: UInt64
     /// One more than the highest sequence number seen. A command at or above it is new, which saves
     /// looking up a result.
-    package var firstUnused: UInt64
+    public var firstUnused: UInt64
     /// The log time of the last use, accurate to `CatalogLimits.streamTouchInterval`.
-    package var lastUsed: Timestamp
+    public var lastUsed: Timestamp
 }
 
 /// The cluster's row in group 0.
-@Wire package struct Cluster: WireMessage, Equatable {
-    package let id: ClusterID
-    package let created: Timestamp
+@Wire public struct Cluster: WireMessage, Equatable {
+    public let id: ClusterID
+    public let created: Timestamp
     /// The initial access key, until its data group has stored it.
-    package let firstAccessKey: AccessKey?
+    public let firstAccessKey: AccessKey?
 }

@@ -3,7 +3,7 @@ import Wire
 
 /// The location of a version's data. A manifest is immutable and reference-counted, so copies of an
 /// object can share it. Its tags must stay below `ManifestRow.minPartFields`.
-@Wire package enum Manifest: WireMessage, Equatable {
+@Wire public enum Manifest: WireMessage, Equatable {
     /// The encrypted data of a small object. No store has a chunk with this name, which serves only
     /// to derive a unique key, as it does for chunks.
     @Tag(1) @Limit(CatalogLimits.inlineBytes + CatalogLimits.inlineSealBytes)
@@ -33,18 +33,18 @@ extension Manifest {
 }
 
 /// A manifest's reference to a chunk.
-@Wire package struct ChunkReference: WireMessage, Equatable {
-    package let name: ChunkName
+@Wire public struct ChunkReference: WireMessage, Equatable {
+    public let name: ChunkName
     /// The plaintext size in bytes.
-    @Limit(1...CatalogLimits.chunkBytes) package let plainLength: UInt32
+    @Limit(1...CatalogLimits.chunkBytes) public let plainLength: UInt32
     /// The stored size in bytes, after compression and encryption.
     @Limit(1...CatalogLimits.chunkBytes + CatalogLimits.chunkSealBytes)
-    package let sealedLength: UInt32
+    public let sealedLength: UInt32
     /// The checksum of the stored bytes, from those of the frames.
-    package private(set) var checksum: UInt32 = 0
+    public private(set) var checksum: UInt32 = 0
     /// The nodes that held a copy when the chunk was written. The chunk's row lists the current
     /// holders; readers fetch it only if neither these nodes nor the homes have a copy.
-    @Limit(CatalogLimits.holdersPerReference) package internal(set) var holders: [NodeID] = []
+    @Limit(CatalogLimits.holdersPerReference) public internal(set) var holders: [NodeID] = []
     /// The hashes of the block that ends in this chunk, if they were recorded.
-    package var block: BlockDigest?
+    public var block: BlockDigest?
 }

@@ -2,23 +2,23 @@ import Primitives
 import Wire
 
 /// One part of a multipart manifest. Its row is written when the part is uploaded.
-@Wire package struct ManifestPart: WireMessage, Equatable {
-    package let number: PartNumber
-    package let size: UInt64
+@Wire public struct ManifestPart: WireMessage, Equatable {
+    public let number: PartNumber
+    public let size: UInt64
     /// The part's MD5 in hexadecimal, as in S3.
-    package let etag: ObjectETag
-    @Limit(32...32) package let sha256: [UInt8]?
-    @Limit(CatalogLimits.checksumsPerObject) package let checksums: [ObjectChecksum]
-    package let modified: Timestamp
-    package internal(set) var content: PartContent
+    public let etag: ObjectETag
+    @Limit(32...32) public let sha256: [UInt8]?
+    @Limit(CatalogLimits.checksumsPerObject) public let checksums: [ObjectChecksum]
+    public let modified: Timestamp
+    public internal(set) var content: PartContent
     /// The client's name for the part, in an API where several names map to one number.
-    package var label: UInt64?
+    public var label: UInt64?
     /// See `AuxiliaryShares`.
-    package var payer: UInt64?
+    public var payer: UInt64?
 }
 
 /// The location of a part's data.
-@Wire package enum PartContent: WireMessage, Equatable {
+@Wire public enum PartContent: WireMessage, Equatable {
     /// At most `CatalogLimits.chunksPerRow` chunks, in order.
     @Tag(1) @Limit(CatalogLimits.chunksPerRow) case chunks([ChunkReference])
     /// A reference to another manifest in the bucket, for a part with too many chunks for one row.
@@ -27,12 +27,12 @@ import Wire
 }
 
 /// Any row of the `manifests` family. It can be decoded without its key, as scans require.
-package enum ManifestRow: Equatable, Sendable {
+public enum ManifestRow: Equatable, Sendable {
     case root(Manifest)
     case part(ManifestPart)
 
     /// The chunks that this row references, once per occurrence.
-    package var chunks: [ChunkReference] {
+    public var chunks: [ChunkReference] {
         switch self {
         case .root(.chunks(let chunks)): chunks
         case .part(let part):
@@ -49,14 +49,14 @@ extension ManifestRow: WireMessage {
     /// A part begins with its number of fields, and a root with its tag, which must be lower.
     private static let minPartFields: UInt8 = 7
 
-    package func encode(into writer: inout ByteWriter) {
+    public func encode(into writer: inout ByteWriter) {
         switch self {
         case .root(let manifest): manifest.encode(into: &writer)
         case .part(let part): part.encode(into: &writer)
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatError) {
+    public init(from reader: inout ByteReader) throws(FormatError) {
         var ahead = reader
         if try ahead.read(UInt8.self) >= Self.minPartFields {
             self = .part(try ManifestPart(from: &reader))

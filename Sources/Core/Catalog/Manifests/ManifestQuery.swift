@@ -3,15 +3,15 @@ import Primitives
 import Wire
 
 /// Returns a manifest.
-@Wire package struct ManifestQuery: Query {
-    package static let rules = QueryRules(tag: 2, mayAnswerFromMemory: true)
+@Wire public struct ManifestQuery: Query {
+    public static let rules = QueryRules(tag: 2, mayAnswerFromMemory: true)
 
-    @Label("_") package let manifest: ManifestID
-    @Label("in") package let bucket: BucketName
+    @Label("_") public let manifest: ManifestID
+    @Label("in") public let bucket: BucketName
 
-    package var slot: Slot? { self.bucket.slot }
+    public var slot: Slot? { self.bucket.slot }
 
-    package func answer(
+    public func answer(
         from view: CatalogView
     ) throws(StoreError) -> QueryResult<Manifest> {
         try view.manifest(self.manifest, in: self.bucket).map { .found($0) } ?? .absent

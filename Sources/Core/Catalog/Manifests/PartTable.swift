@@ -2,14 +2,14 @@ import Primitives
 import Wire
 
 /// A part number from 1 to 10,000 (Amazon S3, "Multipart upload limits").
-@Wire package struct PartNumber: WireMessage, Hashable, Comparable, CustomStringConvertible {
-    package static let min = PartNumber(stored: 1)
-    package static let max = PartNumber(stored: CatalogLimits.partsPerUpload)
+@Wire public struct PartNumber: WireMessage, Hashable, Comparable, CustomStringConvertible {
+    public static let min = PartNumber(stored: 1)
+    public static let max = PartNumber(stored: CatalogLimits.partsPerUpload)
 
-    @Limit(1...CatalogLimits.partsPerUpload) package let rawValue: UInt16
+    @Limit(1...CatalogLimits.partsPerUpload) public let rawValue: UInt16
 
     /// Returns `nil` if the number is out of range.
-    package init?(_ number: Int) {
+    public init?(_ number: Int) {
         guard (1...Int(CatalogLimits.partsPerUpload)).contains(number) else { return nil }
         self.rawValue = UInt16(number)
     }
@@ -17,10 +17,10 @@ import Wire
     fileprivate init(stored number: UInt16) { self.rawValue = number }
 
     /// The following number, or `nil` after `max`.
-    package var next: PartNumber? { PartNumber(Int(self.rawValue) + 1) }
+    public var next: PartNumber? { PartNumber(Int(self.rawValue) + 1) }
 
-    package static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
-    package var description: String { String(self.rawValue) }
+    public static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
+    public var description: String { String(self.rawValue) }
 }
 
 /// The numbers and sizes of a manifest's parts, in order. It lets a reader find the part at an
@@ -28,16 +28,16 @@ import Wire
 ///
 /// Consecutive parts of equal size are run-length encoded, so an upload of equal parts with a
 /// shorter last one has two runs however many parts it has.
-@Wire package struct PartTable: WireMessage, Equatable {
+@Wire public struct PartTable: WireMessage, Equatable {
     /// A run of consecutively numbered parts of equal size.
-    @Wire package struct Run: WireMessage, Equatable {
-        package let first: PartNumber
-        package private(set) var count: UInt16
+    @Wire public struct Run: WireMessage, Equatable {
+        public let first: PartNumber
+        public private(set) var count: UInt16
         /// The size of each part in the run.
-        package let partBytes: UInt64
+        public let partBytes: UInt64
 
-        package var sizeBytes: UInt64 { UInt64(self.count) * self.partBytes }
-        package var last: PartNumber { PartNumber(stored: self.first.rawValue + self.count - 1) }
+        public var sizeBytes: UInt64 { UInt64(self.count) * self.partBytes }
+        public var last: PartNumber { PartNumber(stored: self.first.rawValue + self.count - 1) }
 
         init(first: PartNumber, count: UInt16 = 1, partBytes: UInt64) {
             self.first = first
@@ -54,22 +54,22 @@ import Wire
     }
 
     /// A part's byte range within the object.
-    package struct Extent: Equatable, Sendable {
-        package let number: PartNumber
+    public struct Extent: Equatable, Sendable {
+        public let number: PartNumber
         /// The offset of the part's first byte.
-        package let start: UInt64
-        package let sizeBytes: UInt64
+        public let start: UInt64
+        public let sizeBytes: UInt64
 
-        package var range: Range<UInt64> { self.start..<self.start + self.sizeBytes }
+        public var range: Range<UInt64> { self.start..<self.start + self.sizeBytes }
     }
 
-    @Limit(Int(CatalogLimits.partsPerUpload)) package private(set) var runs: [Run] = []
+    @Limit(Int(CatalogLimits.partsPerUpload)) public private(set) var runs: [Run] = []
 
-    package init() {}
+    public init() {}
 
     /// Appends a part. Returns false and changes nothing if its number isn't the highest so far, or
     /// if the object would exceed `CatalogLimits.objectBytes`.
-    package mutating func append(_ number: PartNumber, sizeBytes: UInt64) -> Bool {
+    public mutating func append(_ number: PartNumber, sizeBytes: UInt64) -> Bool {
         guard self.runs.last.map({ $0.last < number }) ?? true,
             sizeBytes <= CatalogLimits.objectBytes,
             self.sizeBytes + sizeBytes <= CatalogLimits.objectBytes
@@ -81,11 +81,11 @@ import Wire
         return true
     }
 
-    package var sizeBytes: UInt64 { self.runs.reduce(0) { $0 + $1.sizeBytes } }
-    package var partCount: Int { self.runs.reduce(0) { $0 + Int($1.count) } }
+    public var sizeBytes: UInt64 { self.runs.reduce(0) { $0 + $1.sizeBytes } }
+    public var partCount: Int { self.runs.reduce(0) { $0 + Int($1.count) } }
 
     /// Returns the part that contains the byte at `position`, or `nil` if that is past the end.
-    package func part(at position: UInt64) -> Extent? {
+    public func part(at position: UInt64) -> Extent? {
         var start: UInt64 = 0
         for run in self.runs {
             if position < start + run.sizeBytes {
@@ -100,7 +100,7 @@ import Wire
     }
 
     /// Returns the extent of a part, or `nil` if the manifest has no such part.
-    package func part(_ number: PartNumber) -> Extent? {
+    public func part(_ number: PartNumber) -> Extent? {
         var start: UInt64 = 0
         for run in self.runs {
             if run.first <= number, number <= run.last {
@@ -137,19 +137,19 @@ import Wire
 }
 
 /// A set of part numbers, stored as ascending ranges.
-package struct PartSet: Equatable, Sendable {
-    package private(set) var ranges: [ClosedRange<PartNumber>]
+public struct PartSet: Equatable, Sendable {
+    public private(set) var ranges: [ClosedRange<PartNumber>]
 
-    package static let all = PartSet(ranges: [.min ... .max])
+    public static let all = PartSet(ranges: [.min ... .max])
 
     private init(ranges: [ClosedRange<PartNumber>]) { self.ranges = ranges }
 
-    package init() { self.ranges = [] }
+    public init() { self.ranges = [] }
 
-    package var isEmpty: Bool { self.ranges.isEmpty }
+    public var isEmpty: Bool { self.ranges.isEmpty }
 
     /// Appends a part. Returns false and changes nothing if its number isn't the highest so far.
-    package mutating func append(_ number: PartNumber) -> Bool {
+    public mutating func append(_ number: PartNumber) -> Bool {
         guard let last = self.ranges.last else {
             self.ranges = [number...number]
             return true
@@ -163,16 +163,16 @@ package struct PartSet: Equatable, Sendable {
         return true
     }
 
-    package var count: Int {
+    public var count: Int {
         self.ranges.reduce(0) { $0 + Int($1.upperBound.rawValue - $1.lowerBound.rawValue) + 1 }
     }
 
-    package func contains(_ number: PartNumber) -> Bool {
+    public func contains(_ number: PartNumber) -> Bool {
         self.ranges.contains { $0.contains(number) }
     }
 
     /// Inserts a part. Returns false if it was already present.
-    package mutating func insert(_ number: PartNumber) -> Bool {
+    public mutating func insert(_ number: PartNumber) -> Bool {
         let place = self.ranges.firstIndex { number <= $0.upperBound } ?? self.ranges.count
         if place < self.ranges.count, self.ranges[place].contains(number) { return false }
         let before = place > 0 && self.ranges[place - 1].upperBound.next == number
@@ -208,14 +208,14 @@ package struct PartSet: Equatable, Sendable {
 }
 
 extension PartSet: WireMessage {
-    package func encode(into writer: inout ByteWriter) {
+    public func encode(into writer: inout ByteWriter) {
         writer.writeArray(self.ranges) {
             $1.lowerBound.encode(into: &$0)
             $1.upperBound.encode(into: &$0)
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatError) {
+    public init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         let bounds = try reader.readArray(
             field: "part ranges", limit: Int(CatalogLimits.partsPerUpload)

@@ -3,20 +3,20 @@ import Primitives
 import Wire
 
 /// Releases up to `CatalogLimits.partsPerSweep` parts of an unreferenced manifest.
-@Wire package struct SweepManifest: Command {
-    package static let rules = CommandRules(
+@Wire public struct SweepManifest: Command {
+    public static let rules = CommandRules(
         tag: 21, scope: .dataGroups, proposer: .leader, isIdempotent: true)
 
-    @Label("_") package let unreferenced: UnreferencedManifest
+    @Label("_") public let unreferenced: UnreferencedManifest
 
-    @Wire package enum Outcome: CommandOutcome {
+    @Wire public enum Outcome: CommandOutcome {
         /// `isDone` is true once no parts remain.
         @Tag(47) case manifestSwept(isDone: Bool)
     }
 
-    package var slot: Slot? { self.unreferenced.bucket.slot }
+    public var slot: Slot? { self.unreferenced.bucket.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let name = self.unreferenced
         let key = Tables.unreferenced[name.bucket, name.manifest, name.unreferenced]
         guard var parts = try entry.view.get(key)?.parts else {

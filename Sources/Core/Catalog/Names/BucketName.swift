@@ -3,24 +3,24 @@ import Wire
 
 /// The name of a bucket: 3 to 63 characters from `a-z 0-9 . -`, beginning and ending with a letter
 /// or digit, without consecutive dots (Amazon S3, "Bucket naming rules").
-package struct BucketName: Hashable, Comparable, ValidatedText, CustomStringConvertible {
-    package let text: String
+public struct BucketName: Hashable, Comparable, ValidatedText, CustomStringConvertible {
+    public let text: String
     /// The slot that holds the bucket and all its contents.
-    package let slot: Slot
+    public let slot: Slot
 
     /// Returns `nil` if the name is invalid.
-    package init?(_ text: String) {
+    public init?(_ text: String) {
         guard Self.isValid(text.utf8) else { return nil }
         self.text = text
         self.slot = Slot(hashing: text.utf8)
     }
 
-    package static func < (a: Self, b: Self) -> Bool { a.text < b.text }
-    package var description: String { self.text }
+    public static func < (a: Self, b: Self) -> Bool { a.text < b.text }
+    public var description: String { self.text }
 
     /// Whether the name is formatted as an IPv4 address. Clients would mistake it for a host, so
     /// new buckets may not have such a name (Amazon S3, "Bucket naming rules").
-    package var isAddress: Bool {
+    public var isAddress: Bool {
         let numbers = self.text.splitBytes(separator: ".", omittingEmptySubsequences: false)
         return numbers.count == 4 && numbers.allSatisfy { UInt8($0) != nil }
     }

@@ -2,27 +2,27 @@ import Primitives
 import Wire
 
 /// The owner of buckets and access keys: 1 to 64 visible ASCII characters.
-package struct OwnerID: Hashable, Comparable, ValidatedText, CustomStringConvertible {
-    package let text: String
+public struct OwnerID: Hashable, Comparable, ValidatedText, CustomStringConvertible {
+    public let text: String
 
     /// Returns `nil` if the text is empty, too long, or not visible ASCII.
-    package init?(_ text: String) {
+    public init?(_ text: String) {
         guard CatalogLimits.ownerBytes.contains(text.utf8.count), text.utf8.isVisible else {
             return nil
         }
         self.text = text
     }
 
-    package static func < (a: Self, b: Self) -> Bool { a.text < b.text }
-    package var description: String { self.text }
+    public static func < (a: Self, b: Self) -> Bool { a.text < b.text }
+    public var description: String { self.text }
 }
 
 /// The public half of an S3 credential: 3 to 128 visible ASCII characters.
-package struct AccessKeyID: Hashable, Comparable, ValidatedText, CustomStringConvertible {
-    package let text: String
+public struct AccessKeyID: Hashable, Comparable, ValidatedText, CustomStringConvertible {
+    public let text: String
 
     /// Returns `nil` if the text is too short, too long, or not visible ASCII.
-    package init?(_ text: String) {
+    public init?(_ text: String) {
         guard CatalogLimits.accessKeyIDBytes.contains(text.utf8.count), text.utf8.isVisible else {
             return nil
         }
@@ -30,63 +30,63 @@ package struct AccessKeyID: Hashable, Comparable, ValidatedText, CustomStringCon
     }
 
     /// The key's slot. It is independent of the owner, which spreads access keys over the groups.
-    package var slot: Slot { Slot(hashing: self.text.utf8) }
-    package static func < (a: Self, b: Self) -> Bool { a.text < b.text }
-    package var description: String { self.text }
+    public var slot: Slot { Slot(hashing: self.text.utf8) }
+    public static func < (a: Self, b: Self) -> Bool { a.text < b.text }
+    public var description: String { self.text }
 
     /// The prefix of keys that operators create. Users' keys have hexadecimal digits after `HF`.
-    package static let operatorPrefix = "HFOP"
+    public static let operatorPrefix = "HFOP"
 
     /// Whether an operator created the key. Such a key may create buckets.
-    package var isFromOperator: Bool { self.text.hasPrefix(Self.operatorPrefix) }
+    public var isFromOperator: Bool { self.text.hasPrefix(Self.operatorPrefix) }
 }
 
 /// An ETag without its quotes (RFC 9110 §8.8.3). For S3 it is the MD5 in hexadecimal, followed for
 /// a multipart object by a dash and the number of parts.
-package struct ObjectETag: Hashable, ValidatedText, CustomStringConvertible {
-    package let text: String
+public struct ObjectETag: Hashable, ValidatedText, CustomStringConvertible {
+    public let text: String
 
     /// Returns `nil` if the text is empty, longer than 64 bytes, not visible ASCII, or contains a
     /// quote.
-    package init?(_ text: String) {
+    public init?(_ text: String) {
         guard CatalogLimits.etagBytes.contains(text.utf8.count), text.utf8.isVisible,
             !text.utf8.contains(UInt8(ascii: "\""))
         else { return nil }
         self.text = text
     }
 
-    package var description: String { self.text }
+    public var description: String { self.text }
 }
 
 /// Identifies a process's command stream in a group. It is drawn at random.
-package struct CommandStreamID: RawRepresentable, Hashable, Comparable, WireMessage,
+public struct CommandStreamID: RawRepresentable, Hashable, Comparable, WireMessage,
     CustomStringConvertible
 {
-    package let rawValue: UInt64
-    package init(rawValue: UInt64) { self.rawValue = rawValue }
-    package init(_ rawValue: UInt64) { self.rawValue = rawValue }
-    package static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
-    package var description: String { String(self.rawValue, radix: 16) }
+    public let rawValue: UInt64
+    public init(rawValue: UInt64) { self.rawValue = rawValue }
+    public init(_ rawValue: UInt64) { self.rawValue = rawValue }
+    public static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
+    public var description: String { String(self.rawValue, radix: 16) }
 }
 
 /// The version of an object: the index of the log entry that created it, the command's ordinal in
 /// that entry, and the entry's history ID. Versions increase monotonically within a bucket.
-package struct VersionID: RawRepresentable, Hashable, Comparable, WireMessage,
+public struct VersionID: RawRepresentable, Hashable, Comparable, WireMessage,
     CustomStringConvertible
 {
-    package static let ordinalBits: UInt64 = 16
+    public static let ordinalBits: UInt64 = 16
 
     /// The index and the ordinal. A cluster that is restored from a snapshot repeats positions.
-    package let position: UInt64
+    public let position: UInt64
     /// The random number that the leader drew for the log entry.
-    package let history: UInt64
+    public let history: UInt64
 
-    package init(position: UInt64, history: UInt64 = 0) {
+    public init(position: UInt64, history: UInt64 = 0) {
         (self.position, self.history) = (position, history)
     }
 
-    package var rawValue: UInt128 { UInt128(self.position) << 64 | UInt128(self.history) }
-    package init(rawValue: UInt128) {
+    public var rawValue: UInt128 { UInt128(self.position) << 64 | UInt128(self.history) }
+    public init(rawValue: UInt128) {
         self.init(position: UInt64(rawValue >> 64), history: UInt64(truncatingIfNeeded: rawValue))
     }
 
@@ -94,7 +94,7 @@ package struct VersionID: RawRepresentable, Hashable, Comparable, WireMessage,
     ///
     /// - Parameter base: An offset for the index, so that versions keep increasing after a slot has
     ///   moved to this group.
-    package init(index: LogIndex, ordinal: Int, base: UInt64 = 0, history: UInt64 = 0) {
+    public init(index: LogIndex, ordinal: Int, base: UInt64 = 0, history: UInt64 = 0) {
         self.position = (index.rawValue + base) << Self.ordinalBits | UInt64(ordinal)
         self.history = history
     }
@@ -107,9 +107,9 @@ package struct VersionID: RawRepresentable, Hashable, Comparable, WireMessage,
 
     /// Whether the version was created with versioning enabled, so that clients refer to it by
     /// number. A key has at most one unnumbered version, which S3 calls `null`.
-    package var isNumbered: Bool { self.position & Self.numberedBit != 0 }
+    public var isNumbered: Bool { self.position & Self.numberedBit != 0 }
 
-    package var numbered: VersionID {
+    public var numbered: VersionID {
         VersionID(position: self.position | Self.numberedBit, history: self.history)
     }
 
@@ -135,20 +135,20 @@ package struct VersionID: RawRepresentable, Hashable, Comparable, WireMessage,
         VersionID(position: entry << Self.ordinalBits | (Self.numberedBit - 1), history: .max)
     }
 
-    package static func < (a: Self, b: Self) -> Bool { (a.place, a.history) < (b.place, b.history) }
-    package var description: String { String(self.rawValue, radix: 16) }
+    public static func < (a: Self, b: Self) -> Bool { (a.place, a.history) < (b.place, b.history) }
+    public var description: String { String(self.rawValue, radix: 16) }
 }
 
 /// Identifies a manifest within its bucket, by the version that first used it.
-package struct ManifestID: RawRepresentable, Hashable, Comparable, WireMessage,
+public struct ManifestID: RawRepresentable, Hashable, Comparable, WireMessage,
     CustomStringConvertible
 {
-    package let version: VersionID
-    package init(_ version: VersionID) { self.version = version }
-    package var rawValue: UInt128 { self.version.rawValue }
-    package init(rawValue: UInt128) { self.init(VersionID(rawValue: rawValue)) }
-    package static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
-    package var description: String { String(self.rawValue, radix: 16) }
+    public let version: VersionID
+    public init(_ version: VersionID) { self.version = version }
+    public var rawValue: UInt128 { self.version.rawValue }
+    public init(rawValue: UInt128) { self.init(VersionID(rawValue: rawValue)) }
+    public static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
+    public var description: String { String(self.rawValue, radix: 16) }
 }
 
 extension String.UTF8View {

@@ -5,24 +5,24 @@ import Wire
 ///
 /// Keys are compared and ordered bytewise, so they can't be a `String`, whose equality treats
 /// different Unicode normalization forms as the same.
-package struct ObjectKey: Hashable, Comparable, Sendable, CustomStringConvertible {
-    package let utf8: [UInt8]
+public struct ObjectKey: Hashable, Comparable, Sendable, CustomStringConvertible {
+    public let utf8: [UInt8]
 
     /// Returns `nil` if the key is empty, too long or not valid UTF-8.
-    package init?(utf8: [UInt8]) {
+    public init?(utf8: [UInt8]) {
         guard CatalogLimits.objectKeyBytes.contains(utf8.count),
             Self.isWellFormed(utf8)
         else { return nil }
         self.utf8 = utf8
     }
 
-    package init?(_ text: String) { self.init(utf8: Array(text.utf8)) }
+    public init?(_ text: String) { self.init(utf8: Array(text.utf8)) }
 
     /// Wraps a key read from a row, which was validated when the row was written.
     init(stored utf8: [UInt8]) { self.utf8 = utf8 }
 
-    package static func < (a: Self, b: Self) -> Bool { a.utf8.lexicographicallyPrecedes(b.utf8) }
-    package var description: String { String(decoding: self.utf8, as: UTF8.self) }
+    public static func < (a: Self, b: Self) -> Bool { a.utf8.lexicographicallyPrecedes(b.utf8) }
+    public var description: String { String(decoding: self.utf8, as: UTF8.self) }
 
     static func isWellFormed(_ bytes: [UInt8]) -> Bool {
         // Most keys are ASCII, and can skip the cost of creating a `String`.
@@ -31,9 +31,9 @@ package struct ObjectKey: Hashable, Comparable, Sendable, CustomStringConvertibl
 }
 
 extension ObjectKey: WireMessage {
-    package func encode(into writer: inout ByteWriter) { writer.writeBytes(self.utf8) }
+    public func encode(into writer: inout ByteWriter) { writer.writeBytes(self.utf8) }
 
-    package init(from reader: inout ByteReader) throws(FormatError) {
+    public init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         let utf8 = try reader.readBytes(
             field: "object key", limit: CatalogLimits.objectKeyBytes.upperBound)

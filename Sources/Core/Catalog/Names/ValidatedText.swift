@@ -2,7 +2,7 @@ import Primitives
 import Wire
 
 /// A short name that is encoded as its text, and validated again when it is decoded.
-package protocol ValidatedText: WireMessage {
+public protocol ValidatedText: WireMessage {
     var text: String { get }
     /// Returns `nil` if the text is invalid or too long.
     init?(_ text: String)
@@ -11,9 +11,9 @@ package protocol ValidatedText: WireMessage {
 extension ValidatedText {
     private static var maxEncodedBytes: Int { 1_024 }
 
-    package func encode(into writer: inout ByteWriter) { writer.writeString(self.text) }
+    public func encode(into writer: inout ByteWriter) { writer.writeString(self.text) }
 
-    package init(from reader: inout ByteReader) throws(FormatError) {
+    public init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         let text = try reader.readString(field: "name", limit: Self.maxEncodedBytes)
         guard let name = Self(text) else { throw .invalid(field: "\(Self.self)", offset: at) }

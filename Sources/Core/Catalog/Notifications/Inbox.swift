@@ -3,22 +3,22 @@ import Primitives
 import Wire
 
 /// A user's notifications.
-@Wire package struct Inbox: WireMessage, Equatable {
+@Wire public struct Inbox: WireMessage, Equatable {
     /// Beyond this, an entry is dropped for each new one.
-    package static let maxEntries = 100
+    public static let maxEntries = 100
     /// In a full inbox, whoever has caused more entries than this loses one first.
     private static let entriesPerSender = 10
 
     /// The entries, newest first.
-    @Limit(Self.maxEntries) package fileprivate(set) var entries: [Entry] = []
+    @Limit(Self.maxEntries) public fileprivate(set) var entries: [Entry] = []
 
-    @Wire package struct Entry: WireMessage, Equatable {
+    @Wire public struct Entry: WireMessage, Equatable {
         /// Changes with each new event, so that marking an entry as read can't hide a later one.
-        package let id: VersionID
-        package let notification: UserNotification
+        public let id: VersionID
+        public let notification: UserNotification
         /// The number of events that the user hadn't read when the last one arrived.
-        package let count: UInt32
-        package fileprivate(set) var isRead = false
+        public let count: UInt32
+        public fileprivate(set) var isRead = false
     }
 
     /// Adds the events that the inbox doesn't have yet. Returns whether there were any.
@@ -71,34 +71,34 @@ extension Inbox {
 }
 
 /// Returns a user's notifications.
-@Wire package struct InboxQuery: Query {
-    package static let rules = QueryRules(tag: 110, mayAnswerFromMemory: true)
+@Wire public struct InboxQuery: Query {
+    public static let rules = QueryRules(tag: 110, mayAnswerFromMemory: true)
 
-    @Label("of") package let user: UserName
+    @Label("of") public let user: UserName
 
-    package var slot: Slot? { self.user.slot }
+    public var slot: Slot? { self.user.slot }
 
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<Inbox> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<Inbox> {
         .found(try Inbox(of: self.user, in: view))
     }
 }
 
 /// Adds a queued notification to a user's inbox. A repeated or late one has no effect.
-@Wire package struct RecordNotification: Command {
-    package static let rules = CommandRules(
+@Wire public struct RecordNotification: Command {
+    public static let rules = CommandRules(
         tag: 111, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
-    @Label("_") package let notification: UserNotification
-    @Label("for") package let user: UserName
+    @Label("_") public let notification: UserNotification
+    @Label("for") public let user: UserName
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case inboxUpdated = 110
         case noSuchUser = 51
     }
 
-    package var slot: Slot? { self.user.slot }
+    public var slot: Slot? { self.user.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard try entry.view.users.user(self.user)?.isRemoved == false else { return .noSuchUser }
         var inbox = try Inbox(of: self.user, in: entry.view)
         if inbox.add(self.notification, as: entry.version) { inbox.write(of: self.user, in: entry) }
@@ -107,20 +107,20 @@ extension Inbox {
 }
 
 /// Marks entries of a user's inbox as read. Unknown IDs are ignored.
-@Wire package struct MarkNotificationsRead: Command {
-    package static let rules = CommandRules(
+@Wire public struct MarkNotificationsRead: Command {
+    public static let rules = CommandRules(
         tag: 109, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
-    @Label("_") @Limit(Inbox.maxEntries) package let ids: [VersionID]
-    @Label("of") package let user: UserName
+    @Label("_") @Limit(Inbox.maxEntries) public let ids: [VersionID]
+    @Label("of") public let user: UserName
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case inboxUpdated = 110
     }
 
-    package var slot: Slot? { self.user.slot }
+    public var slot: Slot? { self.user.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let before = try Inbox(of: self.user, in: entry.view)
         var inbox = before
         for index in inbox.entries.indices where self.ids.contains(inbox.entries[index].id) {

@@ -6,9 +6,9 @@ import Wire
 ///
 /// The group where an event happens queues it (`Notifications`). Its leader copies it to each
 /// recipient's `Inbox`, and then removes it from the queue.
-@Wire package struct UserNotification: WireMessage, Equatable {
+@Wire public struct UserNotification: WireMessage, Equatable {
     /// Raw values are stored and never change. The files API exposes the case names.
-    package enum Kind: UInt8, CaseIterable, WireMessage {
+    public enum Kind: UInt8, CaseIterable, WireMessage {
         case shared = 1
         /// Files arrived in the item through a file request.
         case filesReceived = 2
@@ -21,16 +21,16 @@ import Wire
     }
 
     /// A user, or a team whose members are all notified.
-    package let recipient: UserName
-    package let kind: Kind
-    package let item: DriveItem
+    public let recipient: UserName
+    public let kind: Kind
+    public let item: DriveItem
     /// The drive whose slot queues the notification, and which orders its change numbers.
     let origin: BucketName
     /// The item's name at the time of the last event.
-    @Limit(CatalogLimits.itemNameBytes.upperBound) package let name: String
+    @Limit(CatalogLimits.itemNameBytes.upperBound) public let name: String
     /// The latest users who caused the events, or the names that senders gave, newest first.
-    @Limit(Self.maxActors, Self.maxActorBytes) package internal(set) var actors: [String]
-    package let time: Timestamp
+    @Limit(Self.maxActors, Self.maxActorBytes) public internal(set) var actors: [String]
+    public let time: Timestamp
     /// The change number of the event that added this topic to the queue.
     var first: VersionID
     /// The change number of the last event.
@@ -57,19 +57,19 @@ import Wire
 }
 
 /// Removes a notification that all its recipients have from the queue.
-@Wire package struct ConfirmNotification: Command {
-    package static let rules = CommandRules(
+@Wire public struct ConfirmNotification: Command {
+    public static let rules = CommandRules(
         tag: 110, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
-    @Label("_") package let notification: UserNotification
+    @Label("_") public let notification: UserNotification
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case noticeConfirmed = 57
     }
 
-    package var slot: Slot? { self.notification.origin.slot }
+    public var slot: Slot? { self.notification.origin.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let key = self.notification.topic
         // If more events have been added since, it is delivered again.
         if try entry.view.get(key) == self.notification { entry.delete(key) }

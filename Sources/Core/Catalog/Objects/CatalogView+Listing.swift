@@ -7,7 +7,7 @@ extension CatalogView {
     ///
     /// The scan seeks past each common prefix without reading its objects, so a page's cost depends
     /// only on its number of entries and common prefixes.
-    package func objects(_ list: ListObjects) throws(StoreError) -> ObjectPage {
+    public func objects(_ list: ListObjects) throws(StoreError) -> ObjectPage {
         let prefixBytes = Tables.heads.prefix(list.bucket).prefix.count
         let cursor = self.scan(Tables.heads.prefix(list.bucket, list.prefix))
         switch list.start {
@@ -28,7 +28,7 @@ extension CatalogView {
 
     /// Returns one page of an owner's buckets by name, or of all buckets by slot and name. Skips
     /// slots that the group doesn't own.
-    package func buckets(_ list: ListBuckets) throws(StoreError) -> Page<Bucket, BucketName> {
+    public func buckets(_ list: ListBuckets) throws(StoreError) -> Page<Bucket, BucketName> {
         guard let owner = list.owner else {
             return try self.ownedPage(of: Tables.buckets, after: list.after, limit: list.limit)
         }
@@ -45,7 +45,7 @@ extension CatalogView {
 
     /// Returns one page of access keys. Skips slots that the group doesn't own, whose rows may
     /// still be being imported.
-    package func accessKeys(
+    public func accessKeys(
         _ list: ListAccessKeys
     ) throws(StoreError) -> Page<AccessKey, AccessKeyID> {
         try self.ownedPage(of: Tables.accessKeys, after: list.after, limit: list.limit)

@@ -4,7 +4,7 @@ import Primitives
 /// Current and noncurrent object versions; see `ObjectVersion`.
 extension CatalogView {
     /// Returns the object's version with this name, or `nil` if there is none.
-    package func version(
+    public func version(
         _ name: VersionName, of key: ObjectKey, in bucket: BucketName
     ) throws(StoreError) -> ObjectVersion? {
         if let head = try self.head(key, in: bucket), VersionName(of: head.version) == name {
@@ -62,7 +62,7 @@ extension CatalogView {
     /// Returns up to `limit` versions that were superseded by `end`, newest first. If the latest
     /// version is an equally old delete marker, it comes last, after all the versions that it
     /// hides.
-    package func expiredVersions(
+    public func expiredVersions(
         of key: ObjectKey, in bucket: BucketName, by end: Timestamp, limit: Int
     ) throws(StoreError) -> [ObjectVersion] {
         let cursor = self.scan(Tables.versions.prefix(bucket, key.utf8))
@@ -128,7 +128,7 @@ extension CatalogView {
     ///
     /// - Returns: The keys, each with the number of versions that one command will delete, and the
     ///   key to continue after, which is `nil` at the end.
-    package func keysToExpire(
+    public func keysToExpire(
         in bucket: Bucket, after last: ObjectKey?, at reading: ClockReading, limit: Int
     ) throws(StoreError) -> (due: [(key: ObjectKey, versions: Int)], next: ObjectKey?) {
         guard let lifetime = bucket.versionLifetime else { return ([], nil) }
@@ -152,7 +152,7 @@ extension CatalogView {
 
     /// Returns one page of a bucket's versions (Amazon S3, ListObjectVersions). Its cost depends
     /// only on its number of entries and common prefixes.
-    package func versions(_ list: ListVersions) throws(StoreError) -> VersionPage {
+    public func versions(_ list: ListVersions) throws(StoreError) -> VersionPage {
         var page = VersionPage()
         var budget = PageBudget(list.limit, in: self)
         var iterator = try VersionIterator(list, over: self)

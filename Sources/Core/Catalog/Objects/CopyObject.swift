@@ -3,21 +3,21 @@ import Primitives
 import Wire
 
 /// Copies an object within its bucket by sharing its manifest. No data is moved.
-@Wire package struct CopyObject: Command {
-    package static let rules = CommandRules(
+@Wire public struct CopyObject: Command {
+    public static let rules = CommandRules(
         tag: 16, scope: .dataGroups, proposer: .edge, grows: true)
 
-    package let bucket: BucketName
-    package let source: ObjectKey
+    public let bucket: BucketName
+    public let source: ObjectKey
     /// The source version against which the edge checked the client's conditions. If it no longer
     /// exists, the command is refused with `.sourceChanged`.
-    package let version: VersionID
-    package let key: ObjectKey
+    public let version: VersionID
+    public let key: ObjectKey
     /// The new object's attributes, or `nil` to copy the source's.
-    package private(set) var attributes: ObjectAttributes?
-    package private(set) var precondition: ObjectPrecondition = .none
+    public private(set) var attributes: ObjectAttributes?
+    public private(set) var precondition: ObjectPrecondition = .none
 
-    @Wire package enum Outcome: CommandOutcome, ConditionalOutcome {
+    @Wire public enum Outcome: CommandOutcome, ConditionalOutcome {
         @Tag(22) case stored(VersionID, at: Timestamp)
         @Tag(21) case noSuchBucket
         @Tag(238) case tooManyFiles
@@ -28,9 +28,9 @@ import Wire
         @Tag(24) case noSuchKey
     }
 
-    package var slot: Slot? { self.bucket.slot }
+    public var slot: Slot? { self.bucket.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let bucket = try entry.bucket(self.bucket) else { return .noSuchBucket }
         guard
             let source = try entry.view.object(

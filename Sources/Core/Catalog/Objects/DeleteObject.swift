@@ -3,14 +3,14 @@ import Primitives
 import Wire
 
 /// Deletes an object's current version or, in a versioned bucket, hides it with a delete marker.
-@Wire package struct DeleteObject: Command {
-    package static let rules = CommandRules(tag: 7, scope: .dataGroups, proposer: .edge)
+@Wire public struct DeleteObject: Command {
+    public static let rules = CommandRules(tag: 7, scope: .dataGroups, proposer: .edge)
 
-    package let bucket: BucketName
-    package let key: ObjectKey
-    package private(set) var precondition: ObjectPrecondition = .none
+    public let bucket: BucketName
+    public let key: ObjectKey
+    public private(set) var precondition: ObjectPrecondition = .none
 
-    @Wire package enum Outcome: CommandOutcome, ConditionalOutcome {
+    @Wire public enum Outcome: CommandOutcome, ConditionalOutcome {
         /// `existed` is false if there was nothing to delete.
         @Tag(26) case objectDeleted(existed: Bool)
         /// A delete marker with this version was created.
@@ -20,9 +20,9 @@ import Wire
         @Tag(24) case noSuchKey
     }
 
-    package var slot: Slot? { self.bucket.slot }
+    public var slot: Slot? { self.bucket.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let bucket = try entry.bucket(self.bucket) else { return .noSuchBucket }
         let current = try entry.view.head(self.key, in: self.bucket)
         if let refusal: Outcome = self.precondition.refusal(for: current) { return refusal }

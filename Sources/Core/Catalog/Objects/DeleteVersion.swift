@@ -4,22 +4,22 @@ import Wire
 
 /// Permanently deletes an object version or delete marker. If it was the latest, the newest
 /// remaining version becomes current.
-@Wire package struct DeleteVersion: Command {
-    package static let rules = CommandRules(tag: 114, scope: .dataGroups, proposer: .edge)
+@Wire public struct DeleteVersion: Command {
+    public static let rules = CommandRules(tag: 114, scope: .dataGroups, proposer: .edge)
 
-    package let bucket: BucketName
-    package let key: ObjectKey
-    package let version: VersionName
+    public let bucket: BucketName
+    public let key: ObjectKey
+    public let version: VersionName
 
-    @Wire package enum Outcome: CommandOutcome {
+    @Wire public enum Outcome: CommandOutcome {
         /// The version was deleted or didn't exist. `wasMarker` is true for a delete marker.
         @Tag(115) case versionDeleted(wasMarker: Bool)
         @Tag(21) case noSuchBucket
     }
 
-    package var slot: Slot? { self.bucket.slot }
+    public var slot: Slot? { self.bucket.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let (key, name, objects) = (self.key, self.bucket, entry.objects)
         guard try entry.bucket(name) != nil else { return .noSuchBucket }
         let current = try entry.view.head(key, in: name)

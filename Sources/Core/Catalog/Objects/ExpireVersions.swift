@@ -4,21 +4,21 @@ import Wire
 
 /// Deletes a bounded number of an object's versions that have outlived the bucket's version
 /// lifetime.
-@Wire package struct ExpireVersions: Command {
-    package static let rules = CommandRules(
+@Wire public struct ExpireVersions: Command {
+    public static let rules = CommandRules(
         tag: 137, scope: .dataGroups, proposer: .leader, isIdempotent: true)
 
-    package let bucket: BucketName
-    package let key: ObjectKey
+    public let bucket: BucketName
+    public let key: ObjectKey
 
-    @Wire package enum Outcome: CommandOutcome {
+    @Wire public enum Outcome: CommandOutcome {
         /// `isDone` is true once no expired versions remain.
         @Tag(116) case versionsExpired(isDone: Bool)
     }
 
-    package var slot: Slot? { self.bucket.slot }
+    public var slot: Slot? { self.bucket.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let lifetime = try entry.bucket(self.bucket)?.versionLifetime else {
             return .versionsExpired(isDone: true)
         }

@@ -2,52 +2,52 @@ import Primitives
 import Wire
 
 /// The position at which a listing page begins.
-package protocol ListCursor: WireMessage, Equatable, Sendable {
+public protocol ListCursor: WireMessage, Equatable, Sendable {
     static var beginning: Self { get }
 }
 
 /// A request for one page of a bucket's objects, versions or uploads, ordered by key.
-@Wire package struct ListRequest<Start: ListCursor>: WireMessage, Equatable {
-    package let bucket: BucketName
+@Wire public struct ListRequest<Start: ListCursor>: WireMessage, Equatable {
+    public let bucket: BucketName
     /// Restricts the listing to keys that begin with these bytes.
-    @Limit(CatalogLimits.objectKeyBytes.upperBound) package private(set) var prefix: [UInt8] = []
+    @Limit(CatalogLimits.objectKeyBytes.upperBound) public private(set) var prefix: [UInt8] = []
     /// Groups keys that are equal up to the first delimiter after the prefix into one common
     /// prefix. An empty delimiter disables grouping.
-    @Limit(CatalogLimits.delimiterBytes) package private(set) var delimiter: [UInt8] = []
-    package private(set) var start: Start = .beginning
+    @Limit(CatalogLimits.delimiterBytes) public private(set) var delimiter: [UInt8] = []
+    public private(set) var start: Start = .beginning
     /// The maximum number of entries and common prefixes combined, up to `CatalogLimits.listPage`.
-    @Limit(CatalogLimits.listPage) package private(set) var limit: Int = CatalogLimits.listPage
+    @Limit(CatalogLimits.listPage) public private(set) var limit: Int = CatalogLimits.listPage
 }
 
 /// One page of a bucket's objects, versions or uploads.
-package typealias ListPage<Entry: WireMessage & Equatable, Start> = Page<ListedKey<Entry>, Start>
+public typealias ListPage<Entry: WireMessage & Equatable, Start> = Page<ListedKey<Entry>, Start>
 
 /// An element of a `ListPage`.
-@Wire package enum ListedKey<Entry: WireMessage & Equatable>: WireMessage, ListElement, Equatable {
+@Wire public enum ListedKey<Entry: WireMessage & Equatable>: WireMessage, ListElement, Equatable {
     @Tag(0) case entry(Entry)
     @Tag(1) @Limit(CatalogLimits.objectKeyBytes.upperBound) case commonPrefix([UInt8])
 
-    package var listed: Self { self }
+    public var listed: Self { self }
 }
 
 /// Stands for any `ListedKey`, because an extension can't have generic parameters of its own.
-package protocol ListElement {
+public protocol ListElement {
     associatedtype Entry: WireMessage, Equatable
     var listed: ListedKey<Entry> { get }
 }
 
 extension Page where Element: ListElement {
-    package var entries: [Element.Entry] {
+    public var entries: [Element.Entry] {
         self.compactMap { if case .entry(let entry) = $0.listed { entry } else { nil } }
     }
 
-    package var commonPrefixes: [[UInt8]] {
+    public var commonPrefixes: [[UInt8]] {
         self.compactMap { if case .commonPrefix(let prefix) = $0.listed { prefix } else { nil } }
     }
 }
 
 /// The cursor of a listing in which a key can have several entries: uploads or versions.
-@Wire package enum MemberListStart<Member: WireMessage & Equatable & Sendable>: ListCursor {
+@Wire public enum MemberListStart<Member: WireMessage & Equatable & Sendable>: ListCursor {
     @Tag(0) case beginning
     /// After all entries of this key, as requested by `key-marker` alone.
     @Tag(1) @Limit(CatalogLimits.objectKeyBytes.upperBound) case afterKey([UInt8])

@@ -2,15 +2,15 @@ import Primitives
 import Wire
 
 /// The metadata that a client stores with an object and gets back unchanged.
-@Wire package struct ObjectAttributes: WireMessage, Equatable {
-    @Limit(CatalogLimits.contentTypeBytes) package var contentType: String?
+@Wire public struct ObjectAttributes: WireMessage, Equatable {
+    @Limit(CatalogLimits.contentTypeBytes) public var contentType: String?
     /// Headers returned with the object, such as `Cache-Control` and `Content-Disposition`.
-    @Limit(CatalogLimits.headersPerObject) package var headers: [ObjectHeader] = []
+    @Limit(CatalogLimits.headersPerObject) public var headers: [ObjectHeader] = []
     /// The `x-amz-meta-…` headers, with lowercase names and without that prefix.
-    @Limit(CatalogLimits.headersPerObject) package var metadata: [ObjectHeader] = []
+    @Limit(CatalogLimits.headersPerObject) public var metadata: [ObjectHeader] = []
 
     /// Whether a drive accepts `contentType`.
-    package var fitsDrive: Bool {
+    public var fitsDrive: Bool {
         self.contentType?.utf8.count ?? 0 <= CatalogLimits.mediaTypeBytes
     }
 
@@ -30,26 +30,26 @@ import Wire
 }
 
 /// An HTTP header that is stored with an object.
-@Wire package struct ObjectHeader: WireMessage, Equatable {
-    @Limit(CatalogLimits.storedHeadersBytes) package let name: String
-    @Limit(CatalogLimits.storedHeadersBytes) package let value: String
+@Wire public struct ObjectHeader: WireMessage, Equatable {
+    @Limit(CatalogLimits.storedHeadersBytes) public let name: String
+    @Limit(CatalogLimits.storedHeadersBytes) public let value: String
 
     /// Returns the total size of names and values, to which the limits apply.
-    package static func sizeBytes(of headers: [ObjectHeader]) -> Int {
+    public static func sizeBytes(of headers: [ObjectHeader]) -> Int {
         headers.reduce(0) { $0 + $1.name.utf8.count + $1.value.utf8.count }
     }
 }
 
 /// A checksum that the client supplied or requested, verified before it was stored.
-@Wire package struct ObjectChecksum: WireMessage, Equatable {
-    package let algorithm: ChecksumAlgorithm
-    @Limit(CatalogLimits.checksumBytes) package let value: [UInt8]
+@Wire public struct ObjectChecksum: WireMessage, Equatable {
+    public let algorithm: ChecksumAlgorithm
+    @Limit(CatalogLimits.checksumBytes) public let value: [UInt8]
     /// The number of parts in a composite checksum, or 0 for a full-object checksum.
-    package private(set) var partCount: UInt16 = 0
+    public private(set) var partCount: UInt16 = 0
 }
 
 /// The algorithms of `x-amz-checksum-…`. Raw values never change.
-package enum ChecksumAlgorithm: UInt8, WireMessage, CaseIterable {
+public enum ChecksumAlgorithm: UInt8, WireMessage, CaseIterable {
     case crc32 = 1
     case crc32c = 2
     case crc64nvme = 3

@@ -3,16 +3,16 @@ import Primitives
 import Wire
 
 /// The data that a command stores as an object or part.
-@Wire package struct ObjectContent: WireMessage, Equatable {
+@Wire public struct ObjectContent: WireMessage, Equatable {
     /// An inline or chunked manifest. Only an upload can create a multipart one.
-    @Label("_") package let manifest: Manifest
+    @Label("_") public let manifest: Manifest
     /// The oldest layout used to place any of the chunks. It is `.none` if a home is missing a
     /// copy, which makes the leader repair it.
-    package let placedBy: LayoutVersion
+    public let placedBy: LayoutVersion
     /// The version of the bucket whose key encrypted the data. The command is refused if it isn't
     /// the current one: an edge may still cache the key of a bucket that was deleted and recreated,
     /// and data encrypted with that key would be unreadable.
-    package let sealedFor: VersionID
+    public let sealedFor: VersionID
     /// A lower bound, on the edge's wall clock, for when it sealed the command's first new chunk,
     /// or `nil` if there is none.
     ///
@@ -20,8 +20,8 @@ import Wire
     /// The latter can happen if an edge is suspended between storing a chunk and committing it. A
     /// command that references such a chunk is therefore refused with `.chunkMarkedForDeletion`
     /// unless this time is within `CatalogLimits.newChunkLifetime`.
-    package private(set) var oldestSealed: Timestamp?
-    package private(set) var deduplication: Deduplication = .none
+    public private(set) var oldestSealed: Timestamp?
+    public private(set) var deduplication: Deduplication = .none
 
     private var isWellFormed: Bool {
         switch self.manifest {

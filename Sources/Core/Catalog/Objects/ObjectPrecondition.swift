@@ -2,7 +2,7 @@ import Primitives
 import Wire
 
 /// A condition that the current version must meet when the command is applied (RFC 9110 §13.1).
-@Wire package enum ObjectPrecondition: WireMessage, Equatable {
+@Wire public enum ObjectPrecondition: WireMessage, Equatable {
     @Tag(0) case none
     /// `If-None-Match: *`
     @Tag(1) case absent

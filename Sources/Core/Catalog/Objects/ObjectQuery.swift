@@ -3,16 +3,16 @@ import Primitives
 import Wire
 
 /// Returns an object's current version, optionally with its manifest.
-@Wire package struct ObjectQuery: Query {
-    package static let rules = QueryRules(tag: 1, mayAnswerFromMemory: true)
+@Wire public struct ObjectQuery: Query {
+    public static let rules = QueryRules(tag: 1, mayAnswerFromMemory: true)
 
-    @Label("_") package let key: ObjectKey
-    @Label("in") package let bucket: BucketName
-    package let withManifest: Bool
+    @Label("_") public let key: ObjectKey
+    @Label("in") public let bucket: BucketName
+    public let withManifest: Bool
 
-    package var slot: Slot? { self.bucket.slot }
+    public var slot: Slot? { self.bucket.slot }
 
-    package func answer(
+    public func answer(
         from view: CatalogView
     ) throws(StoreError) -> QueryResult<FoundObject> {
         guard let head = try view.head(self.key, in: self.bucket) else {
@@ -24,9 +24,9 @@ import Wire
 }
 
 /// An object version, with its manifest if requested.
-@Wire @Memberwise package struct FoundObject: WireMessage, Equatable {
-    @Label("_") package let head: ObjectHead
-    @Label("_") package let manifest: Manifest?
+@Wire @Memberwise public struct FoundObject: WireMessage, Equatable {
+    @Label("_") public let head: ObjectHead
+    @Label("_") public let manifest: Manifest?
 
     init(
         _ head: ObjectHead, in bucket: BucketName, withManifest: Bool, _ view: CatalogView

@@ -3,23 +3,23 @@ import Primitives
 import Wire
 
 /// Stores a new current version of an object. A plain PUT consists of this one command.
-@Wire package struct PutObject: Command {
-    package static let rules = CommandRules(
+@Wire public struct PutObject: Command {
+    public static let rules = CommandRules(
         tag: 6, scope: .dataGroups, proposer: .edge, grows: true)
 
-    package let bucket: BucketName
-    package let key: ObjectKey
-    package let size: UInt64
-    package let etag: ObjectETag
+    public let bucket: BucketName
+    public let key: ObjectKey
+    public let size: UInt64
+    public let etag: ObjectETag
     /// The 32-byte digest of the whole object, or `nil` if it is unknown.
-    @Limit(32...32) package private(set) var sha256: [UInt8]?
+    @Limit(32...32) public private(set) var sha256: [UInt8]?
     @Limit(CatalogLimits.checksumsPerObject)
-    package private(set) var checksums: [ObjectChecksum] = []
-    package private(set) var attributes = ObjectAttributes()
-    package let content: ObjectContent
-    package private(set) var precondition: ObjectPrecondition = .none
+    public private(set) var checksums: [ObjectChecksum] = []
+    public private(set) var attributes = ObjectAttributes()
+    public let content: ObjectContent
+    public private(set) var precondition: ObjectPrecondition = .none
 
-    @Wire package enum Outcome: CommandOutcome, ConditionalOutcome {
+    @Wire public enum Outcome: CommandOutcome, ConditionalOutcome {
         @Tag(22) case stored(VersionID, at: Timestamp)
         @Tag(21) case noSuchBucket
         @Tag(238) case tooManyFiles
@@ -33,9 +33,9 @@ import Wire
         @Tag(128) case chunkMarkedForDeletion(ChunkName)
     }
 
-    package var slot: Slot? { self.bucket.slot }
+    public var slot: Slot? { self.bucket.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let bucket = try entry.bucket(self.bucket) else { return .noSuchBucket }
         // Check this before the precondition, which refers to the bucket that the client meant.
         guard self.content.sealedFor == bucket.version else { return .bucketReplaced }

@@ -3,17 +3,17 @@ import Primitives
 import Wire
 
 /// Returns a specific version of an object.
-@Wire package struct VersionQuery: Query {
-    package static let rules = QueryRules(tag: 113, mayAnswerFromMemory: false)
+@Wire public struct VersionQuery: Query {
+    public static let rules = QueryRules(tag: 113, mayAnswerFromMemory: false)
 
-    @Label("_") package let version: VersionName
-    @Label("of") package let key: ObjectKey
-    @Label("in") package let bucket: BucketName
-    package let withManifest: Bool
+    @Label("_") public let version: VersionName
+    @Label("of") public let key: ObjectKey
+    @Label("in") public let bucket: BucketName
+    public let withManifest: Bool
 
-    package var slot: Slot? { self.bucket.slot }
+    public var slot: Slot? { self.bucket.slot }
 
-    package func answer(
+    public func answer(
         from view: CatalogView
     ) throws(StoreError) -> QueryResult<FoundVersion> {
         switch try view.version(self.version, of: self.key, in: self.bucket) {
@@ -28,7 +28,7 @@ import Wire
 }
 
 /// An object version or delete marker.
-@Wire package enum FoundVersion: WireMessage, Equatable {
+@Wire public enum FoundVersion: WireMessage, Equatable {
     @Tag(4) case object(FoundObject)
     @Tag(113) case deleteMarker(VersionID, at: Timestamp)
 }

@@ -3,7 +3,7 @@ import Wire
 
 /// A bucket's versioning state, which determines what happens to an overwritten or deleted version
 /// (Amazon S3, "Using versioning in S3 buckets"). Raw values never change.
-package enum Versioning: UInt8, WireMessage {
+public enum Versioning: UInt8, WireMessage {
     /// The version is deleted. This is the initial state, to which a bucket can't return.
     case never = 0
     /// The version is kept as noncurrent.
@@ -13,15 +13,15 @@ package enum Versioning: UInt8, WireMessage {
 }
 
 /// The version ID that clients see.
-@Wire package enum VersionName: WireMessage, Hashable {
+@Wire public enum VersionName: WireMessage, Hashable {
     /// The version created while versioning wasn't enabled. An object has at most one.
     @Tag(0) case null
     @Tag(1) case number(VersionID)
 
-    package init(of version: VersionID) { self = version.isNumbered ? .number(version) : .null }
+    public init(of version: VersionID) { self = version.isNumbered ? .number(version) : .null }
 
     /// Parses a version ID, or returns `nil` if it is malformed.
-    package init?(_ text: String) {
+    public init?(_ text: String) {
         if text == "null" {
             self = .null
             return
@@ -33,7 +33,7 @@ package enum Versioning: UInt8, WireMessage {
         self = .number(version)
     }
 
-    package var text: String {
+    public var text: String {
         switch self {
         case .null: "null"
         case .number(let version): version.description
@@ -49,19 +49,19 @@ package enum Versioning: UInt8, WireMessage {
 ///
 /// The current version is stored as the object's head, and all others in separate rows, newest
 /// first. If the latest version is a delete marker, the object has no head and appears deleted.
-@Wire package enum ObjectVersion: WireMessage, Equatable {
+@Wire public enum ObjectVersion: WireMessage, Equatable {
     @Tag(1) case object(ObjectHead)
     /// The marker that a delete leaves in a versioned bucket.
     @Tag(2) case deleteMarker(VersionID, at: Timestamp)
 
-    package var id: VersionID {
+    public var id: VersionID {
         switch self {
         case .object(let head): head.version
         case .deleteMarker(let version, _): version
         }
     }
 
-    package var created: Timestamp {
+    public var created: Timestamp {
         switch self {
         case .object(let head): head.modified
         case .deleteMarker(_, let time): time
@@ -71,27 +71,27 @@ package enum Versioning: UInt8, WireMessage {
 
 /// A request for one page of a bucket's versions (Amazon S3, ListObjectVersions), in byte order of
 /// their keys and then newest first.
-package typealias ListVersions = ListRequest<MemberListStart<VersionName>>
-package typealias VersionPage = ListPage<ListedVersion, MemberListStart<VersionName>>
+public typealias ListVersions = ListRequest<MemberListStart<VersionName>>
+public typealias VersionPage = ListPage<ListedVersion, MemberListStart<VersionName>>
 
 /// A version's entry in a listing.
-@Wire package struct ListedVersion: WireMessage, Equatable {
-    package let isLatest: Bool
-    package let content: Content
+@Wire public struct ListedVersion: WireMessage, Equatable {
+    public let isLatest: Bool
+    public let content: Content
 
-    @Wire package enum Content: WireMessage, Equatable {
+    @Wire public enum Content: WireMessage, Equatable {
         @Tag(1) case object(ListedObject)
         @Tag(2) case deleteMarker(ObjectKey, VersionID, at: Timestamp)
     }
 
-    package var key: ObjectKey {
+    public var key: ObjectKey {
         switch self.content {
         case .object(let object): object.key
         case .deleteMarker(let key, _, _): key
         }
     }
 
-    package var id: VersionID {
+    public var id: VersionID {
         switch self.content {
         case .object(let object): object.version
         case .deleteMarker(_, let version, _): version

@@ -3,8 +3,8 @@ import Primitives
 import Wire
 
 /// Starts a new restore generation in the next drives of some slots, as restoring a backup does.
-@Wire package struct MarkDrivesRestored: Command {
-    package static let rules = CommandRules(
+@Wire public struct MarkDrivesRestored: Command {
+    public static let rules = CommandRules(
         tag: 230, scope: .dataGroups, proposer: .operator, isIdempotent: true)
     private static let maxBuckets = 128
 
@@ -14,24 +14,24 @@ import Wire
     /// The previous outcome's `next`, or `nil` for the first command.
     let start: BucketName?
 
-    package init(in slots: SlotRange, at time: Timestamp, from start: BucketName? = nil) {
+    public init(in slots: SlotRange, at time: Timestamp, from start: BucketName? = nil) {
         (self.slots, self.time, self.start) = (slots, time, start)
     }
 
-    @Wire package enum Outcome: CommandOutcome {
+    @Wire public enum Outcome: CommandOutcome {
         @Tag(230) case drivesMarked(next: BucketName?)
 
         /// Where to continue, or `nil` if no bucket is left.
-        package var next: BucketName? {
+        public var next: BucketName? {
             switch self {
             case .drivesMarked(let next): next
             }
         }
     }
 
-    package var slot: Slot? { self.slots.first }
+    public var slot: Slot? { self.slots.first }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let cursor = entry.view.scan(Tables.buckets.rows(of: self.slots))
         if let start { cursor.seek(Tables.buckets[start]) }
         var buckets: [Bucket] = []

@@ -14,33 +14,33 @@ import Wire
 ///
 /// Every step can be repeated. A restore of another backup gets a later epoch, which fences this
 /// one.
-@Wire package struct Restore: WireMessage, Equatable {
+@Wire public struct Restore: WireMessage, Equatable {
     /// Identifies the backup, in at most 256 bytes.
-    @Limit(Self.maxSourceBytes) package let source: String
+    @Limit(Self.maxSourceBytes) public let source: String
     /// The epoch in which the groups adopt the restored slots.
-    package let epoch: Epoch
-    package let started: Timestamp
-    package internal(set) var isFinished = false
+    public let epoch: Epoch
+    public let started: Timestamp
+    public internal(set) var isFinished = false
 
     fileprivate static let maxSourceBytes = 256
 }
 
 /// Records that a restore has started or finished.
-@Wire package struct RecordRestore: Command {
-    package static let rules = CommandRules(
+@Wire public struct RecordRestore: Command {
+    public static let rules = CommandRules(
         tag: 173, scope: .systemGroup, proposer: .operator, isIdempotent: true)
 
     /// See `Restore.source`.
-    @Limit(Restore.maxSourceBytes) package let source: String
-    package let isFinished: Bool
+    @Limit(Restore.maxSourceBytes) public let source: String
+    public let isFinished: Bool
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case restoreRecorded = 173
         /// A slot move is in progress, or another restore has replaced the one that is to finish.
         case slotsBusy = 174
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         if var restore = try entry.view.restore(), restore.source == self.source {
             restore.isFinished = restore.isFinished || self.isFinished
             entry.put(Tables.restore.key, restore)
@@ -58,10 +58,10 @@ import Wire
 }
 
 /// Returns the latest restore, or `.absent` if there never was one.
-@Wire package struct RestoreQuery: Query {
-    package static let rules = QueryRules(tag: 173, mayAnswerFromMemory: true)
+@Wire public struct RestoreQuery: Query {
+    public static let rules = QueryRules(tag: 173, mayAnswerFromMemory: true)
 
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<Restore> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<Restore> {
         try view.restore().map { .found($0) } ?? .absent
     }
 }

@@ -4,7 +4,7 @@ import Wire
 
 /// Rewrites a backup's slot rows for a new cluster. A kind of row that isn't named here is restored
 /// unchanged. The result depends only on the arguments, so an interrupted restore can resume.
-package struct RestorePlan: Sendable {
+public struct RestorePlan: Sendable {
     private let survey: RestoreSurvey
     private let started: Timestamp
     /// The number of log indexes to skip, so that change numbers follow those that the old cluster
@@ -22,7 +22,7 @@ package struct RestorePlan: Sendable {
     ///   - survey: A survey of all the backup's groups.
     ///   - backupTime: When the backup began.
     ///   - started: When the restore began. It becomes the restore generation of every drive.
-    package init(_ survey: RestoreSurvey, backupTime: Timestamp, started: Timestamp) {
+    public init(_ survey: RestoreSurvey, backupTime: Timestamp, started: Timestamp) {
         self.survey = survey
         self.started = started
         let range = Self.skippedIDsRange
@@ -37,13 +37,12 @@ package struct RestorePlan: Sendable {
     }
 
     /// The `AdoptSlots.versionFloor` of all slots.
-    package var versionFloor: UInt64 { self.survey.maxVersionIndex &+ self.skippedIDs }
+    public var versionFloor: UInt64 { self.survey.maxVersionIndex &+ self.skippedIDs }
 
     /// Returns the rows that replace a row of the backup. They are all in its slot.
     ///
     /// - Throws: `FormatError` if the row can't be decoded.
-    package func rows(for name: SlotRowName, _ value: [UInt8]) throws(FormatError) -> [RestoredRow]
-    {
+    public func rows(for name: SlotRowName, _ value: [UInt8]) throws(FormatError) -> [RestoredRow] {
         func row(_ content: RestoredRow.Content?) -> [RestoredRow] {
             content.map { [RestoredRow(name: name, content: $0, valueBytes: value.count)] } ?? []
         }
@@ -184,13 +183,13 @@ package struct RestorePlan: Sendable {
 }
 
 /// A row to import, whose value may still depend on the new cluster.
-package struct RestoredRow: Sendable {
-    package let name: SlotRowName
-    package let content: Content
+public struct RestoredRow: Sendable {
+    public let name: SlotRowName
+    public let content: Content
     /// The approximate size of the value.
-    package let valueBytes: Int
+    public let valueBytes: Int
 
-    package enum Content: Sendable {
+    public enum Content: Sendable {
         case value([UInt8])
         /// The closure returns the value, given the secret wrapped by the new master key.
         case secret(StoredSecret, @Sendable (_ envelope: [UInt8]) -> [UInt8])

@@ -6,7 +6,7 @@ import Wire
 /// read at slightly different times, so they may disagree.
 ///
 /// It takes about 100 bytes per user, drive, membership and share, and nothing per file.
-package struct RestoreSurvey: Sendable {
+public struct RestoreSurvey: Sendable {
     /// A user and one of their teams.
     struct Member: Hashable {
         let user: UserName
@@ -36,15 +36,15 @@ package struct RestoreSurvey: Sendable {
     /// An upper bound on the log index in any version.
     private(set) var maxVersionIndex: UInt64 = 0
     /// The public keys of CloudFront signers. Nothing else of group 0 is restored.
-    package private(set) var signerKeys: [URLKey] = []
+    public private(set) var signerKeys: [URLKey] = []
     /// The version of the cluster that was backed up. Its rows may use that version's formats.
-    package private(set) var clusterVersion = ClusterVersion.first
+    public private(set) var clusterVersion = ClusterVersion.first
 
     /// The gaps of all groups' clocks.
-    package private(set) var clock = GroupClock()
+    public private(set) var clock = GroupClock()
 
     /// - Parameter time: The log time of the backup.
-    package init(at time: Timestamp) { self.clock.time = time }
+    public init(at time: Timestamp) { self.clock.time = time }
 
     /// Notes a row of the `rows` family, unless it is in a slot that its group didn't own.
     ///
@@ -52,7 +52,7 @@ package struct RestoreSurvey: Sendable {
     ///   - applied: The log index at which the row's group was read.
     ///   - isOwned: Returns whether the group owned a slot.
     /// - Throws: `FormatError` if the row can't be decoded.
-    package mutating func note(
+    public mutating func note(
         _ row: KeyValue, applied: LogIndex, isOwned: (Slot) -> Bool
     ) throws(FormatError) {
         if let name = SlotRowName(key: row.key, in: CatalogFamilies.rows) {

@@ -3,17 +3,17 @@ import Primitives
 import Wire
 
 /// Gives up unused slots, so that the group can import their rows from a backup. See `Restore`.
-@Wire package struct VacateSlots: Command {
-    package static let rules = CommandRules(
+@Wire public struct VacateSlots: Command {
+    public static let rules = CommandRules(
         tag: 174, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
-    package let slots: SlotRange
+    public let slots: SlotRange
     /// The restore's epoch.
-    package let epoch: Epoch
+    public let epoch: Epoch
 
-    package typealias Outcome = Vacancy
+    public typealias Outcome = Vacancy
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let known = try entry.view.ownerships(of: self.slots)
         let vacancy = try entry.view.vacancy(of: self.slots, known, for: self.epoch)
         guard vacancy == .vacant else { return vacancy }
@@ -30,7 +30,7 @@ import Wire
 }
 
 /// Whether a restore may replace the rows of slots.
-package enum Vacancy: UInt8, CommandOutcome {
+public enum Vacancy: UInt8, CommandOutcome {
     /// The slots have no owner, or hold only the first administrator with an empty drive, and
     /// access keys.
     case vacant = 176
@@ -43,12 +43,12 @@ package enum Vacancy: UInt8, CommandOutcome {
 }
 
 /// Returns the outcome that `VacateSlots` would have.
-@Wire package struct VacancyQuery: Query {
-    package static let rules = QueryRules(tag: 174, mayAnswerFromMemory: false)
+@Wire public struct VacancyQuery: Query {
+    public static let rules = QueryRules(tag: 174, mayAnswerFromMemory: false)
 
-    @Label("_") package let command: VacateSlots
+    @Label("_") public let command: VacateSlots
 
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<Vacancy> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<Vacancy> {
         let slots = self.command.slots
         return .found(
             try view.vacancy(of: slots, try view.ownerships(of: slots), for: self.command.epoch))

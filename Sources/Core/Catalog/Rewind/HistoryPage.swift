@@ -2,22 +2,22 @@ import Primitives
 import Wire
 
 /// One page of a `HistoryQuery`.
-@Wire package struct HistoryPage: WireMessage, Equatable {
-    package let folder: LocatedItem
+@Wire public struct HistoryPage: WireMessage, Equatable {
+    public let folder: LocatedItem
     /// When the folder was created or the subject got access to it, whichever is later.
-    package let earliest: Timestamp
+    public let earliest: Timestamp
     /// The unused part of the drive's `HistoryAllowance`.
     let freeBytes: UInt64
     /// The `VersionID.entry` of the first change that a rewind undoes, or `.max` if there is none.
-    package let firstUndone: UInt64
+    public let firstUndone: UInt64
     /// Whether that change precedes the folder, or the subject's access to it.
-    package let isTooEarly: Bool
+    public let isTooEarly: Bool
     @Limit(CatalogLimits.listPage) var items: [Entry] = []
     @Limit(CatalogLimits.listPage) var tombstones: [Tombstone] = []
     /// Empty unless the query has `listsOverwrites`.
     @Limit(CatalogLimits.listPage) var overwrites: [Overwrite] = []
     /// The start of the next page, or empty if this is the last one.
-    @Limit(CatalogLimits.itemDepth + 1) package internal(set) var next: [HistoryPosition] = []
+    @Limit(CatalogLimits.itemDepth + 1) public internal(set) var next: [HistoryPosition] = []
 
     @Wire struct Entry: WireMessage, Equatable {
         @Label("_") let item: Item
@@ -48,7 +48,7 @@ import Wire
 }
 
 /// The position of a `HistoryQuery` in one folder, or in the old versions of one file.
-@Wire package struct HistoryPosition: WireMessage, Equatable {
+@Wire public struct HistoryPosition: WireMessage, Equatable {
     let folder: ItemNumber
     var isPastTombstones = false
     /// The last key examined, without the folder's prefix. Empty if there is none yet.

@@ -5,19 +5,19 @@ import Wire
 /// Returns one page of what a `RewindPlan` needs to know about a folder: its subfolders, the files
 /// that have changed since a time, and the tombstones since then. It covers the trash too, and
 /// omits history that is hidden from the subject.
-@Wire package struct HistoryQuery: SubjectQuery {
-    package static let rules = QueryRules(tag: 136, mayAnswerFromMemory: false)
+@Wire public struct HistoryQuery: SubjectQuery {
+    public static let rules = QueryRules(tag: 136, mayAnswerFromMemory: false)
 
-    @Label("below") package let folder: ItemNumber
-    @Label("since") package let time: Timestamp
-    @Label("in") package let drive: BucketName
-    @Label("for") @Convertible package let subject: Subject
+    @Label("below") public let folder: ItemNumber
+    @Label("since") public let time: Timestamp
+    @Label("in") public let drive: BucketName
+    @Label("for") @Convertible public let subject: Subject
     /// The previous page's `next`, or empty for the first page.
-    @Limit(CatalogLimits.itemDepth + 1) package private(set) var start: [HistoryPosition] = []
+    @Limit(CatalogLimits.itemDepth + 1) public private(set) var start: [HistoryPosition] = []
     /// Whether to read all old versions of the changed files, for a `RewindActivity`.
-    package var listsOverwrites = false
+    public var listsOverwrites = false
 
-    package func answer(in drive: DriveView, from view: CatalogView) throws -> HistoryPage {
+    public func answer(in drive: DriveView, from view: CatalogView) throws -> HistoryPage {
         guard let row = try drive.row() else { throw DriveRefusal.noSuchDrive }
         let target = try drive.require(ItemPath(from: self.folder), for: self.subject)
         let access = target.access

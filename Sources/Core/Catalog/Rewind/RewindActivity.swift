@@ -4,11 +4,11 @@ import Primitives
 ///
 /// A burst ends at a pause, and before a file that it saved is overwritten. So each wave of
 /// overwrites can be undone by itself.
-package struct RewindActivity: Sendable {
-    package struct Burst: Sendable {
-        package var first: Timestamp
-        package var last: Timestamp
-        package var count: UInt64 = 1
+public struct RewindActivity: Sendable {
+    public struct Burst: Sendable {
+        public var first: Timestamp
+        public var last: Timestamp
+        public var count: UInt64 = 1
         /// When the newest of the contents that it replaced was saved, in milliseconds.
         fileprivate var replaced = Int64.min
 
@@ -28,10 +28,10 @@ package struct RewindActivity: Sendable {
     private var intervals: [Int64: Burst] = [:]
     private var intervalMilliseconds: Int64 = 1
 
-    package init(maxIntervals: Int = 50_000) { self.maxIntervals = maxIntervals }
+    public init(maxIntervals: Int = 50_000) { self.maxIntervals = maxIntervals }
 
     /// Adds the changes after a time, from a `HistoryQuery` with `listsOverwrites`.
-    package mutating func add(_ page: HistoryPage, after start: Timestamp) {
+    public mutating func add(_ page: HistoryPage, after start: Timestamp) {
         let times = page.tombstones.map(\.row.time) + page.items.map(\.item.created)
         for time in times where time > start { self.add(Burst(first: time, last: time)) }
         for write in page.overwrites where write.time > start {
@@ -53,7 +53,7 @@ package struct RewindActivity: Sendable {
     }
 
     /// The bursts, oldest first.
-    package var bursts: [Burst] {
+    public var bursts: [Burst] {
         var bursts: [Burst] = []
         for next in self.intervals.values.sorted(by: { $0.first < $1.first }) {
             if let open = bursts.last, next.first < open.last + Self.pause,

@@ -4,7 +4,7 @@ import Primitives
 ///
 /// An item's row says since when it has been in its place, and each of its tombstones covers one
 /// earlier period. An old item for which none covers the time was outside the folder.
-package struct RewindHistory: Sendable {
+public struct RewindHistory: Sendable {
     let top: ItemNumber
     private var firstUndone = UInt64.max
     /// Later dates are from a wrong clock, and aren't the last change.
@@ -15,7 +15,7 @@ package struct RewindHistory: Sendable {
     private(set) var tombstones: [ItemNumber: HistoryPage.Tombstone] = [:]
     private(set) var freeBytes = UInt64.max
     /// The time of the last change, or the query's time if there was none.
-    package private(set) var lastChange: Timestamp
+    public private(set) var lastChange: Timestamp
 
     struct Node {
         let place: Place
@@ -57,7 +57,7 @@ package struct RewindHistory: Sendable {
         var place: Place? { if case .at(let place) = self { place } else { nil } }
     }
 
-    package init(
+    public init(
         of folder: ItemNumber, at time: Timestamp, now: Timestamp = Timestamp(milliseconds: .max)
     ) {
         self.top = folder
@@ -66,12 +66,12 @@ package struct RewindHistory: Sendable {
     }
 
     /// The number of items and tombstones in memory.
-    package var count: Int { self.nodes.count + self.tombstones.count }
+    public var count: Int { self.nodes.count + self.tombstones.count }
 
     /// Returns whether a change was made after the time.
     func isUndone(_ change: VersionID) -> Bool { change.entry >= self.firstUndone }
 
-    package mutating func add(_ page: HistoryPage) {
+    public mutating func add(_ page: HistoryPage) {
         self.freeBytes = page.freeBytes
         self.firstUndone = page.firstUndone
         self.lastChange = (page.changeTimes + page.items.map(\.item.placed)).filter {

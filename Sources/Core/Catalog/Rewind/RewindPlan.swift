@@ -5,18 +5,18 @@ import Primitives
 /// The steps are ordinary commands, so a rewind destroys nothing, and another rewind undoes it.
 /// Only items that didn't exist or were deleted at that time go to the trash. An item that was
 /// outside the folder stays where it is, and so do the folders that contain it.
-package struct RewindPlan: Sendable {
+public struct RewindPlan: Sendable {
     /// The maximum number of folders, changed files and tombstones that a plan is made from.
-    package static let maxItems = 250_000
+    public static let maxItems = 250_000
 
     /// The steps. Those of one round can run concurrently.
-    package private(set) var rounds: [[Step]] = []
+    public private(set) var rounds: [[Step]] = []
     /// What a user should know beforehand, in the order of `Change.Kind`.
-    package private(set) var changes: [Change] = []
+    public private(set) var changes: [Change] = []
     /// Whether the trash and versions that the plan adds exceed the drive's `HistoryAllowance`.
-    package private(set) var mayEvictHistory = false
+    public private(set) var mayEvictHistory = false
 
-    package enum Step: Equatable, Sendable {
+    public enum Step: Equatable, Sendable {
         /// Moves, renames or restores an item.
         case move(ItemNumber, to: ItemPath, if: ItemPrecondition)
         case revert(ItemNumber, to: VersionID, if: ItemPrecondition)
@@ -24,11 +24,11 @@ package struct RewindPlan: Sendable {
         case remove(ItemNumber, if: ItemPrecondition, needsMoves: Bool)
     }
 
-    package struct Change: Equatable, Sendable {
-        package let kind: Kind
-        package let item: ItemNumber
+    public struct Change: Equatable, Sendable {
+        public let kind: Kind
+        public let item: ItemNumber
 
-        package enum Kind: CaseIterable, Comparable, Sendable {
+        public enum Kind: CaseIterable, Comparable, Sendable {
             /// The item was permanently deleted.
             case purged
             case movedOut
@@ -59,7 +59,7 @@ package struct RewindPlan: Sendable {
     private var holders: Set<ItemNumber> = []
     private var addedBytes: UInt64 = 0
 
-    package init(_ history: RewindHistory) {
+    public init(_ history: RewindHistory) {
         self.history = history
         self.fates[history.top] = .present(depth: 0)
         let items = history.nodes.keys.sorted()
@@ -82,12 +82,12 @@ package struct RewindPlan: Sendable {
     }
 
     /// Returns an item's current path below the folder, or `nil` if it is no longer there.
-    package func path(of item: ItemNumber) -> [ItemName]? {
+    public func path(of item: ItemNumber) -> [ItemName]? {
         self.history.path(of: item) { self.history.nodes[$0]?.place }
     }
 
     /// Returns an item's path below the folder at the time, or `nil` if it wasn't there.
-    package func pastPath(of item: ItemNumber) -> [ItemName]? {
+    public func pastPath(of item: ItemNumber) -> [ItemName]? {
         self.history.path(of: item) { self.history.past(of: $0).place }
     }
 

@@ -2,7 +2,7 @@ import Primitives
 
 /// The search indexes in a node's memory. They are evicted by size times idle time, and none may
 /// fill the cache, so one large drive can't displace all the small ones.
-package struct SearchCache: Sendable {
+public struct SearchCache: Sendable {
     struct Limits {
         let indexBytes: Int
         let rowsPerQuery: Int
@@ -12,11 +12,11 @@ package struct SearchCache: Sendable {
     private let capacityBytes: Int
     private var indexes: [BucketName: (index: SearchIndex, lastUse: UInt64)] = [:]
     private var uses: UInt64 = 0
-    package private(set) var sizeBytes = 0
+    public private(set) var sizeBytes = 0
 
     /// - Parameter rowsPerQuery: The most rows that a query reads to update an index. The default
     ///   takes less than a tenth of a second.
-    package init(capacityBytes: Int, rowsPerQuery: Int = 20_000) {
+    public init(capacityBytes: Int, rowsPerQuery: Int = 20_000) {
         self.capacityBytes = capacityBytes
         // An index addresses its names with 32 bits.
         self.limits = Limits(

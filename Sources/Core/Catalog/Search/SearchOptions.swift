@@ -2,9 +2,9 @@ import Primitives
 import Wire
 
 /// What a search looks for, and how it sorts the results.
-@Wire package struct SearchOptions: WireMessage, Equatable {
+@Wire public struct SearchOptions: WireMessage, Equatable {
     /// The sort order, which also selects the date that `from` and `until` apply to.
-    package enum Order: UInt8, CaseIterable, WireMessage {
+    public enum Order: UInt8, CaseIterable, WireMessage {
         /// The best matching names first, and then like `modified`.
         case relevance = 0
         /// The latest `Item.modified` first.
@@ -15,21 +15,21 @@ import Wire
         case taken = 3
     }
 
-    package static let maxTextBytes = CatalogLimits.itemNameBytes.upperBound
+    public static let maxTextBytes = CatalogLimits.itemNameBytes.upperBound
 
     /// The words that a name must contain, in any order. Case and accents are ignored.
-    @Label("_") @Limit(Self.maxTextBytes) package private(set) var text = ""
+    @Label("_") @Limit(Self.maxTextBytes) public private(set) var text = ""
     /// The types to find, or empty for all.
-    @Limit(ItemType.allCases.count) package var types: [ItemType] = []
+    @Limit(ItemType.allCases.count) public var types: [ItemType] = []
     /// The earliest date to find.
-    package var from: Timestamp?
+    public var from: Timestamp?
     /// The first date that is too late.
-    package var until: Timestamp?
-    package var order: Order = .relevance
+    public var until: Timestamp?
+    public var order: Order = .relevance
 }
 
 /// The types by which a search can filter. The files API exposes the case names.
-package enum ItemType: UInt8, CaseIterable, WireMessage {
+public enum ItemType: UInt8, CaseIterable, WireMessage {
     case folder, image, video, audio, pdf, document, spreadsheet, presentation, archive, other
 
     /// Classifies a file by its extension, or else by the media type that its uploader declared.

@@ -3,25 +3,25 @@ import Primitives
 import Wire
 
 /// Returns one page of the items in a drive that match a search, from the drive's `SearchIndex`.
-@Wire package struct SearchQuery: Query {
-    package static let rules = QueryRules(tag: 75, mayAnswerFromMemory: false)
+@Wire public struct SearchQuery: Query {
+    public static let rules = QueryRules(tag: 75, mayAnswerFromMemory: false)
 
-    @Label("_") package let options: SearchOptions
+    @Label("_") public let options: SearchOptions
     /// The items to search below, at most `CatalogLimits.mountsPerUser`. Those that the subject
     /// can't read are ignored.
-    @Label("below") @Limit(CatalogLimits.mountsPerUser) package let tops: [ItemNumber]
-    @Label("in") package let drive: BucketName
-    @Label("for") @Convertible package let subject: Subject
+    @Label("below") @Limit(CatalogLimits.mountsPerUser) public let tops: [ItemNumber]
+    @Label("in") public let drive: BucketName
+    @Label("for") @Convertible public let subject: Subject
     /// Whether `tops` can be results too. The drive's root never is.
-    package var includesTops = false
+    public var includesTops = false
     /// The position of the previous page's last result, which may be in another drive.
-    package var after: SearchPosition?
-    @Limit(CatalogLimits.listPage) package var limit: Int = CatalogLimits.listPage
+    public var after: SearchPosition?
+    @Limit(CatalogLimits.listPage) public var limit: Int = CatalogLimits.listPage
 
-    package var slot: Slot? { self.drive.slot }
+    public var slot: Slot? { self.drive.slot }
 
     /// Answers without keeping the index, which suffices only for a small drive.
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<SearchPage> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<SearchPage> {
         var cache = SearchCache(capacityBytes: .max)
         return try self.answer(from: view, using: &cache)
     }
@@ -70,8 +70,8 @@ import Wire
 }
 
 /// One page of a drive's search results.
-@Wire package struct SearchPage: WireMessage, Equatable {
-    package enum Status: UInt8, WireMessage {
+@Wire public struct SearchPage: WireMessage, Equatable {
+    public enum Status: UInt8, WireMessage {
         case ready = 0
         /// The index is being built. Each repetition of the query continues that work.
         case indexing = 1
@@ -80,19 +80,19 @@ import Wire
     }
 
     /// Unless it is `.ready`, the page is empty.
-    package fileprivate(set) var status: Status = .ready
-    package fileprivate(set) var results = Page<SearchResult, SearchPosition>()
+    public fileprivate(set) var status: Status = .ready
+    public fileprivate(set) var results = Page<SearchResult, SearchPosition>()
     /// The number of results on all pages.
-    @Limit(Int.max) package fileprivate(set) var total = 0
+    @Limit(Int.max) public fileprivate(set) var total = 0
 }
 
-@Wire package struct SearchResult: WireMessage, Equatable {
-    package let located: LocatedItem
-    package let position: SearchPosition
+@Wire public struct SearchResult: WireMessage, Equatable {
+    public let located: LocatedItem
+    public let position: SearchPosition
 }
 
 /// A result's position among the results from all drives. Lesser positions come first.
-@Wire package struct SearchPosition: WireMessage, Comparable {
+@Wire public struct SearchPosition: WireMessage, Comparable {
     /// The position within a drive: the best match first, and then the newest.
     @Wire struct Key: WireMessage, Comparable {
         let rank: UInt8
@@ -106,12 +106,12 @@ import Wire
     }
 
     let key: Key
-    package let drive: BucketName
+    public let drive: BucketName
 
     /// The date that the search's order uses.
-    package var date: Timestamp { Timestamp(milliseconds: self.key.milliseconds) }
+    public var date: Timestamp { Timestamp(milliseconds: self.key.milliseconds) }
 
-    package static func < (a: Self, b: Self) -> Bool {
+    public static func < (a: Self, b: Self) -> Bool {
         a.key == b.key ? a.drive < b.drive : a.key < b.key
     }
 }

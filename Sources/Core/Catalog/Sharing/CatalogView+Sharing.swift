@@ -6,7 +6,7 @@ extension CatalogView {
     /// Returns up to `limit` undelivered notices from the slots that the group owns.
     ///
     /// - Parameter skipsDrive: Whether to also skip the other notices of the drive of `last`.
-    package func shareNotices(
+    public func shareNotices(
         after last: ShareNotice? = nil, skipsDrive: Bool = false, limit: Int
     ) throws(StoreError) -> [ShareNotice] {
         let start = last.flatMap {
@@ -16,7 +16,7 @@ extension CatalogView {
     }
 
     /// Returns up to `limit` queued notifications from the slots that the group owns.
-    package func queuedNotifications(
+    public func queuedNotifications(
         after last: UserNotification? = nil, skipsDrive: Bool = false, limit: Int
     ) throws(StoreError) -> [UserNotification] {
         let start = last.flatMap {
@@ -40,7 +40,7 @@ extension CatalogView {
 
     /// Returns up to `limit` users with a running job that has recorded no progress since `time`,
     /// which means that its edge has failed.
-    package func usersWithStalledJobs(
+    public func usersWithStalledJobs(
         since time: Timestamp, limit: Int
     ) throws(StoreError) -> [UserName] {
         let cursor = self.scan(Tables.jobs.all)

@@ -3,16 +3,16 @@ import Primitives
 import Wire
 
 /// Changes the settings of a share link. Its URL stays the same.
-@Wire package struct ChangeShareLink: ItemCommand {
-    package static let rules = CommandRules(tag: 84, scope: .dataGroups, proposer: .edge)
+@Wire public struct ChangeShareLink: ItemCommand {
+    public static let rules = CommandRules(tag: 84, scope: .dataGroups, proposer: .edge)
 
-    @Label("_") package let token: TokenHash
-    @Label("in") package let drive: BucketName
+    @Label("_") public let token: TokenHash
+    @Label("in") public let drive: BucketName
     /// The acting user, who must be a manager of the item.
-    @Label("by") @Convertible package let subject: Subject
-    @Label("_") package let changes: ShareLinkChanges
+    @Label("by") @Convertible public let subject: Subject
+    @Label("_") public let changes: ShareLinkChanges
 
-    package func apply(to tree: DriveTree) throws -> DriveOutcome {
+    public func apply(to tree: DriveTree) throws -> DriveOutcome {
         let entry = tree.entry
         let key = Tables.links[self.drive.slot, self.token.sha256]
         guard var link = try entry.view.get(key),
@@ -38,25 +38,25 @@ import Wire
 }
 
 /// New settings for a link. A `nil` property leaves its setting unchanged.
-@Wire package struct ShareLinkChanges: WireMessage, Equatable {
-    @Limit(CatalogLimits.userLabelBytes) package var label: String?
-    package var role: DriveRole?
+@Wire public struct ShareLinkChanges: WireMessage, Equatable {
+    @Limit(CatalogLimits.userLabelBytes) public var label: String?
+    public var role: DriveRole?
     /// The new lifetime, counted from when the command is applied.
-    package var lifetimeSeconds: NewSetting<UInt32>?
-    package var password: NewSetting<PasswordRecord>?
-    package var maxDownloads: NewSetting<UInt32>?
-    @Limit(CatalogLimits.userLabelBytes) package var title: String?
-    package var publicCacheSeconds: NewSetting<UInt32>?
+    public var lifetimeSeconds: NewSetting<UInt32>?
+    public var password: NewSetting<PasswordRecord>?
+    public var maxDownloads: NewSetting<UInt32>?
+    @Limit(CatalogLimits.userLabelBytes) public var title: String?
+    public var publicCacheSeconds: NewSetting<UInt32>?
 }
 
 /// The new value of an optional setting. `none` clears the setting.
-package enum NewSetting<Value: Equatable & Sendable>: Equatable, Sendable {
+public enum NewSetting<Value: Equatable & Sendable>: Equatable, Sendable {
     case none
     case value(Value)
 
-    package init(_ value: Value?) { self = value.map { .value($0) } ?? .none }
+    public init(_ value: Value?) { self = value.map { .value($0) } ?? .none }
 
-    package var value: Value? {
+    public var value: Value? {
         switch self {
         case .none: nil
         case .value(let value): value
@@ -65,7 +65,7 @@ package enum NewSetting<Value: Equatable & Sendable>: Equatable, Sendable {
 }
 
 /// A value that a `NewSetting` can encode. Unlike a `WireMessage`, it may be an integer.
-package protocol EncodableSetting {
+public protocol EncodableSetting {
     func encode(into writer: inout ByteWriter)
     init(from reader: inout ByteReader) throws(FormatError)
 }
@@ -74,17 +74,17 @@ extension PasswordRecord: EncodableSetting {}
 extension Timestamp: EncodableSetting {}
 
 extension UInt32: EncodableSetting {
-    package func encode(into writer: inout ByteWriter) { writer.write(self) }
-    package init(from reader: inout ByteReader) throws(FormatError) { self = try reader.read() }
+    public func encode(into writer: inout ByteWriter) { writer.write(self) }
+    public init(from reader: inout ByteReader) throws(FormatError) { self = try reader.read() }
 }
 
 extension NewSetting: WireMessage where Value: EncodableSetting {
-    package func encode(into writer: inout ByteWriter) {
+    public func encode(into writer: inout ByteWriter) {
         writer.write(self.value != nil)
         self.value?.encode(into: &writer)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatError) {
+    public init(from reader: inout ByteReader) throws(FormatError) {
         self = try reader.readBool() ? .value(Value(from: &reader)) : .none
     }
 }

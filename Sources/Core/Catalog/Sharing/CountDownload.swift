@@ -6,11 +6,11 @@ import Wire
 ///
 /// An interrupted download may resume for a day without being counted again. Its responses may
 /// total twice the size of the file, since bytes in flight are lost at each interruption.
-@Wire package struct CountDownload: Command {
-    package static let rules = CommandRules(
+@Wire public struct CountDownload: Command {
+    public static let rules = CommandRules(
         tag: 82, scope: .dataGroups, proposer: .edge)
 
-    @Wire package enum Step: WireMessage, Equatable {
+    @Wire public enum Step: WireMessage, Equatable {
         /// A response of this length starts at offset 0. It counts unless its ticket covers it and
         /// has had less than the whole file, as when a download manager takes over from a browser.
         @Tag(0) case start(lengthBytes: UInt64)
@@ -22,23 +22,23 @@ import Wire
         @Tag(2) case refund(unsentBytes: UInt64)
     }
 
-    @Label("_") package let step: Step
-    @Label("of") package let ticket: DownloadTicket
+    @Label("_") public let step: Step
+    @Label("of") public let ticket: DownloadTicket
     /// The size of the whole file or archive.
-    package let sizeBytes: UInt64
-    @Label("by") package let token: TokenHash
-    @Label("in") package let tokenSlot: Slot
+    public let sizeBytes: UInt64
+    @Label("by") public let token: TokenHash
+    @Label("in") public let tokenSlot: Slot
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case downloadCounted = 86
         /// The link has no downloads left.
         case downloadLimitReached = 87
         case noSuchLink = 61
     }
 
-    package var slot: Slot? { self.tokenSlot }
+    public var slot: Slot? { self.tokenSlot }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let key = Tables.links[self.tokenSlot, self.token.sha256]
         guard var link = try entry.view.get(key) else { return .noSuchLink }
         guard let limit = link.options.maxDownloads else { return .downloadCounted }
@@ -69,17 +69,17 @@ import Wire
 }
 
 /// Identifies the requests that belong to one download of one version of a file.
-@Wire package struct DownloadTicket: WireMessage, Equatable {
+@Wire public struct DownloadTicket: WireMessage, Equatable {
     /// A random number that the client sends with every request of the download.
-    @Label("_") package let number: UInt64
+    @Label("_") public let number: UInt64
     /// A hash of the ETag.
-    package let content: UInt64
+    public let content: UInt64
 }
 
 /// A download that was counted against a link's limit.
-@Wire package struct CountedDownload: WireMessage, Equatable {
-    package let ticket: DownloadTicket
-    package let counted: Timestamp
+@Wire public struct CountedDownload: WireMessage, Equatable {
+    public let ticket: DownloadTicket
+    public let counted: Timestamp
     /// The bytes that further responses may carry without counting as a new download.
-    package internal(set) var remainingBytes: UInt64
+    public internal(set) var remainingBytes: UInt64
 }

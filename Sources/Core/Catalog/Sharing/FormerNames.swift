@@ -3,15 +3,15 @@ import Wire
 
 /// The names that a user's mounts previously had. A device may still have a folder with such a
 /// name, and its files must not end up in a different share.
-@Wire package struct FormerNames: WireMessage, Equatable {
+@Wire public struct FormerNames: WireMessage, Equatable {
     /// Hashes of each `ItemName.key`, oldest first.
     @Limit(CatalogLimits.formerMountNames) private var hashes: [UInt64] = []
 
-    package init() {}
+    public init() {}
 
     /// Returns whether a mount had this name, ignoring case. Hash collisions cause very rare false
     /// positives.
-    package func contains(_ name: ItemName) -> Bool {
+    public func contains(_ name: ItemName) -> Bool {
         self.hashes.contains(StableHash.of(name.key))
     }
 

@@ -4,16 +4,16 @@ import Wire
 
 /// Returns one page of the grants on an item and its visible ancestors, from the top down, or,
 /// without a path, of all grants in the drive.
-@Wire package struct GrantsQuery: SubjectQuery, PagedQuery {
-    package static let rules = QueryRules(tag: 72, mayAnswerFromMemory: false)
+@Wire public struct GrantsQuery: SubjectQuery, PagedQuery {
+    public static let rules = QueryRules(tag: 72, mayAnswerFromMemory: false)
 
-    @Label("on") package let path: ItemPath?
-    @Label("in") package let drive: BucketName
+    @Label("on") public let path: ItemPath?
+    @Label("in") public let drive: BucketName
     /// The requesting user, who must be a manager.
-    @Label("for") @Convertible package let subject: Subject
-    package var after: KeySuffix?
+    @Label("for") @Convertible public let subject: Subject
+    public var after: KeySuffix?
 
-    package func answer(
+    public func answer(
         in drive: DriveView, from view: CatalogView
     ) throws -> Page<ItemGrant, KeySuffix> {
         let target = try drive.require(
@@ -54,8 +54,8 @@ import Wire
 }
 
 /// A grant, with its item and recipient.
-@Wire package struct ItemGrant: WireMessage, Equatable {
-    package let located: LocatedItem
-    package let recipient: UserName
-    package let grant: Grant
+@Wire public struct ItemGrant: WireMessage, Equatable {
+    public let located: LocatedItem
+    public let recipient: UserName
+    public let grant: Grant
 }

@@ -4,17 +4,17 @@ import Wire
 
 /// Returns one page of the links to an item and its descendants, which a move to another drive
 /// would revoke. Editors may perform such a move, but only see the number of links.
-@Wire package struct NestedShareLinksQuery: SubjectQuery {
-    package static let rules = QueryRules(tag: 221, mayAnswerFromMemory: false)
+@Wire public struct NestedShareLinksQuery: SubjectQuery {
+    public static let rules = QueryRules(tag: 221, mayAnswerFromMemory: false)
 
-    @Label("below") package let item: DriveItem
-    @Label("for") @Convertible package let subject: Subject
+    @Label("below") public let item: DriveItem
+    @Label("for") @Convertible public let subject: Subject
     /// The previous page's `next`, or empty for the first page.
-    @Limit(NestedShareLinks.maxStartBytes) package private(set) var start: [UInt8] = []
+    @Limit(NestedShareLinks.maxStartBytes) public private(set) var start: [UInt8] = []
 
-    package var drive: BucketName { self.item.drive }
+    public var drive: BucketName { self.item.drive }
 
-    package func answer(in drive: DriveView, from view: CatalogView) throws -> NestedShareLinks {
+    public func answer(in drive: DriveView, from view: CatalogView) throws -> NestedShareLinks {
         let target = try drive.require(
             ItemPath(from: self.item.number), for: self.subject, as: .editor)
         let page = try drive.links(below: target.item, from: self.start)
@@ -24,13 +24,13 @@ import Wire
 }
 
 /// One page of the links to an item and its descendants.
-@Wire package struct NestedShareLinks: WireMessage, Equatable {
+@Wire public struct NestedShareLinks: WireMessage, Equatable {
     /// The start of a page is an item number followed by a link's token.
     static let maxStartBytes = 8 + TokenHash.bytes
 
-    package let count: UInt32
+    public let count: UInt32
     /// The links, or empty unless the subject is a manager.
-    package let links: Page<ShareLink, KeySuffix>
+    public let links: Page<ShareLink, KeySuffix>
 }
 
 extension DriveView {

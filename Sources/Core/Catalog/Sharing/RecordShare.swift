@@ -4,20 +4,20 @@ import Wire
 
 /// Applies a `ShareNotice` from a drive's group to the recipient's list of shares. A new share is
 /// pending, and the recipient is notified.
-@Wire package struct RecordShare: Command {
-    package static let rules = CommandRules(
+@Wire public struct RecordShare: Command {
+    public static let rules = CommandRules(
         tag: 73, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
-    @Label("_") package let notice: ShareNotice
+    @Label("_") public let notice: ShareNotice
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case shareRecorded = 58
         case noSuchUser = 51
     }
 
-    package var slot: Slot? { self.notice.recipient.slot }
+    public var slot: Slot? { self.notice.recipient.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let notice = self.notice
         guard try entry.view.users.exists(notice.recipient) else { return .noSuchUser }
         let key = Tables.shares[notice.recipient.drive, notice.item.drive, notice.item.number]
@@ -42,28 +42,28 @@ import Wire
 }
 
 /// Accepts or declines a share. The user's access is unaffected.
-@Wire package struct AnswerShare: ScopedCommand {
-    package static let rules = CommandRules(
+@Wire public struct AnswerShare: ScopedCommand {
+    public static let rules = CommandRules(
         tag: 74, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
-    @Label("_") package let item: DriveItem
-    @Label("by") @Convertible package let subject: Subject
+    @Label("_") public let item: DriveItem
+    @Label("by") @Convertible public let subject: Subject
     /// The user's team that the item is shared with, or `nil` if it is shared with the user.
-    @Label("in") package private(set) var team: UserName?
-    package let isDeclined: Bool
+    @Label("in") public private(set) var team: UserName?
+    public let isDeclined: Bool
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case shareRecorded = 58
         case noSuchShare = 59
         case forbidden = 92
     }
 
     private var user: UserName { self.subject.user }
-    package var slot: Slot? { (self.team ?? self.user).slot }
+    public var slot: Slot? { (self.team ?? self.user).slot }
 
-    package func outcome(refusedFor reason: DriveRefusal) -> Outcome { .forbidden }
+    public func outcome(refusedFor reason: DriveRefusal) -> Outcome { .forbidden }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let key = Tables.shares[(self.team ?? self.user).drive, self.item.drive, self.item.number]
         guard var share = try entry.view.get(key),
             share.revoked == nil

@@ -6,25 +6,25 @@ import Wire
 /// doesn't revive them. This is the last step of a move to another drive.
 ///
 /// Only the user who deleted the item may do this.
-@Wire package struct RevokeNestedShareLinks: DriveCommand {
-    package static let rules = CommandRules(tag: 222, scope: .dataGroups, proposer: .edge)
+@Wire public struct RevokeNestedShareLinks: DriveCommand {
+    public static let rules = CommandRules(tag: 222, scope: .dataGroups, proposer: .edge)
 
-    @Label("below") package let item: DriveItem
-    @Label("by") @Convertible package let subject: Subject
+    @Label("below") public let item: DriveItem
+    @Label("by") @Convertible public let subject: Subject
     /// `next` of the previous outcome, or empty for the first page.
-    @Limit(NestedShareLinks.maxStartBytes) package private(set) var start: [UInt8] = []
+    @Limit(NestedShareLinks.maxStartBytes) public private(set) var start: [UInt8] = []
 
-    @Wire package enum Outcome: CommandOutcome {
+    @Wire public enum Outcome: CommandOutcome {
         /// `next` is the start of the next page, or empty if this was the last one.
         @Tag(222) @Limit(NestedShareLinks.maxStartBytes) case nestedLinksRevoked(next: [UInt8])
         @Tag(92) case forbidden
     }
 
-    package var drive: BucketName { self.item.drive }
+    public var drive: BucketName { self.item.drive }
 
-    package func outcome(refusedFor reason: DriveRefusal) -> Outcome { .forbidden }
+    public func outcome(refusedFor reason: DriveRefusal) -> Outcome { .forbidden }
 
-    package func apply(to tree: DriveTree) throws -> Outcome {
+    public func apply(to tree: DriveTree) throws -> Outcome {
         let entry = tree.entry
         guard let item = try tree.view.item(self.item.number),
             case .deleted(_, let deleter) = item.state, deleter == self.subject.user

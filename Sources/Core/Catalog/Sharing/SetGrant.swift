@@ -3,21 +3,21 @@ import Primitives
 import Wire
 
 /// Grants or revokes a role on an item. The recipient's group is informed through a `ShareNotice`.
-@Wire package struct SetGrant: ItemCommand {
-    package static let rules = CommandRules(
+@Wire public struct SetGrant: ItemCommand {
+    public static let rules = CommandRules(
         tag: 71, scope: .dataGroups, proposer: .edge)
 
     /// The new role, or `nil` to revoke it. Grants on ancestors are unaffected.
-    @Label("_") package let role: DriveRole?
-    @Label("to") package let recipient: UserName
-    @Label("on") package let path: ItemPath
-    @Label("in") package let drive: BucketName
+    @Label("_") public let role: DriveRole?
+    @Label("to") public let recipient: UserName
+    @Label("on") public let path: ItemPath
+    @Label("in") public let drive: BucketName
     /// The user who shares the item.
-    @Label("by") @Convertible package let subject: Subject
+    @Label("by") @Convertible public let subject: Subject
     /// When the grant expires, or `nil` to keep that as it is.
-    package var expires: NewSetting<Timestamp>?
+    public var expires: NewSetting<Timestamp>?
 
-    package func apply(to tree: DriveTree) throws -> DriveOutcome {
+    public func apply(to tree: DriveTree) throws -> DriveOutcome {
         let entry = tree.entry
         let found = try tree.view.find(self.path)
         // Any user may give up their own grant.

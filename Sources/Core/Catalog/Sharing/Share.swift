@@ -4,15 +4,15 @@ import Wire
 
 /// An entry in a user's list of items shared with them. It is informational: the drive's group
 /// authorizes all access.
-@Wire package struct Share: WireMessage, Equatable {
+@Wire public struct Share: WireMessage, Equatable {
     /// The most recent notice.
-    package let notice: ShareNotice
-    package let recorded: Timestamp
+    public let notice: ShareNotice
+    public let recorded: Timestamp
     /// When the user lost access. The row is kept for 90 days, so that sync clients learn to remove
     /// their copies.
-    package let revoked: Timestamp?
+    public let revoked: Timestamp?
     /// The recipient's answer. In a team's row it applies to the members who haven't answered.
-    package var state: ShareState
+    public var state: ShareState
     /// The answers of a team's members, oldest first.
     @Limit(Self.maxAnswers) var answers: [Answer] = []
 
@@ -52,7 +52,7 @@ import Wire
 /// Whether a user wants a share on their devices. It doesn't affect their access.
 ///
 /// Raw values are stored and never change. The files API exposes the case names.
-package enum ShareState: UInt8, CaseIterable, WireMessage {
+public enum ShareState: UInt8, CaseIterable, WireMessage {
     case accepted = 0
     case declined = 1
     /// The user hasn't answered yet.
@@ -60,19 +60,19 @@ package enum ShareState: UInt8, CaseIterable, WireMessage {
 }
 
 /// Returns one page of the items shared with a user, including recently revoked ones.
-@Wire package struct SharesQuery: PagedQuery {
-    package static let rules = QueryRules(tag: 71, mayAnswerFromMemory: false)
+@Wire public struct SharesQuery: PagedQuery {
+    public static let rules = QueryRules(tag: 71, mayAnswerFromMemory: false)
 
     /// The user or team that the items are shared with.
-    package let user: UserName
+    public let user: UserName
     /// The user whose answers determine the shares' states.
-    package let member: UserName
-    package var after: KeySuffix?
-    @Limit(CatalogLimits.listPage) package let limit: Int
-    package var selection: Selection = .listed
+    public let member: UserName
+    public var after: KeySuffix?
+    @Limit(CatalogLimits.listPage) public let limit: Int
+    public var selection: Selection = .listed
 
     /// Which shares to return. The others aren't read.
-    package enum Selection: UInt8, WireMessage {
+    public enum Selection: UInt8, WireMessage {
         /// Those that the user, or any member of the team, has accepted or declined.
         case answered = 1
         /// Also each sender's newest unanswered ones. See `unansweredSharesPerSender`.
@@ -81,7 +81,7 @@ package enum ShareState: UInt8, CaseIterable, WireMessage {
         case onePerDrive = 3
     }
 
-    package init(
+    public init(
         with user: UserName, for member: UserName? = nil, after: KeySuffix? = nil,
         limit: Int = CatalogLimits.listPage
     ) {
@@ -91,9 +91,9 @@ package enum ShareState: UInt8, CaseIterable, WireMessage {
         self.limit = limit
     }
 
-    package var slot: Slot? { self.user.slot }
+    public var slot: Slot? { self.user.slot }
 
-    package func answer(
+    public func answer(
         from view: CatalogView
     ) throws(StoreError) -> QueryResult<Page<Share, KeySuffix>> {
         let (own, budget) = (self.user.drive, PageBudget(self.limit, in: view))

@@ -6,59 +6,59 @@ import Wire
 ///
 /// Requests through a link act as its creator, restricted to this item and the link's role. The
 /// link therefore stops working when the creator loses access.
-@Wire package struct ShareLink: WireMessage, Equatable {
+@Wire public struct ShareLink: WireMessage, Equatable {
     static let maxSecretBytes = 128
     static let uploadPrefixBytes = 8
 
     /// The hash of the link's secret.
-    package let token: TokenHash
-    package let item: DriveItem
-    package let creator: UserName
+    public let token: TokenHash
+    public let item: DriveItem
+    public let creator: UserName
     /// A name that the creator chose for the link.
-    @Limit(CatalogLimits.userLabelBytes) package internal(set) var label: String
-    package let created: Timestamp
+    @Limit(CatalogLimits.userLabelBytes) public internal(set) var label: String
+    public let created: Timestamp
     /// When the link expires, or `nil` if it never does.
-    package internal(set) var expires: Timestamp?
+    public internal(set) var expires: Timestamp?
     /// The link's password, or `nil` if it has none.
-    package internal(set) var password: PasswordRecord?
-    package var options = ShareLinkOptions()
+    public internal(set) var password: PasswordRecord?
+    public var options = ShareLinkOptions()
     /// The counted downloads, oldest first. Empty unless there is a download limit.
     @Limit(CatalogLimits.downloadsPerLink)
-    package internal(set) var downloads: [CountedDownload] = []
+    public internal(set) var downloads: [CountedDownload] = []
     /// The link's secret, encrypted under the drive's key.
-    @Limit(Self.maxSecretBytes) package internal(set) var encryptedSecret: [UInt8] = []
+    @Limit(Self.maxSecretBytes) public internal(set) var encryptedSecret: [UInt8] = []
     /// The heading of a file request, or empty. Unlike the label, visitors see it.
-    @Limit(CatalogLimits.userLabelBytes) package internal(set) var title = ""
+    @Limit(CatalogLimits.userLabelBytes) public internal(set) var title = ""
     /// What visitors have used of the drive's `ItemQuota`.
-    package internal(set) var addedItems: UInt64 = 0
-    package internal(set) var changes = RowBudget()
+    public internal(set) var addedItems: UInt64 = 0
+    public internal(set) var changes = RowBudget()
     /// See `AuxiliaryShares`.
-    package var payer: UInt64?
+    public var payer: UInt64?
 
     /// The subject under which requests through the link are authorized.
-    package var subject: Subject {
+    public var subject: Subject {
         var subject = Subject(self.creator)
         subject.scope = AccessScope(self.options.role, on: self.item)
         return subject
     }
 
     /// Whether caches may serve the link's downloads.
-    package var isPublic: Bool { self.options.isPublic(hasPassword: self.password != nil) }
+    public var isPublic: Bool { self.options.isPublic(hasPassword: self.password != nil) }
 
     /// What the fingerprints of resumable uploads through this link begin with.
-    package var uploadPrefix: [UInt8] { Array(self.token.sha256.suffix(Self.uploadPrefixBytes)) }
+    public var uploadPrefix: [UInt8] { Array(self.token.sha256.suffix(Self.uploadPrefixBytes)) }
 }
 
 /// The permissions of a share link.
-@Wire package struct ShareLinkOptions: WireMessage, Equatable {
-    package var role: DriveRole = .viewer
+@Wire public struct ShareLinkOptions: WireMessage, Equatable {
+    public var role: DriveRole = .viewer
     /// The download limit, at most `CatalogLimits.downloadsPerLink`, or `nil` for unlimited.
-    package var maxDownloads: UInt32?
+    public var maxDownloads: UInt32?
     /// How long any cache may keep a download, or `nil` if none may. It requires `isPublic`.
-    package var publicCacheSeconds: UInt32?
+    public var publicCacheSeconds: UInt32?
 
     /// Returns whether a link's URL alone allows unlimited downloads, and nothing else.
-    package func isPublic(hasPassword: Bool) -> Bool {
+    public func isPublic(hasPassword: Bool) -> Bool {
         self.role == .viewer && self.maxDownloads == nil && !hasPassword
     }
 }
@@ -82,26 +82,26 @@ extension ShareLink {
 }
 
 /// Creates a share link to an item.
-@Wire package struct CreateShareLink: ItemCommand {
-    package static let rules = CommandRules(
+@Wire public struct CreateShareLink: ItemCommand {
+    public static let rules = CommandRules(
         tag: 75, scope: .dataGroups, proposer: .edge, grows: true)
 
-    @Label("_") package let token: TokenHash
-    @Label("to") package let path: ItemPath
-    @Label("in") package let drive: BucketName
+    @Label("_") public let token: TokenHash
+    @Label("to") public let path: ItemPath
+    @Label("in") public let drive: BucketName
     /// The link's creator, who must be a manager of the item.
-    @Label("by") @Convertible package let subject: Subject
-    @Limit(CatalogLimits.userLabelBytes) package private(set) var label: String = ""
+    @Label("by") @Convertible public let subject: Subject
+    @Limit(CatalogLimits.userLabelBytes) public private(set) var label: String = ""
     /// The link's lifetime, or `nil` if it never expires.
-    package private(set) var lifetimeSeconds: UInt32?
-    package private(set) var password: PasswordRecord?
-    package var options = ShareLinkOptions()
+    public private(set) var lifetimeSeconds: UInt32?
+    public private(set) var password: PasswordRecord?
+    public var options = ShareLinkOptions()
     /// See `ShareLink.encryptedSecret`.
-    @Limit(ShareLink.maxSecretBytes) package var encryptedSecret: [UInt8] = []
+    @Limit(ShareLink.maxSecretBytes) public var encryptedSecret: [UInt8] = []
     /// See `ShareLink.title`.
-    @Limit(CatalogLimits.userLabelBytes) package var title = ""
+    @Limit(CatalogLimits.userLabelBytes) public var title = ""
 
-    package func apply(to tree: DriveTree) throws -> DriveOutcome {
+    public func apply(to tree: DriveTree) throws -> DriveOutcome {
         let entry = tree.entry
         let target = try tree.view.require(self.path, for: self.subject, as: .manager)
         guard target.item.isFolder || self.options.role != .uploader else {
@@ -130,25 +130,25 @@ extension ShareLink {
 }
 
 /// Revokes a share link.
-@Wire package struct DeleteShareLink: ScopedCommand {
-    package static let rules = CommandRules(
+@Wire public struct DeleteShareLink: ScopedCommand {
+    public static let rules = CommandRules(
         tag: 76, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
-    @Label("_") package let token: TokenHash
-    @Label("in") package let drive: BucketName
+    @Label("_") public let token: TokenHash
+    @Label("in") public let drive: BucketName
     /// The acting user, who must be the link's creator or a manager of the item.
-    @Label("by") @Convertible package let subject: Subject
+    @Label("by") @Convertible public let subject: Subject
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case linkDeleted = 60
         case noSuchLink = 61
     }
 
-    package var slot: Slot? { self.drive.slot }
+    public var slot: Slot? { self.drive.slot }
 
-    package func outcome(refusedFor reason: DriveRefusal) -> Outcome { .noSuchLink }
+    public func outcome(refusedFor reason: DriveRefusal) -> Outcome { .noSuchLink }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let link = try entry.view.get(Tables.links[self.drive.slot, self.token.sha256]),
             link.item.drive == self.drive
         else { return .noSuchLink }

@@ -3,20 +3,20 @@ import Primitives
 import Wire
 
 /// Revokes all existing signed URLs to a bucket.
-@Wire package struct RaiseURLEpoch: Command {
-    package static let rules = CommandRules(tag: 97, scope: .dataGroups, proposer: .edge)
+@Wire public struct RaiseURLEpoch: Command {
+    public static let rules = CommandRules(tag: 97, scope: .dataGroups, proposer: .edge)
 
-    @Label("of") package let bucket: BucketName
+    @Label("of") public let bucket: BucketName
 
-    @Wire package enum Outcome: CommandOutcome {
+    @Wire public enum Outcome: CommandOutcome {
         /// Carries the new epoch, which is greater than that of any existing signed URL.
         @Tag(97) case urlEpochRaised(VersionID)
         @Tag(21) case noSuchBucket
     }
 
-    package var slot: Slot? { self.bucket.slot }
+    public var slot: Slot? { self.bucket.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let bucket = try entry.bucket(self.bucket) else { return .noSuchBucket }
         // The list only has signed URLs from older epochs, which are all invalid from now on.
         try entry.revocations.deleteRevokedURLs(of: self.bucket)

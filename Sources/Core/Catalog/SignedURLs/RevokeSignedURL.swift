@@ -3,14 +3,14 @@ import Primitives
 import Wire
 
 /// Revokes one signed URL to a bucket.
-@Wire package struct RevokeSignedURL: Command {
-    package static let rules = CommandRules(
+@Wire public struct RevokeSignedURL: Command {
+    public static let rules = CommandRules(
         tag: 96, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
-    package let bucket: BucketName
-    package let url: RevokedURL
+    public let bucket: BucketName
+    public let url: RevokedURL
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         /// The URL is on the revocation list, or has already expired.
         case urlRevoked = 96
         case noSuchBucket = 21
@@ -19,9 +19,9 @@ import Wire
         case limitReached = 5
     }
 
-    package var slot: Slot? { self.bucket.slot }
+    public var slot: Slot? { self.bucket.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let bucket = try entry.bucket(self.bucket) else { return .noSuchBucket }
         let key = Tables.revokedURLs[self.bucket, self.url.expirySeconds, self.url.number]
         guard try !entry.view.contains(key) else { return .urlRevoked }

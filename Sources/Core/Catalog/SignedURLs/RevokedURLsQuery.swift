@@ -3,14 +3,14 @@ import Primitives
 import Wire
 
 /// Returns a bucket's individually revoked URLs.
-@Wire package struct RevokedURLsQuery: Query {
-    package static let rules = QueryRules(tag: 96, mayAnswerFromMemory: false)
+@Wire public struct RevokedURLsQuery: Query {
+    public static let rules = QueryRules(tag: 96, mayAnswerFromMemory: false)
 
-    @Label("of") package let bucket: BucketName
+    @Label("of") public let bucket: BucketName
 
-    package var slot: Slot? { self.bucket.slot }
+    public var slot: Slot? { self.bucket.slot }
 
-    package func answer(
+    public func answer(
         from view: CatalogView
     ) throws(StoreError) -> QueryResult<RevokedURLs> {
         guard let bucket = try view.bucket(self.bucket) else { return .noSuchBucket }

@@ -4,19 +4,19 @@ import Wire
 
 /// Makes the group the owner of slots that either had no owner, or whose rows it has imported in
 /// this epoch.
-@Wire package struct AdoptSlots: Command {
-    package static let rules = CommandRules(
+@Wire public struct AdoptSlots: Command {
+    public static let rules = CommandRules(
         tag: 160, scope: .dataGroups, proposer: .metaNode, isIdempotent: true)
 
-    package let slots: SlotRange
-    package let epoch: Epoch
+    public let slots: SlotRange
+    public let epoch: Epoch
     /// The highest index of any version in these slots, as reported by `.slotsReleased`, or 0 if
     /// they had no owner.
-    package private(set) var versionFloor: UInt64 = 0
+    public private(set) var versionFloor: UInt64 = 0
     /// The clock of the group that the rows come from, so that they keep their ages.
-    package private(set) var clock: GroupClock?
+    public private(set) var clock: GroupClock?
 
-    @Wire package enum Outcome: CommandOutcome {
+    @Wire public enum Outcome: CommandOutcome {
         @Tag(7) case slotsAdopted(Epoch)
         /// The group knows a different epoch for the slots, or is still erasing its old rows of
         /// them.
@@ -25,7 +25,7 @@ import Wire
         @Tag(10) case slotsNotImported
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let known = try entry.view.ownerships(of: self.slots)
         guard let pending = try entry.view.slotImports().first(where: { $0.slots == self.slots })
         else { return try self.adoptFirst(known, in: entry) }

@@ -8,7 +8,7 @@ extension CatalogView {
     }
 
     /// Returns a summary of the slots that the group owns.
-    package func ownedSlots() throws(StoreError) -> SlotTally {
+    public func ownedSlots() throws(StoreError) -> SlotTally {
         try self.get(Tables.ownedSlots.key) ?? SlotTally()
     }
 
@@ -26,7 +26,7 @@ extension CatalogView {
     private static let maxExpiryEntriesRead = 10_000
 
     /// Returns the group's clock as of the last entry, or as an entry at `reading` would have it.
-    package func clock(at reading: ClockReading? = nil) throws(StoreError) -> GroupClock {
+    public func clock(at reading: ClockReading? = nil) throws(StoreError) -> GroupClock {
         var clock: GroupClock = try self.get(Tables.clock.key) ?? GroupClock()
         clock.time = try self.applied()?.time ?? clock.time
         if let reading { clock.follow(reading) }

@@ -4,22 +4,22 @@ import Wire
 
 /// Prepares to import slots. The group erases its old rows of them, a bounded number per command,
 /// and from then on refuses rows from earlier attempts.
-@Wire package struct ClearImport: Command {
-    package static let rules = CommandRules(
+@Wire public struct ClearImport: Command {
+    public static let rules = CommandRules(
         tag: 163, scope: .dataGroups, proposer: .metaNode, isIdempotent: true)
 
-    package let slots: SlotRange
+    public let slots: SlotRange
     /// The epoch in which the group will adopt the slots.
-    package let epoch: Epoch
+    public let epoch: Epoch
 
-    @Wire package enum Outcome: CommandOutcome {
+    @Wire public enum Outcome: CommandOutcome {
         /// `isDone` is true once no rows of the slots remain.
         @Tag(12) case rowsErased(isDone: Bool)
         /// The group owns one of the slots, or knows of a later attempt.
         @Tag(9) case staleEpoch(Epoch)
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let imports = try entry.view.slotImports().filter { $0.slots.overlaps(self.slots) }
         if let latest = imports.map(\.epoch).max(), latest > self.epoch {
             return .staleEpoch(latest)

@@ -7,15 +7,15 @@ import Wire
 /// It is refused with `.staleEpoch` if this group has released the slots in a later epoch. They
 /// have then returned and are moving again, and until they are adopted, the rows here are the only
 /// copy.
-@Wire package struct DropRows: Command {
-    package static let rules = CommandRules(
+@Wire public struct DropRows: Command {
+    public static let rules = CommandRules(
         tag: 165, scope: .dataGroups, proposer: .leader, isIdempotent: true)
 
-    package let slots: SlotRange
+    public let slots: SlotRange
     /// The latest epoch in which the other group may have adopted the slots.
-    package let epoch: Epoch
+    public let epoch: Epoch
 
-    @Wire package enum Outcome: CommandOutcome {
+    @Wire public enum Outcome: CommandOutcome {
         /// `isDone` is true once no rows of the slots remain.
         @Tag(12) case rowsErased(isDone: Bool)
         /// The group owns one of the slots, released it in a later epoch, or is importing it again.
@@ -24,7 +24,7 @@ import Wire
         @Tag(4) case slotNotOwned(Epoch)
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         var erasure = SlotErasure.beginning
         if let present = try entry.view.slotDrops().first(where: { $0.slots == self.slots }) {
             erasure = present.erasure

@@ -7,17 +7,17 @@ import Wire
 /// Each kind of row has a queue, ordered by expiry. The leader proposes the first rows, and the
 /// command checks again that each has expired, or is stamped in the future and must be corrected.
 /// Without rows, it only logs the group's clock.
-@Wire package struct ExpireRows: Command {
-    package static let rules = CommandRules(
+@Wire public struct ExpireRows: Command {
+    public static let rules = CommandRules(
         tag: 170, scope: .anyGroup, proposer: .leader, isIdempotent: true)
 
-    @Label("_") @Limit(CatalogLimits.expiredRowsPerCommand) package let rows: [SlotRowName]
+    @Label("_") @Limit(CatalogLimits.expiredRowsPerCommand) public let rows: [SlotRowName]
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case rowsExpired = 130
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         for row in self.rows where entry.hasSpareRows {
             guard let slot = row.slot, try entry.enter(slot),
                 let value = try entry.view.value(of: row), let span = try row.lifespan(value)
@@ -36,7 +36,7 @@ extension SlotRowName {
     }
 
     /// The row's slot, or `nil` if the key is too short to contain one.
-    package var slot: Slot? {
+    public var slot: Slot? {
         let start = self.section.kind.byte == nil ? 0 : 1
         guard self.key.count >= start + 2 else { return nil }
         return Slot(rawValue: UInt16(self.key[start]) << 8 | UInt16(self.key[start + 1]))
@@ -48,7 +48,7 @@ extension ExpireRows {
     private static let clockPeriod = Duration.seconds(600)
 
     /// Returns a command for the first rows that are due, or `nil` if the log needs no entry.
-    package static func due(at reading: ClockReading, in view: CatalogView) throws(StoreError)
+    public static func due(at reading: ClockReading, in view: CatalogView) throws(StoreError)
         -> ExpireRows?
     {
         let (logged, clock) = (try view.clock().time, try view.clock(at: reading))

@@ -7,22 +7,22 @@ import Wire
 ///
 /// Batches are applied in order. A duplicate is acknowledged without effect, and one that arrives
 /// early is refused, so a delayed batch can't undo a later one.
-@Wire package struct ImportRows: Command {
-    package static let rules = CommandRules(
+@Wire public struct ImportRows: Command {
+    public static let rules = CommandRules(
         tag: 164, scope: .dataGroups, proposer: .metaNode, isIdempotent: true, grows: true)
 
-    package let slots: SlotRange
-    package let epoch: Epoch
+    public let slots: SlotRange
+    public let epoch: Epoch
     /// The batch's zero-based position within the attempt.
-    package let batch: UInt64
+    public let batch: UInt64
     /// Whether the old group has released the slots. They have no owner until these rows are
     /// imported, so the group accepts them even on a full disk. `SlotMoveSettings.gapBytes` bounds
     /// their size.
-    package private(set) var isAfterRelease = false
+    public private(set) var isAfterRelease = false
     /// An empty batch checks that the group has free space.
-    @Limit(CatalogLimits.rowsPerImport) package let rows: [ImportedRow]
+    @Limit(CatalogLimits.rowsPerImport) public let rows: [ImportedRow]
 
-    @Wire package enum Outcome: CommandOutcome {
+    @Wire public enum Outcome: CommandOutcome {
         /// The group has imported this many batches of the attempt.
         @Tag(13) case rowsImported(batches: UInt64)
         /// The group is importing the slots in a different epoch.
@@ -35,9 +35,9 @@ import Wire
         @Tag(5) case limitReached
     }
 
-    package var grows: Bool { !self.isAfterRelease }
+    public var grows: Bool { !self.isAfterRelease }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard var pending = try entry.view.slotImports().first(where: { $0.slots == self.slots })
         else { return .slotsNotImported }
         guard pending.epoch == self.epoch else { return .staleEpoch(pending.epoch) }
@@ -67,16 +67,16 @@ import Wire
 }
 
 /// A row in transit between groups.
-@Wire package struct ImportedRow: WireMessage, Equatable {
-    package let name: SlotRowName
+@Wire public struct ImportedRow: WireMessage, Equatable {
+    public let name: SlotRowName
     /// The row's value, or `nil` if it was deleted after an earlier batch included it.
-    @Limit(CatalogLimits.rowValueBytes) package let value: [UInt8]?
+    @Limit(CatalogLimits.rowValueBytes) public let value: [UInt8]?
 
     /// The maximum encoding overhead of a row, beyond its key and value.
     static let frameBytes = 16
 
     /// An upper bound on the row's encoded size.
-    package var sizeBytes: Int {
+    public var sizeBytes: Int {
         Self.frameBytes + self.name.key.count + (self.value?.count ?? 0)
     }
 }

@@ -4,14 +4,14 @@ import Wire
 
 /// Gives up ownership of slots, so that another group can adopt them in `epoch`. The group must own
 /// them in the preceding epoch.
-@Wire package struct ReleaseSlots: Command {
-    package static let rules = CommandRules(
+@Wire public struct ReleaseSlots: Command {
+    public static let rules = CommandRules(
         tag: 161, scope: .dataGroups, proposer: .leader, isIdempotent: true)
 
-    package let slots: SlotRange
-    package let epoch: Epoch
+    public let slots: SlotRange
+    public let epoch: Epoch
 
-    @Wire package enum Outcome: CommandOutcome {
+    @Wire public enum Outcome: CommandOutcome {
         /// Pass `versionFloor` to `AdoptSlots`, so that versions keep increasing.
         @Tag(8) case slotsReleased(Epoch, versionFloor: UInt64)
         /// The group knows a different epoch for the slots.
@@ -20,7 +20,7 @@ import Wire
         @Tag(4) case slotNotOwned(Epoch)
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let known = try entry.view.ownerships(of: self.slots)
         guard known.count == self.slots.count else { return .slotNotOwned(Epoch(0)) }
         var floor: UInt64 = 0

@@ -5,14 +5,14 @@ import Wire
 /// Raises the epoch in which the group owns slots, so that commands from earlier attempts can't
 /// release them. Slots that were already released are reclaimed with all their rows. Propose it
 /// only after the other group has acknowledged a `ClearImport`, and so can no longer adopt them.
-@Wire package struct RetainSlots: Command {
-    package static let rules = CommandRules(
+@Wire public struct RetainSlots: Command {
+    public static let rules = CommandRules(
         tag: 162, scope: .dataGroups, proposer: .leader, isIdempotent: true)
 
-    package let slots: SlotRange
-    package let epoch: Epoch
+    public let slots: SlotRange
+    public let epoch: Epoch
 
-    @Wire package enum Outcome: CommandOutcome {
+    @Wire public enum Outcome: CommandOutcome {
         @Tag(11) case slotsRetained(Epoch)
         /// The group knows a later epoch for one of the slots.
         @Tag(9) case staleEpoch(Epoch)
@@ -20,7 +20,7 @@ import Wire
         @Tag(4) case slotNotOwned(Epoch)
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let known = try entry.view.ownerships(of: self.slots)
         guard known.count == self.slots.count else { return .slotNotOwned(Epoch(0)) }
         for (_, ownership) in known {

@@ -8,27 +8,27 @@ import Primitives
 /// written since the previous one. Those that the scan has passed are read again; it will reach the
 /// others anyway. The caller must collect a row only after it is written, or the copy could read
 /// the old value and never revisit it.
-package struct SlotCopy: Sendable {
-    package let slots: SlotRange
+public struct SlotCopy: Sendable {
+    public let slots: SlotRange
     /// The first row not yet scanned, or `nil` at the end.
     private var position: SlotRowName?
     /// The rows written after they were scanned.
     private var dirty: Set<SlotRowName> = []
 
     /// The maximum number of rows waiting to be read again. They take about 16 MB.
-    package static let maxDirtyRows = 65_536
+    public static let maxDirtyRows = 65_536
 
-    package init(of slots: SlotRange) {
+    public init(of slots: SlotRange) {
         self.slots = slots
         self.position = SlotRowName(
             section: .first, key: SlotSection.first.keys(of: slots).start)
     }
 
     /// Whether every row has been read at least once.
-    package var hasScannedAll: Bool { self.position == nil }
-    package var isFinished: Bool { self.position == nil && self.dirty.isEmpty }
+    public var hasScannedAll: Bool { self.position == nil }
+    public var isFinished: Bool { self.position == nil && self.dirty.isEmpty }
     /// Whether the copy can't keep up with the writes and must be restarted.
-    package var isOverrun: Bool { self.dirty.count > Self.maxDirtyRows }
+    public var isOverrun: Bool { self.dirty.count > Self.maxDirtyRows }
 
     /// Reads the next batch. This may block on the disk.
     ///
@@ -36,7 +36,7 @@ package struct SlotCopy: Sendable {
     ///   - written: The slots' rows written between the previous batch and the snapshot `reader`.
     ///   - limit: The batch ends with the row that reaches this size.
     /// - Throws: `StoreError` if the store fails.
-    package mutating func nextBatch(
+    public mutating func nextBatch(
         over reader: any OrderedReader, written: [SlotRowName], limitBytes limit: Int
     ) throws(StoreError) -> [ImportedRow] {
         for row in written where self.wasScanned(row) { self.dirty.insert(row) }

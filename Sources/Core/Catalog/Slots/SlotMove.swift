@@ -29,19 +29,19 @@ import Wire
 /// so a delayed duplicate can't be applied later. Only then does the edge send it to the new owner,
 /// as a new command. If the old group has lost the command stream, the edge reports an unknown
 /// outcome.
-@Wire package struct SlotMove: WireMessage, Equatable {
+@Wire public struct SlotMove: WireMessage, Equatable {
     /// The epoch in which the operator requested the move, which identifies it.
-    package let id: Epoch
-    package let slots: SlotRange
-    package let from: GroupID
-    package let to: GroupID
+    public let id: Epoch
+    public let slots: SlotRange
+    public let from: GroupID
+    public let to: GroupID
     /// The epoch in which the old group owns the slots during the current attempt. The new group
     /// adopts them in the next. It equals `id` before the first attempt.
-    package var attempt: Epoch
-    package var stage: Stage = .moving
+    public var attempt: Epoch
+    public var stage: Stage = .moving
 
     /// The progress of a move. Raw values never change.
-    package enum Stage: UInt8, WireMessage {
+    public enum Stage: UInt8, WireMessage {
         /// The table lists the old group. Ends when the new group has adopted the slots.
         case moving = 1
         /// The table lists the new group. The move ends when the old group has dropped its rows.
@@ -49,7 +49,7 @@ import Wire
     }
 
     /// The epoch in which the new group adopts the slots if this attempt succeeds.
-    package var adoption: Epoch { Epoch(self.attempt.rawValue &+ 1) }
+    public var adoption: Epoch { Epoch(self.attempt.rawValue &+ 1) }
 
     private var isWellFormed: Bool { self.attempt >= self.id && self.from != self.to }
 }

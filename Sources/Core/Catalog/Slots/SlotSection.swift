@@ -3,15 +3,15 @@ import Primitives
 import Wire
 
 /// Identifies a `Table` of slot rows in commands and rows.
-package struct SlotSection: RawRepresentable, Hashable, Comparable, CaseIterable, WireMessage {
+public struct SlotSection: RawRepresentable, Hashable, Comparable, CaseIterable, WireMessage {
     /// All kinds in order of their section numbers, which start at 1 and have no gaps.
     private static let kinds = RowSchema.kinds.filter { $0.section != nil }
         .sorted { SlotSection(of: $0) < SlotSection(of: $1) }
 
-    package let rawValue: UInt8
+    public let rawValue: UInt8
 
     /// Returns `nil` if this release has no such kind.
-    package init?(rawValue: UInt8) {
+    public init?(rawValue: UInt8) {
         guard (1...Self.kinds.count).contains(Int(rawValue)) else { return nil }
         self.rawValue = rawValue
     }
@@ -21,30 +21,30 @@ package struct SlotSection: RawRepresentable, Hashable, Comparable, CaseIterable
         self.rawValue = section
     }
 
-    package static let first = Tables.buckets.section
-    package static let allCases = kinds.enumerated().map { place, kind in
+    public static let first = Tables.buckets.section
+    public static let allCases = kinds.enumerated().map { place, kind in
         invariant(kind.section == UInt8(place + 1), "section \(place + 1) is missing or repeated")
         return SlotSection(of: kind)
     }
 
     var kind: RowKind { Self.kinds[Int(self.rawValue) - 1] }
 
-    package var family: Family { self.kind.family }
+    public var family: Family { self.kind.family }
     var isIndexed: Bool { self.kind.isIndexed }
-    package var next: SlotSection? { SlotSection(rawValue: self.rawValue + 1) }
-    package static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
+    public var next: SlotSection? { SlotSection(rawValue: self.rawValue + 1) }
+    public static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
 
     /// Returns the key range of this section's rows in the given slots.
-    package func keys(of slots: SlotRange) -> KeyRange { self.kind.keys(of: slots) }
+    public func keys(of slots: SlotRange) -> KeyRange { self.kind.keys(of: slots) }
 }
 
 /// Identifies a slot row by section and key.
-@Wire @Memberwise package struct SlotRowName: WireMessage, Hashable, Comparable {
-    package let section: SlotSection
-    @Limit(CatalogLimits.rowKeyBytes) package let key: [UInt8]
+@Wire @Memberwise public struct SlotRowName: WireMessage, Hashable, Comparable {
+    public let section: SlotSection
+    @Limit(CatalogLimits.rowKeyBytes) public let key: [UInt8]
 
     /// Returns `nil` for an index entry, or a row of the group itself.
-    package init?(key: [UInt8], in family: Family) {
+    public init?(key: [UInt8], in family: Family) {
         let found = Self.sections.first { $0.family == family && $0.keys.contains(key) }
         guard let found else { return nil }
         self.init(section: found.section, key: key)
@@ -54,7 +54,7 @@ package struct SlotSection: RawRepresentable, Hashable, Comparable, CaseIterable
         (section: $0, family: $0.family, keys: $0.keys(of: .all))
     }
 
-    package static func < (a: Self, b: Self) -> Bool {
+    public static func < (a: Self, b: Self) -> Bool {
         a.section == b.section ? KeyOrder.precedes(a.key, b.key) : a.section < b.section
     }
 
@@ -81,7 +81,7 @@ extension WriteBatch {
     ///
     /// Range deletions are ignored. They are used only for command streams, and for slots that the
     /// group doesn't own.
-    package func slotRows(of slots: SlotRange) -> [SlotRowName] {
+    public func slotRows(of slots: SlotRange) -> [SlotRowName] {
         let ranges = SlotSection.allCases.map { ($0, $0.family, $0.keys(of: slots)) }
         return self.changes.compactMap { change in
             let (family, key): (Family, [UInt8])

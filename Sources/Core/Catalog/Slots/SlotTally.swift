@@ -5,13 +5,13 @@ import Wire
 ///
 /// To list an owner's buckets or keys, an edge queries every group and adds up their tallies. The
 /// sum shows whether the answers cover each slot exactly once, even if slots moved meanwhile.
-@Wire package struct SlotTally: WireMessage, Equatable {
-    @Limit(UInt32(Slot.count)) package private(set) var count: UInt32 = 0
+@Wire public struct SlotTally: WireMessage, Equatable {
+    @Limit(UInt32(Slot.count)) public private(set) var count: UInt32 = 0
     private var sum: UInt64 = 0
 
-    package init() {}
+    public init() {}
 
-    package init(_ slots: SlotRange) {
+    public init(_ slots: SlotRange) {
         for number in slots.first.rawValue...slots.last.rawValue {
             self.insert(Slot(rawValue: number))
         }
@@ -27,7 +27,7 @@ import Wire
         self.sum &-= StableHash.mix(UInt64(slot.rawValue) + 1)
     }
 
-    package static func + (a: Self, b: Self) -> Self {
+    public static func + (a: Self, b: Self) -> Self {
         var both = a
         both.count += b.count
         both.sum &+= b.sum

@@ -29,13 +29,13 @@ struct Slots {
 
 extension Epoch {
     /// The epoch in which slots get their first owner.
-    package static let firstOfSlots = Epoch(1)
+    public static let firstOfSlots = Epoch(1)
 }
 
 extension SlotRange {
-    package var count: Int { Int(self.last.rawValue) - Int(self.first.rawValue) + 1 }
+    public var count: Int { Int(self.last.rawValue) - Int(self.first.rawValue) + 1 }
 
-    package func overlaps(_ other: SlotRange) -> Bool {
+    public func overlaps(_ other: SlotRange) -> Bool {
         self.first <= other.last && other.first <= self.last
     }
 }

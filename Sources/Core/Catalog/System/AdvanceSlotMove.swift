@@ -3,11 +3,11 @@ import Primitives
 import Wire
 
 /// Records the progress of a slot move.
-@Wire package struct AdvanceSlotMove: Command {
-    package static let rules = CommandRules(
+@Wire public struct AdvanceSlotMove: Command {
+    public static let rules = CommandRules(
         tag: 169, scope: .systemGroup, proposer: .metaNode, isIdempotent: true)
 
-    @Wire package enum Step: WireMessage, Equatable {
+    @Wire public enum Step: WireMessage, Equatable {
         /// Starts a new attempt if `after` is still the latest.
         @Tag(1) case begin(after: Epoch)
         /// The new group has adopted the slots.
@@ -16,10 +16,10 @@ import Wire
         @Tag(3) case end
     }
 
-    package let id: Epoch
-    package let step: Step
+    public let id: Epoch
+    public let step: Step
 
-    @Wire package enum Outcome: CommandOutcome {
+    @Wire public enum Outcome: CommandOutcome {
         /// The move's current state.
         @Tag(80) @Limit(CatalogLimits.slotMoves) case slotMoves([SlotMove])
         /// Another attempt is in progress, in this epoch.
@@ -28,7 +28,7 @@ import Wire
         @Tag(82) case noSuchSlotMove
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard var table = try entry.view.groupTable(),
             let place = table.moves.firstIndex(where: { $0.id == self.id })
         else { return .noSuchSlotMove }

@@ -4,24 +4,24 @@ import Primitives
 import Wire
 
 /// Creates a cluster from the state prepared by `holdfast init`. It is group 0's first command.
-@Wire package struct Bootstrap: Command {
-    package static let rules = CommandRules(
+@Wire public struct Bootstrap: Command {
+    public static let rules = CommandRules(
         tag: 32, scope: .systemGroup, proposer: .leader, isIdempotent: true)
 
-    package let cluster: ClusterID
-    package let firstAccessKey: AccessKey
-    package let urlKey: URLKey
-    @Limit(CatalogLimits.nodes) package let nodes: [NodeRecord]
-    package let layout: Layout
-    package let groupTable: GroupTable
+    public let cluster: ClusterID
+    public let firstAccessKey: AccessKey
+    public let urlKey: URLKey
+    @Limit(CatalogLimits.nodes) public let nodes: [NodeRecord]
+    public let layout: Layout
+    public let groupTable: GroupTable
 
-    @Wire package enum Outcome: CommandOutcome {
+    @Wire public enum Outcome: CommandOutcome {
         @Tag(64) case bootstrapped
         /// The cluster already exists, with this ID. Nothing changed.
         @Tag(65) case alreadyBootstrapped(ClusterID)
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         if let present = try entry.view.cluster() { return .alreadyBootstrapped(present.id) }
         let cluster = Cluster(
             id: self.cluster, created: entry.now, firstAccessKey: self.firstAccessKey)

@@ -3,16 +3,16 @@ import Primitives
 import Wire
 
 /// Returns the cluster's row, or `.absent` before bootstrap.
-@Wire package struct ClusterQuery: Query {
-    package static let rules = QueryRules(tag: 32, mayAnswerFromMemory: true)
+@Wire public struct ClusterQuery: Query {
+    public static let rules = QueryRules(tag: 32, mayAnswerFromMemory: true)
 
-    package func answer(
+    public func answer(
         from view: CatalogView
     ) throws(StoreError) -> QueryResult<Cluster> {
         try view.cluster().map { .found($0) } ?? .absent
     }
 
-    package static func withoutSecrets(_ answer: Cluster) -> Cluster {
+    public static func withoutSecrets(_ answer: Cluster) -> Cluster {
         Cluster(id: answer.id, created: answer.created, firstAccessKey: nil)
     }
 }

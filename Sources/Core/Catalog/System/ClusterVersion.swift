@@ -6,21 +6,21 @@ import Wire
 /// A release writes nothing that belongs to a later version than the cluster's, so it can run
 /// beside its predecessor, and be replaced by it. The version rises when the operator confirms an
 /// upgrade, and never falls. CONTRIBUTING.md explains how to add one.
-@Wire package struct ClusterVersion: WireMessage, Hashable, Comparable, CustomStringConvertible {
+@Wire public struct ClusterVersion: WireMessage, Hashable, Comparable, CustomStringConvertible {
     /// The base formats.
-    package static let first = Self(1)
+    public static let first = Self(1)
     /// Adds `BucketSetting.publicAccessBlock`. It is a separate version for the upgrade test.
-    package static let publicAccessBlock = Self(2)
+    public static let publicAccessBlock = Self(2)
 
     /// The versions of a cluster in which this release can run.
-    package static let supported = Self.first...Self.publicAccessBlock
+    public static let supported = Self.first...Self.publicAccessBlock
     /// The release that introduced the newest version. Once it is published, that can't change.
-    package static let newestRelease = "0.1.0"
+    public static let newestRelease = "0.1.0"
 
     /// Any number decodes, because a node must be able to learn that it is too old.
-    @Label("_") package let rawValue: UInt16
+    @Label("_") public let rawValue: UInt16
 
-    package var description: String { "\(self.rawValue)" }
+    public var description: String { "\(self.rawValue)" }
 
-    package static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
+    public static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
 }

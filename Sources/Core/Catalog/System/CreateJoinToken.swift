@@ -3,17 +3,17 @@ import Primitives
 import Wire
 
 /// Reserves a node ID for the holder of a join token, and deletes the tokens that have expired.
-@Wire package struct CreateJoinToken: Command {
-    package static let rules = CommandRules(
+@Wire public struct CreateJoinToken: Command {
+    public static let rules = CommandRules(
         tag: 154, scope: .systemGroup, proposer: .operator, isIdempotent: true)
 
-    @Label("_") package let offer: JoinOffer
+    @Label("_") public let offer: JoinOffer
 
-    @Wire package enum Outcome: CommandOutcome {
+    @Wire public enum Outcome: CommandOutcome {
         @Tag(154) case joinTokenCreated(NodeID)
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let cursor = entry.view.scan(Tables.enrollments.all)
         var expired: [RowKey<Enrollment>] = []
         while let pair = try cursor.next() {

@@ -6,25 +6,25 @@ import Wire
 /// Records the key of a node, once. For a new node, that uses up its join token and creates its
 /// record. A node that was created with a certificate has a record already, and the meta node that
 /// proposes the command has verified that certificate.
-@Wire package struct EnrollNode: Command {
-    package static let rules = CommandRules(
+@Wire public struct EnrollNode: Command {
+    public static let rules = CommandRules(
         tag: 155, scope: .systemGroup, proposer: .metaNode, isIdempotent: true)
 
-    package let node: NodeID
+    public let node: NodeID
     /// The SHA-256 of the node's public key.
-    package let key: TokenHash
+    public let key: TokenHash
     /// The SHA-256 of the join token's secret, for a new node.
-    package let secret: TokenHash?
+    public let secret: TokenHash?
     /// The peer address of a new node.
-    @Limit(CatalogLimits.addressBytes) package let address: String
+    @Limit(CatalogLimits.addressBytes) public let address: String
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case nodeEnrolled = 155
         /// The token is wrong, expired or used, or the node is removed or has another key.
         case enrollmentRefused = 156
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let key = Tables.enrollments[self.node]
         let record = try entry.view.node(self.node)
         let enrollment = try entry.view.get(key)

@@ -4,15 +4,15 @@ import Wire
 
 /// Removes the first access key from group 0 once its data group has stored it. Otherwise group 0
 /// could restore the key after it was deleted.
-@Wire package struct FinishBootstrap: Command {
-    package static let rules = CommandRules(
+@Wire public struct FinishBootstrap: Command {
+    public static let rules = CommandRules(
         tag: 33, scope: .systemGroup, proposer: .leader, isIdempotent: true)
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case bootstrapFinished = 66
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         if let present = try entry.view.cluster(), let key = present.firstAccessKey {
             try entry.secrets.count(key.wrappedSecret, isAdded: false)
             let cluster = Cluster(id: present.id, created: present.created, firstAccessKey: nil)

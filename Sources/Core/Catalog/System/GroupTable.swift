@@ -3,18 +3,18 @@ import Wire
 
 /// The slots and voters of each group, as kept by group 0. It is only a hint: each group's own rows
 /// determine which slots it owns, and it refuses requests for others.
-@Wire package struct GroupTable: WireMessage, Equatable {
-    package var version: UInt64
+@Wire public struct GroupTable: WireMessage, Equatable {
+    public var version: UInt64
     /// The groups in ID order.
-    @Limit(CatalogLimits.groups) package let groups: [GroupDescriptor]
+    @Limit(CatalogLimits.groups) public let groups: [GroupDescriptor]
     /// The non-overlapping slot ranges, in ascending order.
-    @Limit(Slot.count) package private(set) var slots: [SlotAssignment]
+    @Limit(Slot.count) public private(set) var slots: [SlotAssignment]
     /// The highest slot epoch allocated so far.
-    package var epoch: Epoch
+    public var epoch: Epoch
     /// The slot moves in progress, in the order they were requested.
-    @Limit(CatalogLimits.slotMoves) package var moves: [SlotMove]
+    @Limit(CatalogLimits.slotMoves) public var moves: [SlotMove]
 
-    package init(
+    public init(
         version: UInt64, groups: [GroupDescriptor], slots: [SlotAssignment],
         epoch: Epoch = .firstOfSlots, moves: [SlotMove] = []
     ) {
@@ -26,7 +26,7 @@ import Wire
     }
 
     /// Creates a table that divides all slots into equal ranges among the data groups.
-    package init(version: UInt64, dividingSlotsAmong groups: [GroupDescriptor]) {
+    public init(version: UInt64, dividingSlotsAmong groups: [GroupDescriptor]) {
         let owners = groups.filter { $0.id != .system }.sorted { $0.id < $1.id }
         let bounds = (0...owners.count).map { Slot.count * $0 / max(1, owners.count) }
         self.init(
@@ -41,7 +41,7 @@ import Wire
     }
 
     /// Returns the group that owns `slot`, or `nil` if it is unassigned.
-    package func group(owning slot: Slot) -> GroupID? {
+    public func group(owning slot: Slot) -> GroupID? {
         var low = 0
         var high = self.slots.count
         while low < high {
@@ -85,11 +85,11 @@ import Wire
     }
 
     /// The tally of all assigned slots.
-    package var tally: SlotTally {
+    public var tally: SlotTally {
         self.slots.reduce(SlotTally()) { $0 + SlotTally($1.slots) }
     }
 
-    package func descriptor(of group: GroupID) -> GroupDescriptor? {
+    public func descriptor(of group: GroupID) -> GroupDescriptor? {
         self.groups.first { $0.id == group }
     }
 
@@ -100,26 +100,26 @@ import Wire
 }
 
 /// A group's membership.
-@Wire package struct GroupDescriptor: WireMessage, Equatable {
-    package let id: GroupID
-    @Limit(CatalogLimits.votersPerGroup) package let voters: [NodeID]
+@Wire public struct GroupDescriptor: WireMessage, Equatable {
+    public let id: GroupID
+    @Limit(CatalogLimits.votersPerGroup) public let voters: [NodeID]
     /// The node that should lead the group, to spread leaders across nodes.
-    package private(set) var preferredLeader: NodeID?
+    public private(set) var preferredLeader: NodeID?
 }
 
 /// An inclusive range of slots.
-@Wire package struct SlotRange: WireMessage, Equatable {
-    package let first: Slot
-    package let last: Slot
+@Wire public struct SlotRange: WireMessage, Equatable {
+    public let first: Slot
+    public let last: Slot
 
-    package static let all = SlotRange(first: Slot(rawValue: 0), last: Slot(rawValue: .max))
-    package func contains(_ slot: Slot) -> Bool { self.first <= slot && slot <= self.last }
+    public static let all = SlotRange(first: Slot(rawValue: 0), last: Slot(rawValue: .max))
+    public func contains(_ slot: Slot) -> Bool { self.first <= slot && slot <= self.last }
 
     private var isWellFormed: Bool { self.first <= self.last }
 }
 
 /// A range of slots and the group that owns it.
-@Wire package struct SlotAssignment: WireMessage, Equatable {
-    package let slots: SlotRange
-    package let group: GroupID
+@Wire public struct SlotAssignment: WireMessage, Equatable {
+    public let slots: SlotRange
+    public let group: GroupID
 }

@@ -4,14 +4,14 @@ import Wire
 
 /// Starts moving a range of slots to a group, with one move per range of another owner. Repeating
 /// the command returns the same moves.
-@Wire package struct MoveSlots: Command {
-    package static let rules = CommandRules(
+@Wire public struct MoveSlots: Command {
+    public static let rules = CommandRules(
         tag: 168, scope: .systemGroup, proposer: .operator, isIdempotent: true)
 
-    package let slots: SlotRange
-    package let to: GroupID
+    public let slots: SlotRange
+    public let to: GroupID
 
-    @Wire package enum Outcome: CommandOutcome {
+    @Wire public enum Outcome: CommandOutcome {
         /// The current state of the requested moves.
         @Tag(80) @Limit(CatalogLimits.slotMoves) case slotMoves([SlotMove])
         /// Some of the slots are part of another move, or a restore is in progress.
@@ -21,7 +21,7 @@ import Wire
         @Tag(5) case limitReached
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard var table = try entry.view.groupTable(), self.to != .system,
             table.descriptor(of: self.to) != nil
         else { return .noSuchGroup }

@@ -3,26 +3,26 @@ import Primitives
 import Wire
 
 /// A node's row in group 0.
-@Wire package struct NodeRecord: WireMessage, Equatable {
-    package private(set) var descriptor: NodeDescriptor
+@Wire public struct NodeRecord: WireMessage, Equatable {
+    public private(set) var descriptor: NodeDescriptor
     /// The node's peer address, as `host:port`. A cache node doesn't listen on it.
-    @Limit(CatalogLimits.addressBytes) package internal(set) var address: String
-    package let roles: NodeRoles
+    @Limit(CatalogLimits.addressBytes) public internal(set) var address: String
+    public let roles: NodeRoles
     /// The ports that the node's edge last listened on, or `nil` if it has never run one.
-    package internal(set) var edgePorts: EdgePorts?
+    public internal(set) var edgePorts: EdgePorts?
     /// The settings of a cache node, or `nil` for any other node.
-    package var cacheSite: CacheSite?
+    public var cacheSite: CacheSite?
 
-    package var id: NodeID { self.descriptor.id }
+    public var id: NodeID { self.descriptor.id }
 
     /// Whether the node was removed permanently.
-    package var isRemoved: Bool { self.descriptor.state == .removed }
+    public var isRemoved: Bool { self.descriptor.state == .removed }
 
     /// Whether other nodes call this one. Nobody calls a cache node.
-    package var isPeer: Bool { !self.isRemoved && !self.roles.contains(.cache) }
+    public var isPeer: Bool { !self.isRemoved && !self.roles.contains(.cache) }
 
     /// Returns the scheme and host of the node's edge, or `nil` if it has never run one.
-    package func edgeURL(prefersHTTPS: Bool) -> String? {
+    public func edgeURL(prefersHTTPS: Bool) -> String? {
         guard let ports = self.edgePorts, let colon = self.address.lastByteIndex(of: ":") else {
             return nil
         }
@@ -32,7 +32,7 @@ import Wire
     }
 
     /// Returns a copy with a different state.
-    package func with(_ state: NodeState) -> NodeRecord {
+    public func with(_ state: NodeState) -> NodeRecord {
         var record = self
         record.descriptor = self.descriptor.with(state)
         return record

@@ -3,10 +3,10 @@ import Primitives
 import Wire
 
 /// Returns all nodes.
-@Wire package struct NodesQuery: Query {
-    package static let rules = QueryRules(tag: 34, mayAnswerFromMemory: false)
+@Wire public struct NodesQuery: Query {
+    public static let rules = QueryRules(tag: 34, mayAnswerFromMemory: false)
 
-    package func answer(
+    public func answer(
         from view: CatalogView
     ) throws(StoreError) -> QueryResult<[NodeRecord]> {
         .found(try view.nodes())

@@ -5,13 +5,13 @@ import Wire
 
 /// Adds a node, or changes an existing node's state or cache site. A new node's ID must exceed
 /// every ID used before. Removal is permanent.
-@Wire package struct RegisterNode: Command {
-    package static let rules = CommandRules(
+@Wire public struct RegisterNode: Command {
+    public static let rules = CommandRules(
         tag: 176, scope: .systemGroup, proposer: .operator, isIdempotent: true)
 
-    @Label("_") package let record: NodeRecord
+    @Label("_") public let record: NodeRecord
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case nodeRegistered = 67
         /// The ID belongs to another node, or doesn't exceed every ID used before.
         case nodeIdentityUsed = 68
@@ -19,7 +19,7 @@ import Wire
         case nodeRemoved = 77
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         var record = self.record
         if let known = try entry.view.node(record.id) {
             // The edge may have changed its ports since the operator read the record.

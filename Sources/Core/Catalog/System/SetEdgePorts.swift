@@ -3,30 +3,30 @@ import Primitives
 import Wire
 
 /// The ports on which an edge serves clients.
-@Wire package struct EdgePorts: WireMessage, Equatable {
-    package let http: UInt16
+@Wire public struct EdgePorts: WireMessage, Equatable {
+    public let http: UInt16
     /// The HTTPS port, or `nil` if the edge has no certificate.
-    package let https: UInt16?
+    public let https: UInt16?
 }
 
 /// Records an edge's ports in its `NodeRecord`. Only that edge may propose it, because the other
 /// edges trust web pages from these ports.
-@Wire package struct SetEdgePorts: Command {
-    package static let rules = CommandRules(
+@Wire public struct SetEdgePorts: Command {
+    public static let rules = CommandRules(
         tag: 208, scope: .systemGroup, proposer: nil, isIdempotent: true)
 
-    @Label("_") package let ports: EdgePorts
-    @Label("of") package let node: NodeID
+    @Label("_") public let ports: EdgePorts
+    @Label("of") public let node: NodeID
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case edgePortsSet = 210
         /// The node is unknown or removed, or doesn't have the edge role.
         case noSuchEdge = 211
     }
 
-    package var proposer: CommandProposer { .node(self.node) }
+    public var proposer: CommandProposer { .node(self.node) }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard var record = try entry.view.node(self.node), record.roles.contains(.edge),
             !record.isRemoved
         else { return .noSuchEdge }

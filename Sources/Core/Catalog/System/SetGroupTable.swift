@@ -4,20 +4,20 @@ import Wire
 
 /// Replaces the table's groups and slot assignments if `expected` is still its version. Slot moves
 /// in progress are unaffected.
-@Wire package struct SetGroupTable: Command {
-    package static let rules = CommandRules(
+@Wire public struct SetGroupTable: Command {
+    public static let rules = CommandRules(
         tag: 178, scope: .systemGroup, proposer: .leader, isIdempotent: true)
 
-    package let expected: UInt64
-    package let table: GroupTable
+    public let expected: UInt64
+    public let table: GroupTable
 
-    @Wire package enum Outcome: CommandOutcome {
+    @Wire public enum Outcome: CommandOutcome {
         @Tag(72) case groupTableSet(version: UInt64)
         /// The current version isn't `expected`, or the new version isn't greater.
         @Tag(73) case groupTableChanged(current: UInt64)
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let current = try entry.view.groupTable()
         if current == self.table { return .groupTableSet(version: self.table.version) }
         let version = current?.version ?? 0

@@ -4,16 +4,16 @@ import Primitives
 import Wire
 
 /// Replaces the layout, if `expected` is still the current version.
-@Wire package struct SetLayout: Command {
-    package static let rules = CommandRules(
+@Wire public struct SetLayout: Command {
+    public static let rules = CommandRules(
         tag: 177, scope: .systemGroup, proposer: .operator, isIdempotent: true)
 
-    package let expected: LayoutVersion
-    package let layout: Layout
+    public let expected: LayoutVersion
+    public let layout: Layout
 
-    package typealias Outcome = LayoutOutcome
+    public typealias Outcome = LayoutOutcome
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let current = try entry.view.layout()
         if current == self.layout { return .layoutSet(self.layout.version) }
         let version = current?.version ?? .none
@@ -26,7 +26,7 @@ import Wire
 }
 
 /// The outcome of a command that sets or follows a layout.
-@Wire package enum LayoutOutcome: CommandOutcome {
+@Wire public enum LayoutOutcome: CommandOutcome {
     /// The layout is now current.
     @Tag(70) case layoutSet(LayoutVersion)
     /// A different layout is current. Nothing changed.

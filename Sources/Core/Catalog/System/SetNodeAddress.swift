@@ -3,23 +3,23 @@ import Primitives
 import Wire
 
 /// Records the address at which the other nodes dial a node. Only that node may propose it.
-@Wire package struct SetNodeAddress: Command {
-    package static let rules = CommandRules(
+@Wire public struct SetNodeAddress: Command {
+    public static let rules = CommandRules(
         tag: 150, scope: .systemGroup, proposer: nil, isIdempotent: true)
 
     /// The address, as `host:port` or `[IPv6]:port`.
-    @Label("_") @Limit(CatalogLimits.addressBytes) package let address: String
-    @Label("of") package let node: NodeID
+    @Label("_") @Limit(CatalogLimits.addressBytes) public let address: String
+    @Label("of") public let node: NodeID
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case nodeAddressSet = 150
         /// The node is unknown, removed or a cache node, or the address is malformed.
         case nodeAddressRefused = 151
     }
 
-    package var proposer: CommandProposer { .node(self.node) }
+    public var proposer: CommandProposer { .node(self.node) }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard self.isAddressValid, var record = try entry.view.node(self.node), record.isPeer else {
             return .nodeAddressRefused
         }

@@ -6,22 +6,22 @@ import Wire
 ///
 /// The log orders it with `RaiseClusterVersion`: a node that goes back to an older release either
 /// blocks the upgrade or is refused.
-@Wire package struct SetNodeVersion: Command {
-    package static let rules = CommandRules(
+@Wire public struct SetNodeVersion: Command {
+    public static let rules = CommandRules(
         tag: 240, scope: .systemGroup, proposer: nil, isIdempotent: true)
 
-    @Label("_") package let newest: ClusterVersion
-    @Label("of") package let node: NodeID
+    @Label("_") public let newest: ClusterVersion
+    @Label("of") public let node: NodeID
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case nodeVersionSet = 240
         /// The cluster's version is later, or the node is unknown, removed or a cache node.
         case nodeVersionRefused = 241
     }
 
-    package var proposer: CommandProposer { .node(self.node) }
+    public var proposer: CommandProposer { .node(self.node) }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         var table = try VersionTable.stored(in: entry.view) ?? VersionTable()
         let peers = Set(try entry.view.nodes().filter(\.isPeer).map(\.id))
         guard self.newest >= table.current, peers.contains(self.node) else {

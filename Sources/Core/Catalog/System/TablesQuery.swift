@@ -5,12 +5,12 @@ import Wire
 
 /// Returns those of the layout, group table and node list that are newer than the known versions,
 /// or `.absent` before bootstrap.
-@Wire package struct TablesQuery: Query {
-    package static let rules = QueryRules(tag: 33, mayAnswerFromMemory: true)
+@Wire public struct TablesQuery: Query {
+    public static let rules = QueryRules(tag: 33, mayAnswerFromMemory: true)
 
-    package let known: TableVersions
+    public let known: TableVersions
 
-    package func answer(
+    public func answer(
         from view: CatalogView
     ) throws(StoreError) -> QueryResult<ClusterTables> {
         guard let layout = try view.layout(), let table = try view.groupTable() else {

@@ -4,7 +4,7 @@ import Wire
 
 /// The registry of all tables. A command that writes any other row is rolled back, because an
 /// undecodable row would fail every command and query that reads it.
-package enum RowSchema {
+public enum RowSchema {
     static let kinds: [RowKind] = [
         // Groups.
         Tables.applied.kind, Tables.configuration.kind, Tables.clock.kind, Tables.masterKeys.kind,
@@ -48,19 +48,19 @@ package enum RowSchema {
     }
 
     /// The first bytes of all keys in the `rows` family.
-    package static let firstBytes = Self.kinds.compactMap(\.byte).sorted()
+    public static let firstBytes = Self.kinds.compactMap(\.byte).sorted()
 
     /// The key of the `AppliedPosition`, from which meta nodes read the durable position.
-    package static let appliedKey = Tables.applied.key.bytes
+    public static let appliedKey = Tables.applied.key.bytes
 
     /// The parser of each table's keys.
-    package static var keyParsers: [([UInt8]) throws -> Any] { Self.kinds.map { $0.parseKey } }
+    public static var keyParsers: [([UInt8]) throws -> Any] { Self.kinds.map { $0.parseKey } }
 
     /// Validates a value by decoding it as the type that its key requires.
     ///
     /// - Throws: `FormatError` if the key is of no known kind, or the value can't be decoded or is
     ///   too large for a slot move or a restore.
-    package static func check(
+    public static func check(
         _ value: [UInt8], at key: [UInt8], in family: Family
     ) throws(FormatError) {
         let kind = try self.kind(of: key, in: family)

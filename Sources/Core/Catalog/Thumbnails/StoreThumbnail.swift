@@ -3,19 +3,19 @@ import Primitives
 import Wire
 
 /// Stores the thumbnails of a file's content, or records that none can be generated.
-@Wire package struct StoreThumbnail: Command {
-    package static let rules = CommandRules(
+@Wire public struct StoreThumbnail: Command {
+    public static let rules = CommandRules(
         tag: 91, scope: .dataGroups, proposer: .edge, isIdempotent: true, grows: true)
 
     /// The thumbnails, or `nil` if the content can't be decoded.
-    @Label("_") package let thumbnail: NewThumbnail?
+    @Label("_") public let thumbnail: NewThumbnail?
     /// When the photo or video was taken, if it says so.
-    package private(set) var taken: Timestamp?
+    public private(set) var taken: Timestamp?
     /// The content that the thumbnails were generated from.
-    @Label("of") package let manifest: ManifestID
-    @Label("in") package let drive: BucketName
+    @Label("of") public let manifest: ManifestID
+    @Label("in") public let drive: BucketName
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case thumbnailStored = 200
         /// The file or its drive has been deleted.
         case fileGone = 201
@@ -23,9 +23,9 @@ import Wire
         case thumbnailUnusable = 132
     }
 
-    package var slot: Slot? { self.drive.slot }
+    public var slot: Slot? { self.drive.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let bucket = try entry.anyBucket(self.drive), bucket.isDrive,
             self.thumbnail.map({ $0.content.sealedFor == bucket.version }) ?? true,
             try entry.view.manifest(self.manifest, in: self.drive) != nil
@@ -56,12 +56,12 @@ import Wire
 }
 
 /// The thumbnails of a file, stored like an object.
-@Wire package struct NewThumbnail: WireMessage, Equatable {
-    package let size: UInt64
-    package let etag: ObjectETag
-    @Limit(CatalogLimits.thumbnailTypeBytes) package let contentType: String
+@Wire public struct NewThumbnail: WireMessage, Equatable {
+    public let size: UInt64
+    public let etag: ObjectETag
+    @Limit(CatalogLimits.thumbnailTypeBytes) public let contentType: String
     /// One chunk for each `ThumbnailSize`, up to the size of the original.
-    @Label("_") package let content: ObjectContent
+    @Label("_") public let content: ObjectContent
 
     private var isWellFormed: Bool {
         self.content.allows(size: self.size)

@@ -3,17 +3,17 @@ import Primitives
 import Wire
 
 /// Returns the thumbnail of a file that the subject may read.
-@Wire package struct ThumbnailQuery: SubjectQuery {
-    package static let rules = QueryRules(tag: 90, mayAnswerFromMemory: true)
+@Wire public struct ThumbnailQuery: SubjectQuery {
+    public static let rules = QueryRules(tag: 90, mayAnswerFromMemory: true)
 
-    @Label("of") package let path: ItemPath
-    package private(set) var size: ThumbnailSize = .small
+    @Label("of") public let path: ItemPath
+    public private(set) var size: ThumbnailSize = .small
     /// The version of the file, or `nil` for the current one.
-    package private(set) var version: VersionID?
-    @Label("in") package let drive: BucketName
-    @Label("for") @Convertible package let subject: Subject
+    public private(set) var version: VersionID?
+    @Label("in") public let drive: BucketName
+    @Label("for") @Convertible public let subject: Subject
 
-    package func answer(in drive: DriveView, from view: CatalogView) throws -> FoundThumbnail {
+    public func answer(in drive: DriveView, from view: CatalogView) throws -> FoundThumbnail {
         let target = try drive.require(self.path, for: self.subject, trash: .visible)
         let file = try drive.requireFile(of: target, version: self.version)
         guard let row = try view.thumbnails(of: file.head.manifest, in: self.drive) else {
@@ -33,7 +33,7 @@ import Wire
 }
 
 /// The result of a `ThumbnailQuery`.
-@Wire package enum FoundThumbnail: WireMessage, Equatable {
+@Wire public enum FoundThumbnail: WireMessage, Equatable {
     @Tag(1) case stored(FoundObject)
     /// The file can't be decoded, or the drive has no space for more thumbnails.
     @Tag(2) case unsupported

@@ -3,15 +3,15 @@ import Primitives
 import Wire
 
 /// The sizes of a file's thumbnails. A raw value is the position of the size's chunk.
-package enum ThumbnailSize: UInt8, CaseIterable, WireMessage {
+public enum ThumbnailSize: UInt8, CaseIterable, WireMessage {
     case small, medium, large
 
-    package init?(name: String) {
+    public init?(name: String) {
         guard let size = Self.allCases.first(where: { $0.name == name }) else { return nil }
         self = size
     }
 
-    package var name: String {
+    public var name: String {
         switch self {
         case .small: "small"
         case .medium: "medium"
@@ -20,7 +20,7 @@ package enum ThumbnailSize: UInt8, CaseIterable, WireMessage {
     }
 
     /// The most pixels on the longer side, as in `CThumbnail`.
-    package var pixels: Int {
+    public var pixels: Int {
         switch self {
         case .small: 160
         case .medium: 640
@@ -30,12 +30,12 @@ package enum ThumbnailSize: UInt8, CaseIterable, WireMessage {
 }
 
 /// The result of decoding a file's content.
-@Wire package struct ThumbnailRow: WireMessage, Equatable {
+@Wire public struct ThumbnailRow: WireMessage, Equatable {
     /// The thumbnails as one object with a chunk for each size, or `nil` if the content can't be
     /// decoded. The last chunk also serves as any larger size.
     let head: ObjectHead?
     /// When the photo or video was taken, if it says so.
-    package let taken: Timestamp?
+    public let taken: Timestamp?
 }
 
 extension Manifests {

@@ -3,20 +3,20 @@ import Primitives
 import Wire
 
 /// Tells a group that the date is correct, which it can't know by itself.
-@Wire package enum AdjustClock: Command {
+@Wire public enum AdjustClock: Command {
     /// Counts all of the last so many seconds of log time as uptime.
     @Tag(0) case advance(seconds: UInt32)
     /// Sets log time to the leader's date, however far back that is.
     @Tag(1) case accept
 
-    package static let rules = CommandRules(
+    public static let rules = CommandRules(
         tag: 218, scope: .anyGroup, proposer: .operator, isIdempotent: true)
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case clockAdjusted = 218
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         var clock = entry.clock
         switch self {
         case .advance(let seconds): clock.advance(since: clock.time + .seconds(-Int64(seconds)))

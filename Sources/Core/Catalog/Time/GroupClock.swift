@@ -2,15 +2,15 @@ import Primitives
 import Wire
 
 /// What a leader's clocks show.
-@Wire package struct ClockReading: WireMessage, Equatable {
+@Wire public struct ClockReading: WireMessage, Equatable {
     /// Cluster time, which may jump.
-    package let date: Timestamp
+    public let date: Timestamp
     let term: Term
     /// Monotonic time since an instant that is fixed for the term, and that follows the entries of
     /// all earlier terms.
     let uptime: Duration
 
-    package init(date: Timestamp, term: Term, uptime: Duration) {
+    public init(date: Timestamp, term: Term, uptime: Duration) {
         (self.date, self.term, self.uptime) = (date, term, uptime)
     }
 }
@@ -19,25 +19,25 @@ import Wire
 ///
 /// Rows hold only dates. The clock lists the *gaps* of log time, which passed without a leader's
 /// monotonic time passing too. A row's age is the log time since its date, less the gaps since.
-@Wire package struct GroupClock: WireMessage, Equatable {
+@Wire public struct GroupClock: WireMessage, Equatable {
     /// How far the date may stray from monotonic time before that counts as a jump.
     static let tolerance = Duration.seconds(2)
     /// How far log time may go back, beyond undoing gaps.
     static let maxSetback = Duration.seconds(86_400)
     /// The uptime for which a gap can be undone.
     private static let undoPeriod = Duration.seconds(30 * 86_400)
-    package static let maxGaps = 64
+    public static let maxGaps = 64
 
-    package internal(set) var time: Timestamp = AppliedPosition.start.time
+    public internal(set) var time: Timestamp = AppliedPosition.start.time
     /// The latest time from which log time has gone back.
     private(set) var undone: Timestamp = AppliedPosition.start.time
     /// The log time at one instant of a leader's term. The row is rewritten when this changes.
     private(set) var anchor = ClockReading(
         date: AppliedPosition.start.time, term: .zero, uptime: .zero)
     /// Disjoint, in order, and not after `time`.
-    @Limit(Self.maxGaps) package private(set) var gaps: [Range<Timestamp>] = []
+    @Limit(Self.maxGaps) public private(set) var gaps: [Range<Timestamp>] = []
 
-    package init() {}
+    public init() {}
 
     // MARK: Ages
 
@@ -48,12 +48,12 @@ import Wire
     }
 
     /// Returns the age of what is stamped with a date. It is negative for a date in the future.
-    package func age(of date: Timestamp) -> Duration {
+    public func age(of date: Timestamp) -> Duration {
         self.time - date - self.skipped(since: date)
     }
 
     /// Returns the latest date that has reached an age.
-    package func date(aged age: Duration) -> Timestamp {
+    public func date(aged age: Duration) -> Timestamp {
         var date = self.time + age * -1
         for gap in self.gaps.reversed() where gap.upperBound > date {
             date = date + (gap.lowerBound - gap.upperBound)
@@ -73,7 +73,7 @@ import Wire
 
     /// Returns how far a date seems to be ahead, or behind if negative, or zero if it is plausible.
     /// A jump ahead looks like downtime, so only a recent one that is longer than a holiday counts.
-    package func error(of date: Timestamp) -> Duration {
+    public func error(of date: Timestamp) -> Duration {
         if self.time - date > Self.maxSetback { return date - self.time }
         let jump = self.skipped(since: self.date(aged: .seconds(86_400)))
         return jump >= CatalogLimits.historyLifetime ? jump : .zero
@@ -82,7 +82,7 @@ import Wire
     // MARK: Changes
 
     /// Moves on to the log time of an entry that is evaluated at `reading`.
-    package mutating func follow(_ reading: ClockReading) {
+    public mutating func follow(_ reading: ClockReading) {
         let previous = self.time
         guard self.anchor.term != .zero else { return self.set(to: reading.date, at: reading) }
         guard reading.term >= self.anchor.term else { return }
@@ -113,7 +113,7 @@ import Wire
     }
 
     /// Adds another clock's gaps and the time since it was read, so that its rows get no older.
-    package mutating func adopt(_ other: GroupClock) {
+    public mutating func adopt(_ other: GroupClock) {
         self.gaps += other.gaps
         if self.time - other.time > Self.tolerance { self.gaps.append(other.time..<self.time) }
         self.undone = max(self.undone, other.undone)
@@ -144,14 +144,12 @@ import Wire
 }
 
 extension Range: WireMessage where Bound == Timestamp {
-    @usableFromInline
-    package func encode(into writer: inout ByteWriter) {
+    public func encode(into writer: inout ByteWriter) {
         self.lowerBound.encode(into: &writer)
         self.upperBound.encode(into: &writer)
     }
 
-    @usableFromInline
-    package init(from reader: inout ByteReader) throws(FormatError) {
+    public init(from reader: inout ByteReader) throws(FormatError) {
         let (start, end) = (try Timestamp(from: &reader), try Timestamp(from: &reader))
         guard start <= end else { throw .invalid(field: "range", offset: reader.offset) }
         self = start..<end

@@ -4,38 +4,38 @@ import Wire
 
 /// Turns a `FileUpload` into a file once all its chunks have arrived. Repeating the command returns
 /// the same file.
-@Wire package struct CompleteFileUpload: ItemCommand {
-    package static let rules = CommandRules(
+@Wire public struct CompleteFileUpload: ItemCommand {
+    public static let rules = CommandRules(
         tag: 81, scope: .dataGroups, proposer: .edge, grows: true)
 
-    @Label("_") package let id: UploadID
+    @Label("_") public let id: UploadID
     /// The upload's parts, as the edge read them at `revision`.
-    @Label("_") package let parts: PartTable
-    package let revision: UInt64
-    package let etag: ObjectETag
-    @Limit(32...32) package let contentHash: [UInt8]?
+    @Label("_") public let parts: PartTable
+    public let revision: UInt64
+    public let etag: ObjectETag
+    @Limit(32...32) public let contentHash: [UInt8]?
     @Limit(CatalogLimits.checksumsPerObject)
-    package private(set) var checksums: [ObjectChecksum] = []
+    public private(set) var checksums: [ObjectChecksum] = []
     /// A destination that overrides the original one, which may have been deleted.
-    @Label("to") package private(set) var path: ItemPath?
-    @Label("in") package let drive: BucketName
-    @Label("by") @Convertible package let subject: Subject
+    @Label("to") public private(set) var path: ItemPath?
+    @Label("in") public let drive: BucketName
+    @Label("by") @Convertible public let subject: Subject
     /// The bytes of a version whose chunks the upload has too. They count only if that version is
     /// the one that the upload replaces.
-    package var shared: SharedBytes?
-    package var blocks = SpanningBlocks()
+    public var shared: SharedBytes?
+    public var blocks = SpanningBlocks()
 
     /// See `FileVersion.sharedBytes`.
-    @Wire package struct SharedBytes: WireMessage, Equatable {
-        @Label("_") package let count: UInt64
-        @Label("of") package let version: VersionID
+    @Wire public struct SharedBytes: WireMessage, Equatable {
+        @Label("_") public let count: UInt64
+        @Label("of") public let version: VersionID
     }
 
-    package func outcome(refusedFor reason: DriveRefusal) -> DriveOutcome {
+    public func outcome(refusedFor reason: DriveRefusal) -> DriveOutcome {
         .driveRefused(reason == .noSuchDrive ? .noSuchUpload : reason)
     }
 
-    package func apply(to tree: DriveTree) throws -> DriveOutcome {
+    public func apply(to tree: DriveTree) throws -> DriveOutcome {
         let entry = tree.entry
         let name = UploadName(bucket: self.drive, id: self.id)
         guard var upload = try entry.view.fileUpload(name), upload.user == self.subject.user

@@ -7,65 +7,65 @@ import Wire
 ///
 /// The upload reserves the file's item number and quota. It survives a closed browser tab, a change
 /// of the client's address or session, and a rename of its folder.
-@Wire package struct FileUpload: WireMessage, Equatable {
-    package let id: UploadID
-    package let user: UserName
+@Wire public struct FileUpload: WireMessage, Equatable {
+    public let id: UploadID
+    public let user: UserName
     /// The file to overwrite, or the number that a new file gets on completion.
-    package internal(set) var item: ItemNumber
-    package internal(set) var isNewItem: Bool
-    package let folder: ItemNumber
+    public internal(set) var item: ItemNumber
+    public internal(set) var isNewItem: Bool
+    public let folder: ItemNumber
     /// The folders between `folder` and the file, which are resolved or created on completion. Only
     /// used for the uploader role.
     @Limit(CatalogLimits.itemDepth) var deferredFolders: [ItemName] = []
-    package let name: ItemName
-    package internal(set) var plan: Plan
-    package internal(set) var base: Base?
-    package let opened: Timestamp
+    public let name: ItemName
+    public internal(set) var plan: Plan
+    public internal(set) var base: Base?
+    public let opened: Timestamp
     let kind: ClaimKind
     let basis: ClaimBasis
     /// The chunks that are durably stored, numbered from 1.
-    package internal(set) var received = PartSet()
+    public internal(set) var received = PartSet()
     /// The resulting file and the time of completion. Kept for a day, for clients that missed the
     /// response.
-    package internal(set) var finished: Finish?
+    public internal(set) var finished: Finish?
 
     /// The file that a completed upload stored, and when.
-    @Wire package struct Finish: WireMessage, Equatable {
-        package let item: ItemNumber
-        package let time: Timestamp
+    @Wire public struct Finish: WireMessage, Equatable {
+        public let item: ItemNumber
+        public let time: Timestamp
     }
 
     /// The version of a file in the same drive from which the client takes unchanged data. Naming
     /// it grants nothing: each use checks that the user may read it.
-    @Wire package struct Base: WireMessage, Equatable {
-        @Label("_") package let item: ItemNumber
-        package let version: VersionID
+    @Wire public struct Base: WireMessage, Equatable {
+        @Label("_") public let item: ItemNumber
+        public let version: VersionID
     }
 
     /// The client's description of the upload.
-    @Wire package struct Plan: WireMessage, Equatable {
-        @Limit(CatalogLimits.objectBytes) package let sizeBytes: UInt64
+    @Wire public struct Plan: WireMessage, Equatable {
+        @Limit(CatalogLimits.objectBytes) public let sizeBytes: UInt64
         /// The size of every chunk except the last. It must be positive.
-        @Limit(1...CatalogLimits.objectBytes) package private(set) var chunkBytes: UInt64
-        package var attributes = ObjectAttributes()
+        @Limit(1...CatalogLimits.objectBytes) public private(set) var chunkBytes: UInt64
+        public var attributes = ObjectAttributes()
         /// Its `contentHash` is the client's claim, which is verified on completion.
-        package var details = FileDetails()
+        public var details = FileDetails()
         /// A condition on the file to be overwritten, checked on completion.
-        package var precondition: ItemPrecondition = .none
+        public var precondition: ItemPrecondition = .none
         /// Whether to store the file under a new name if the precondition fails.
-        package var keepsBoth = false
+        public var keepsBoth = false
         /// A client-computed hash of all chunk hashes, by which the client can find the upload
         /// again.
-        @Limit(32...32) package var fingerprint: [UInt8]?
+        @Limit(32...32) public var fingerprint: [UInt8]?
         /// Whether the file is described only at the end, by a `PutFile`. Until then the upload
         /// takes parts of any size, which count against the quota as they arrive. Its `item` and
         /// `folder` are the item whose editors may send them.
-        package var isOpenEnded = false
+        public var isOpenEnded = false
         /// Whether an open-ended upload may be meant for any drive that its user has mounted.
-        package var isForAnyDrive = false
+        public var isForAnyDrive = false
         /// Whether the client has named each chunk by its hash, and so can't resume an upload with
         /// another chunk size.
-        package var namesChunks = false
+        public var namesChunks = false
 
         /// Returns whether the precondition rules out replacing `item`, or creating the file if it
         /// is `nil`, at every step. Only an upload that declares its content hash is that strict.
@@ -86,12 +86,12 @@ import Wire
         }
 
         /// The number of chunks. An empty file has one.
-        package var chunkCount: Int {
+        public var chunkCount: Int {
             max(1, Int(clamping: (self.sizeBytes + self.chunkBytes - 1) / self.chunkBytes))
         }
 
         /// Returns the size of a chunk in bytes, or `nil` if the plan has no such chunk.
-        package func size(of chunk: PartNumber) -> UInt64? {
+        public func size(of chunk: PartNumber) -> UInt64? {
             let start = UInt64(chunk.rawValue - 1) * self.chunkBytes
             guard !self.isOpenEnded, Int(chunk.rawValue) <= self.chunkCount else { return nil }
             return min(self.chunkBytes, self.sizeBytes - start)
@@ -100,7 +100,7 @@ import Wire
         private var isWellFormed: Bool { self.chunkCount <= Int(CatalogLimits.partsPerUpload) }
     }
 
-    package var isComplete: Bool {
+    public var isComplete: Bool {
         self.finished != nil || self.received.count == self.plan.chunkCount
     }
 

@@ -3,16 +3,16 @@ import Primitives
 import Wire
 
 /// Returns one page of the unfinished file uploads in a drive.
-@Wire package struct FileUploadsQuery: SubjectQuery, PagedQuery {
-    package static let rules = QueryRules(tag: 76, mayAnswerFromMemory: false)
+@Wire public struct FileUploadsQuery: SubjectQuery, PagedQuery {
+    public static let rules = QueryRules(tag: 76, mayAnswerFromMemory: false)
 
     /// The user whose uploads to return, or `nil` for all users. The caller must show those only to
     /// the drive's managers.
-    @Label("of") package let user: UserName?
-    @Label("in") package let drive: BucketName
-    package var after: KeySuffix?
+    @Label("of") public let user: UserName?
+    @Label("in") public let drive: BucketName
+    public var after: KeySuffix?
 
-    package func answer(
+    public func answer(
         in drive: DriveView, from view: CatalogView
     ) throws -> Page<FileUpload, KeySuffix> {
         let budget = PageBudget(CatalogLimits.listPage, in: view)
@@ -28,14 +28,14 @@ import Wire
 }
 
 /// Returns a file upload that is in progress or finished within the last day.
-@Wire package struct FileUploadQuery: Query {
-    package static let rules = QueryRules(tag: 77, mayAnswerFromMemory: true)
+@Wire public struct FileUploadQuery: Query {
+    public static let rules = QueryRules(tag: 77, mayAnswerFromMemory: true)
 
-    @Label("_") package let name: UploadName
+    @Label("_") public let name: UploadName
 
-    package var slot: Slot? { self.name.bucket.slot }
+    public var slot: Slot? { self.name.bucket.slot }
 
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<FileUpload> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<FileUpload> {
         try view.fileUpload(self.name).map { .found($0) } ?? .absent
     }
 }

@@ -6,20 +6,20 @@ import Wire
 ///
 /// The edge has taken the chunks from the base's manifest. A part that can't be stored is skipped,
 /// and the returned upload lists it as missing.
-@Wire package struct KeepParts: DriveCommand {
-    package static let rules = CommandRules(
+@Wire public struct KeepParts: DriveCommand {
+    public static let rules = CommandRules(
         tag: 226, scope: .dataGroups, proposer: .edge, grows: true)
 
     /// The maximum number of chunks in all parts of one command.
-    package static let maxChunks = 256
+    public static let maxChunks = 256
 
     /// Parts of `upload`, all of whose chunks are marked as shared.
-    @Label("_") @Limit(Self.maxChunks) package let parts: [PutPart]
-    @Label("of") package let upload: UploadName
-    @Label("from") package let base: FileUpload.Base
-    @Label("by") @Convertible package let subject: Subject
+    @Label("_") @Limit(Self.maxChunks) public let parts: [PutPart]
+    @Label("of") public let upload: UploadName
+    @Label("from") public let base: FileUpload.Base
+    @Label("by") @Convertible public let subject: Subject
 
-    package typealias Outcome = OpenFileUpload.Outcome
+    public typealias Outcome = OpenFileUpload.Outcome
 
     private var isWellFormed: Bool {
         var chunkCount = 0
@@ -32,13 +32,13 @@ import Wire
         return chunkCount <= Self.maxChunks
     }
 
-    package var drive: BucketName { self.upload.bucket }
+    public var drive: BucketName { self.upload.bucket }
 
-    package func outcome(refusedFor reason: DriveRefusal) -> Outcome {
+    public func outcome(refusedFor reason: DriveRefusal) -> Outcome {
         .driveRefused(reason == .noSuchDrive ? .noSuchUpload : reason)
     }
 
-    package func apply(to tree: DriveTree) throws -> Outcome {
+    public func apply(to tree: DriveTree) throws -> Outcome {
         let entry = tree.entry
         guard let upload = try entry.view.fileUpload(self.upload), upload.user == self.subject.user
         else { throw DriveRefusal.noSuchUpload }

@@ -4,26 +4,26 @@ import Wire
 
 /// Starts a resumable `FileUpload`, or returns an unfinished one with the same destination and
 /// fingerprint. If the `ContentIndex` has the content, the upload is finished at once.
-@Wire package struct OpenFileUpload: DriveCommand, SubjectCommand {
-    package static let rules = CommandRules(
+@Wire public struct OpenFileUpload: DriveCommand, SubjectCommand {
+    public static let rules = CommandRules(
         tag: 80, scope: .dataGroups, proposer: .edge, grows: true)
 
-    @Label("_") package let plan: FileUpload.Plan
+    @Label("_") public let plan: FileUpload.Plan
     /// A folder and a name in it, or a file. For an open-ended plan, any item.
-    @Label("to") package let path: ItemPath
-    @Label("in") package let drive: BucketName
-    @Label("by") @Convertible package let subject: Subject
-    package private(set) var createsParents = false
-    package var base: FileUpload.Base?
+    @Label("to") public let path: ItemPath
+    @Label("in") public let drive: BucketName
+    @Label("by") @Convertible public let subject: Subject
+    public private(set) var createsParents = false
+    public var base: FileUpload.Base?
 
-    @Wire package enum Outcome: CommandOutcome {
+    @Wire public enum Outcome: CommandOutcome {
         @Tag(98) case fileUploadOpened(FileUpload)
         @Tag(85) case driveRefused(DriveRefusal)
     }
 
-    package func outcome(refusedFor reason: DriveRefusal) -> Outcome { .driveRefused(reason) }
+    public func outcome(refusedFor reason: DriveRefusal) -> Outcome { .driveRefused(reason) }
 
-    package func apply(to tree: DriveTree) throws -> Outcome {
+    public func apply(to tree: DriveTree) throws -> Outcome {
         var upload = try self.open(in: tree)
         // If the file can't be stored yet, the upload stays open.
         try DriveRefusal.catching(as: { _ in }) { try self.finishIfKnown(&upload, in: tree) }
@@ -180,7 +180,7 @@ import Wire
 
     /// The placeholder key of the underlying multipart upload. It is no valid path, and S3 refuses
     /// it in drives.
-    package static let key: ObjectKey = {
+    public static let key: ObjectKey = {
         guard let key = ObjectKey("/file") else {
             brokenInvariant("the placeholder is a valid object key")
         }

@@ -3,16 +3,16 @@ import Primitives
 import Wire
 
 /// Aborts an upload. The sweep releases its parts later.
-@Wire package struct AbortUpload: Command {
-    package static let rules = CommandRules(
+@Wire public struct AbortUpload: Command {
+    public static let rules = CommandRules(
         tag: 20, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
-    package let upload: UploadName
+    public let upload: UploadName
     /// If set, the command is refused with `.uploadActive` if a part arrived after this time. This
     /// keeps the sweep from aborting an upload that has just resumed.
-    package private(set) var untouchedSince: Timestamp?
+    public private(set) var untouchedSince: Timestamp?
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case uploadAborted = 45
         /// The upload doesn't exist, or was already completed or aborted.
         case noSuchUpload = 41
@@ -20,9 +20,9 @@ import Wire
         case uploadActive = 46
     }
 
-    package var slot: Slot? { self.upload.bucket.slot }
+    public var slot: Slot? { self.upload.bucket.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let progress = try entry.view.progress(of: self.upload) else { return .noSuchUpload }
         if let time = self.untouchedSince, progress.touched > time { return .uploadActive }
         try entry.uploads.abort(self.upload)

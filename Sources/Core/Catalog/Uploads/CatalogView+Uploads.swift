@@ -3,20 +3,20 @@ import Primitives
 
 /// Uploads, their parts, and the sweep's queues.
 extension CatalogView {
-    package func upload(_ name: UploadName) throws(StoreError) -> Upload? {
+    public func upload(_ name: UploadName) throws(StoreError) -> Upload? {
         try self.get(Tables.uploads[name.bucket, name.id])
     }
 
-    package func progress(of name: UploadName) throws(StoreError) -> UploadProgress? {
+    public func progress(of name: UploadName) throws(StoreError) -> UploadProgress? {
         try self.get(Tables.uploadProgress[name.bucket, name.id])
     }
 
     /// Returns the bytes that an upload counts against the quota, or 0 if it isn't open.
-    package func heldBytes(of name: UploadName) throws(StoreError) -> UInt64 {
+    public func heldBytes(of name: UploadName) throws(StoreError) -> UInt64 {
         try self.progress(of: name)?.heldBytes ?? 0
     }
 
-    package func completedUpload(_ name: UploadName) throws(StoreError) -> CompletedUpload? {
+    public func completedUpload(_ name: UploadName) throws(StoreError) -> CompletedUpload? {
         try self.get(Tables.completedUploads[name.bucket, name.id])
     }
 
@@ -28,7 +28,7 @@ extension CatalogView {
 
     /// Returns one page of a bucket's open uploads, excluding implicit ones (Amazon S3,
     /// ListMultipartUploads). Its cost depends only on its number of entries and common prefixes.
-    package func uploads(_ list: ListUploads) throws(StoreError) -> UploadPage {
+    public func uploads(_ list: ListUploads) throws(StoreError) -> UploadPage {
         let bucket = list.bucket
         let cursor = self.scan(Tables.listedUploads.prefix(bucket, startingWith: list.prefix))
         switch list.start {
@@ -51,7 +51,7 @@ extension CatalogView {
     }
 
     /// Returns one page of an upload's parts, or `nil` if the upload isn't open.
-    package func parts(
+    public func parts(
         of name: UploadName, after last: PartNumber?, limit: Int
     ) throws(StoreError) -> UploadPartPage? {
         guard let progress = try self.progress(of: name) else { return nil }
@@ -68,7 +68,7 @@ extension CatalogView {
     }
 
     /// Returns one page of a manifest's part rows, starting at `first`.
-    package func parts(
+    public func parts(
         of id: ManifestID, in bucket: BucketName, from first: PartNumber, limit: Int
     ) throws(StoreError) -> Page<ManifestPart, PartNumber> {
         let cursor = self.scan(Tables.parts.prefix(bucket, id).from((bucket, id, first.rawValue)))
@@ -86,7 +86,7 @@ extension CatalogView {
     }
 
     /// Returns the chunk with this fingerprint, if it is still referenced.
-    package func chunk(
+    public func chunk(
         _ fingerprint: ChunkFingerprint, in slot: Slot
     ) throws(StoreError) -> ChunkReference? {
         guard let found = try self.get(Tables.fingerprints[slot, fingerprint.bytes]),
@@ -98,7 +98,7 @@ extension CatalogView {
     // Queues, oldest first. They skip slots that the group doesn't own.
 
     /// Returns the uploads that have received no part since `time`.
-    package func abandonedUploads(
+    public func abandonedUploads(
         untouchedSince time: Timestamp, limit: Int
     ) throws(StoreError) -> [UploadName] {
         try self.queue(Tables.uploadsByAge, upTo: time, limit: limit).map {
@@ -118,7 +118,7 @@ extension CatalogView {
     }
 
     /// Returns the manifests that became unreferenced by `time`.
-    package func unreferencedManifests(
+    public func unreferencedManifests(
         before time: Timestamp, limit: Int
     ) throws(StoreError) -> [UnreferencedManifest] {
         try self.queue(Tables.unreferencedByAge, upTo: time, limit: limit).map {

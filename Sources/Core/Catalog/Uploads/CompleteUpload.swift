@@ -8,25 +8,25 @@ import Wire
 /// The edge first reads all parts at one revision and validates the client's list against them. If
 /// another part has arrived since, the command is refused with `.uploadChanged`, and the edge
 /// starts over.
-@Wire package struct CompleteUpload: Command {
-    package static let rules = CommandRules(
+@Wire public struct CompleteUpload: Command {
+    public static let rules = CommandRules(
         tag: 19, scope: .dataGroups, proposer: .edge, grows: true)
 
-    package let upload: UploadName
-    package let key: ObjectKey
-    package let revision: UInt64
+    public let upload: UploadName
+    public let key: ObjectKey
+    public let revision: UInt64
     /// The parts that make up the object.
-    package let parts: PartTable
+    public let parts: PartTable
     /// The upload's remaining parts, which the sweep releases. Decoding fails if they overlap with
     /// `parts`.
-    package private(set) var leftOut = PartSet()
-    package let etag: ObjectETag
-    @Limit(32...32) package private(set) var sha256: [UInt8]?
+    public private(set) var leftOut = PartSet()
+    public let etag: ObjectETag
+    @Limit(32...32) public private(set) var sha256: [UInt8]?
     @Limit(CatalogLimits.checksumsPerObject)
-    package private(set) var checksums: [ObjectChecksum] = []
-    package private(set) var precondition: ObjectPrecondition = .none
+    public private(set) var checksums: [ObjectChecksum] = []
+    public private(set) var precondition: ObjectPrecondition = .none
 
-    @Wire package enum Outcome: CommandOutcome, ConditionalOutcome {
+    @Wire public enum Outcome: CommandOutcome, ConditionalOutcome {
         @Tag(22) case stored(VersionID, at: Timestamp)
         @Tag(21) case noSuchBucket
         @Tag(238) case tooManyFiles
@@ -42,9 +42,9 @@ import Wire
         @Tag(24) case noSuchKey
     }
 
-    package var slot: Slot? { self.upload.bucket.slot }
+    public var slot: Slot? { self.upload.bucket.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let name = self.upload
         guard let bucket = try entry.bucket(name.bucket) else { return .noSuchBucket }
         guard let upload = try entry.view.upload(name),

@@ -3,23 +3,23 @@ import Primitives
 import Wire
 
 /// Opens a multipart upload. Any edge may then store its parts, concurrently and in any order.
-@Wire package struct OpenUpload: Command {
-    package static let rules = CommandRules(
+@Wire public struct OpenUpload: Command {
+    public static let rules = CommandRules(
         tag: 17, scope: .dataGroups, proposer: .edge, grows: true)
 
-    package let bucket: BucketName
-    package let key: ObjectKey
+    public let bucket: BucketName
+    public let key: ObjectKey
     /// The version of the bucket whose key will encrypt the parts. If it isn't the current one, the
     /// command is refused with `.bucketReplaced`.
-    package let sealedFor: VersionID
-    package private(set) var attributes = ObjectAttributes()
-    package private(set) var checksum: UploadChecksum?
+    public let sealedFor: VersionID
+    public private(set) var attributes = ObjectAttributes()
+    public private(set) var checksum: UploadChecksum?
     /// See `Upload.isImplicit`.
-    package private(set) var isImplicit = false
+    public private(set) var isImplicit = false
     /// The user who uploads to a drive.
-    package private(set) var sender: UserName?
+    public private(set) var sender: UserName?
 
-    @Wire package enum Outcome: CommandOutcome {
+    @Wire public enum Outcome: CommandOutcome {
         @Tag(40) case uploadOpened(UploadID)
         @Tag(21) case noSuchBucket
         @Tag(238) case tooManyFiles
@@ -27,9 +27,9 @@ import Wire
         @Tag(30) case bucketReplaced
     }
 
-    package var slot: Slot? { self.bucket.slot }
+    public var slot: Slot? { self.bucket.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let bucket = try entry.anyBucket(self.bucket) else { return .noSuchBucket }
         guard self.sealedFor == bucket.version else { return .bucketReplaced }
         let id = UploadID(entry.version)

@@ -3,24 +3,24 @@ import Primitives
 import Wire
 
 /// Stores a part of an upload, replacing any part with the same number.
-@Wire package struct PutPart: Command {
-    package static let rules = CommandRules(
+@Wire public struct PutPart: Command {
+    public static let rules = CommandRules(
         tag: 18, scope: .dataGroups, proposer: .edge, grows: true)
 
-    package let upload: UploadName
-    package let number: PartNumber
-    package let size: UInt64
-    package let etag: ObjectETag
-    @Limit(32...32) package private(set) var sha256: [UInt8]?
+    public let upload: UploadName
+    public let number: PartNumber
+    public let size: UInt64
+    public let etag: ObjectETag
+    @Limit(32...32) public private(set) var sha256: [UInt8]?
     @Limit(CatalogLimits.checksumsPerObject)
-    package private(set) var checksums: [ObjectChecksum] = []
-    package let source: PartSource
+    public private(set) var checksums: [ObjectChecksum] = []
+    public let source: PartSource
     /// See `ManifestPart.label`.
-    package var label: UInt64?
+    public var label: UInt64?
     /// What the drive's uploads may hold together even if that exceeds its quota.
-    package var creditBytes: UInt64 = 0
+    public var creditBytes: UInt64 = 0
 
-    @Wire package enum Outcome: CommandOutcome {
+    @Wire public enum Outcome: CommandOutcome {
         @Tag(42) case partStored(revision: UInt64, at: Timestamp)
         @Tag(21) case noSuchBucket
         @Tag(238) case tooManyFiles
@@ -38,9 +38,9 @@ import Wire
         @Tag(1) case malformed
     }
 
-    package var slot: Slot? { self.upload.bucket.slot }
+    public var slot: Slot? { self.upload.bucket.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let bucket = self.upload.bucket
         guard let open = try entry.anyBucket(bucket) else { return .noSuchBucket }
         guard var progress = try entry.view.progress(of: self.upload) else { return .noSuchUpload }
@@ -161,7 +161,7 @@ import Wire
 }
 
 /// The source of a part's data.
-@Wire package enum PartSource: WireMessage, Equatable {
+@Wire public enum PartSource: WireMessage, Equatable {
     /// At most `CatalogLimits.chunksPerRow` chunks, encrypted with the bucket's key.
     @Tag(1) case content(ObjectContent)
     /// All parts of an implicit upload in the same bucket, which the command consumes. Edges use

@@ -3,14 +3,14 @@ import Primitives
 import Wire
 
 /// Returns an open or recently completed upload.
-@Wire package struct UploadQuery: Query {
-    package static let rules = QueryRules(tag: 17, mayAnswerFromMemory: true)
+@Wire public struct UploadQuery: Query {
+    public static let rules = QueryRules(tag: 17, mayAnswerFromMemory: true)
 
-    @Label("_") package let name: UploadName
+    @Label("_") public let name: UploadName
 
-    package var slot: Slot? { self.name.bucket.slot }
+    public var slot: Slot? { self.name.bucket.slot }
 
-    package func answer(
+    public func answer(
         from view: CatalogView
     ) throws(StoreError) -> QueryResult<FoundUpload> {
         if let upload = try view.upload(self.name), let progress = try view.progress(of: self.name)
@@ -25,7 +25,7 @@ import Wire
 }
 
 /// An open or completed upload.
-@Wire package enum FoundUpload: WireMessage, Equatable {
+@Wire public enum FoundUpload: WireMessage, Equatable {
     @Tag(17) case open(Upload, UploadProgress)
     @Tag(18) case completed(CompletedUpload)
 }

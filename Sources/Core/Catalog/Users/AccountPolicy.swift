@@ -3,34 +3,34 @@ import Primitives
 import Wire
 
 /// The rules that administrators set for all accounts.
-@Wire package struct AccountPolicy: WireMessage, Equatable {
+@Wire public struct AccountPolicy: WireMessage, Equatable {
     /// The slot of the policy's row. It is arbitrary, but never changes. Unlike a row of group 0, a
     /// slot's row is backed up and accepts administrators' commands without further code.
-    package static let slot = Slot(rawValue: 1_024)
+    public static let slot = Slot(rawValue: 1_024)
 
     /// Whether users may search for other users and teams.
-    package var hasDirectory = true
+    public var hasDirectory = true
     /// Whether a password alone only allows setting up two-factor authentication.
-    package var requiresTwoFactor = false
+    public var requiresTwoFactor = false
 }
 
 /// Changes the account policy. A `nil` property leaves its rule unchanged.
-@Wire package struct ChangeAccountPolicy: Command {
-    package static let rules = CommandRules(
+@Wire public struct ChangeAccountPolicy: Command {
+    public static let rules = CommandRules(
         tag: 120, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
-    package let hasDirectory: Bool?
-    package let requiresTwoFactor: Bool?
+    public let hasDirectory: Bool?
+    public let requiresTwoFactor: Bool?
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case policyChanged = 120
     }
 
-    package var slot: Slot? { AccountPolicy.slot }
+    public var slot: Slot? { AccountPolicy.slot }
 
-    package func isAllowed(to proof: VerifiedCredential) -> Bool { proof.isAdministrator }
+    public func isAllowed(to proof: VerifiedCredential) -> Bool { proof.isAdministrator }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         var policy = try entry.view.get(Tables.accountPolicy[AccountPolicy.slot]) ?? AccountPolicy()
         policy.hasDirectory = self.hasDirectory ?? policy.hasDirectory
         policy.requiresTwoFactor = self.requiresTwoFactor ?? policy.requiresTwoFactor
@@ -40,12 +40,12 @@ import Wire
 }
 
 /// Returns the account policy. The result is never absent.
-@Wire package struct AccountPolicyQuery: Query {
-    package static let rules = QueryRules(tag: 120, mayAnswerFromMemory: true)
+@Wire public struct AccountPolicyQuery: Query {
+    public static let rules = QueryRules(tag: 120, mayAnswerFromMemory: true)
 
-    package var slot: Slot? { AccountPolicy.slot }
+    public var slot: Slot? { AccountPolicy.slot }
 
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<AccountPolicy> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<AccountPolicy> {
         .found(try view.get(Tables.accountPolicy[AccountPolicy.slot]) ?? AccountPolicy())
     }
 }

@@ -2,24 +2,24 @@ import Primitives
 
 /// The secret of a session, invitation or link, in the form `hf_SLOT_RANDOM`. The slot identifies
 /// the group that can verify it. That group stores only its `TokenHash`.
-package struct BearerToken: Equatable, Sendable {
+public struct BearerToken: Equatable, Sendable {
     /// The token's purpose. The raw value is its prefix.
-    package enum Kind: String, Sendable {
+    public enum Kind: String, Sendable {
         case session = "hf"
         case invitation = "hi"
         case link = "hl"
     }
 
     /// The number of random bytes in a new token.
-    package static let randomBytes = 24
+    public static let randomBytes = 24
     /// The length of a token's text.
-    package static let textBytes = "hf_0000_".utf8.count + Self.randomBytes / 3 * 4
+    public static let textBytes = "hf_0000_".utf8.count + Self.randomBytes / 3 * 4
 
-    package let kind: Kind
-    package let slot: Slot
-    package let text: String
+    public let kind: Kind
+    public let slot: Slot
+    public let text: String
 
-    package init(_ kind: Kind, in slot: Slot, random: [UInt8]) {
+    public init(_ kind: Kind, in slot: Slot, random: [UInt8]) {
         let digits = Hex.encode([UInt8(slot.rawValue >> 8), UInt8(slot.rawValue & 0xff)])
         self.kind = kind
         self.slot = slot
@@ -27,7 +27,7 @@ package struct BearerToken: Equatable, Sendable {
     }
 
     /// Parses a token. Returns `nil` if it is malformed.
-    package init?(_ text: String) {
+    public init?(_ text: String) {
         let words = text.split(separator: "_", maxSplits: 2)
         guard words.count == 3, let kind = Kind(rawValue: String(words[0])),
             words[1].utf8.count == 4, let slot = UInt16(words[1], radix: 16)

@@ -4,26 +4,26 @@ import Wire
 
 /// Updates an account. Users may change their own profile, and administrators anything. Disabling a
 /// user suspends all their credentials.
-@Wire package struct ChangeUser: Command {
-    package static let rules = CommandRules(
+@Wire public struct ChangeUser: Command {
+    public static let rules = CommandRules(
         tag: 50, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
-    @Label("_") package let name: UserName
-    @Label("_") package let changes: UserChanges
+    @Label("_") public let name: UserName
+    @Label("_") public let changes: UserChanges
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case userChanged = 52
         case noSuchUser = 51
     }
 
-    package var slot: Slot? { self.name.slot }
+    public var slot: Slot? { self.name.slot }
 
-    package func isAllowed(to proof: VerifiedCredential) -> Bool {
+    public func isAllowed(to proof: VerifiedCredential) -> Bool {
         proof.isAdministrator
             || !self.changes.affectsPermissions && proof.isUser(self.name.owner)
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard var user = try entry.view.users.user(self.name), !user.isRemoved else {
             return .noSuchUser
         }
@@ -35,16 +35,16 @@ import Wire
 }
 
 /// New settings for an account. A `nil` property leaves its setting unchanged.
-@Wire package struct UserChanges: WireMessage, Equatable {
-    package var isAdministrator: Bool?
-    package var isDisabled: Bool?
-    package var mayCreateBuckets: Bool?
-    @Limit(CatalogLimits.userLabelBytes) package var displayName: String?
-    @Limit(CatalogLimits.userLabelBytes) package var email: String?
+@Wire public struct UserChanges: WireMessage, Equatable {
+    public var isAdministrator: Bool?
+    public var isDisabled: Bool?
+    public var mayCreateBuckets: Bool?
+    @Limit(CatalogLimits.userLabelBytes) public var displayName: String?
+    @Limit(CatalogLimits.userLabelBytes) public var email: String?
     /// Whether an administrator vouches for `email`.
-    package var confirmsEmail = false
+    public var confirmsEmail = false
 
-    package func apply(to user: inout User) {
+    public func apply(to user: inout User) {
         user.isAdministrator = self.isAdministrator ?? user.isAdministrator
         user.isDisabled = self.isDisabled ?? user.isDisabled
         user.mayCreateBuckets = self.mayCreateBuckets ?? user.mayCreateBuckets

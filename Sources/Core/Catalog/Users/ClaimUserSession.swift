@@ -5,24 +5,24 @@ import Wire
 /// Gives a pending session its token, which makes it usable. This succeeds once.
 ///
 /// Any node may propose it, because the leader verified the password when it created the session.
-@Wire package struct ClaimUserSession: Command {
-    package static let rules = CommandRules(tag: 207, scope: .dataGroups, proposer: .edge)
+@Wire public struct ClaimUserSession: Command {
+    public static let rules = CommandRules(tag: 207, scope: .dataGroups, proposer: .edge)
 
     /// The ID of the sign-in, under which the pending session is stored.
-    @Label("_") package let login: TokenHash
-    @Label("of") package let user: UserName
-    package let token: TokenHash
-    package let lifetimeSeconds: UInt32
+    @Label("_") public let login: TokenHash
+    @Label("of") public let user: UserName
+    public let token: TokenHash
+    public let lifetimeSeconds: UInt32
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case sessionClaimed = 208
         /// The session has expired, was revoked or was claimed before, or its user is disabled.
         case noPendingSession = 209
     }
 
-    package var slot: Slot? { self.user.slot }
+    public var slot: Slot? { self.user.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let key = Tables.userSessions[self.user.slot, self.token.sha256]
         guard
             let pending = try entry.view.users.session(

@@ -3,17 +3,17 @@ import Primitives
 import Wire
 
 /// Creates a team and its first drive.
-@Wire package struct CreateTeam: Command {
-    package static let rules = CommandRules(
+@Wire public struct CreateTeam: Command {
+    public static let rules = CommandRules(
         tag: 58, scope: .dataGroups, proposer: .operator, isIdempotent: true, grows: true)
 
-    @Label("_") package let name: UserName
+    @Label("_") public let name: UserName
     /// The drive's encryption key, wrapped with the master key.
-    @Limit(CatalogLimits.wrappedBytes) package let wrappedKey: [UInt8]
+    @Limit(CatalogLimits.wrappedBytes) public let wrappedKey: [UInt8]
     /// The drive's quota in bytes, or `nil` if it is unlimited.
-    package let quotaBytes: UInt64?
+    public let quotaBytes: UInt64?
 
-    package enum Outcome: UInt8, CommandOutcome, SecretOutcome {
+    public enum Outcome: UInt8, CommandOutcome, SecretOutcome {
         case teamCreated = 36
         /// The name belongs to a user, team, drive or bucket.
         case nameTaken = 49
@@ -21,11 +21,11 @@ import Wire
         case limitReached = 5
     }
 
-    package var slot: Slot? { self.name.slot }
+    public var slot: Slot? { self.name.slot }
 
-    package func isAllowed(to proof: VerifiedCredential) -> Bool { proof.isAdministrator }
+    public func isAllowed(to proof: VerifiedCredential) -> Bool { proof.isAdministrator }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         if let bucket = try entry.anyBucket(self.name.drive) {
             // The key is random, so a match identifies a retry.
             return bucket.isDrive && bucket.wrappedKey == self.wrappedKey

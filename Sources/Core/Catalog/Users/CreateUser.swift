@@ -3,20 +3,20 @@ import Primitives
 import Wire
 
 /// Creates a user and their drive.
-@Wire package struct CreateUser: Command {
-    package static let rules = CommandRules(
+@Wire public struct CreateUser: Command {
+    public static let rules = CommandRules(
         tag: 48, scope: .dataGroups, proposer: .operator, isIdempotent: true, grows: true)
 
-    package let name: UserName
-    package let isAdministrator: Bool
+    public let name: UserName
+    public let isAdministrator: Bool
     /// The initial password, or `nil` if the user will be invited.
-    package let password: PasswordRecord?
+    public let password: PasswordRecord?
     /// The drive's encryption key, wrapped with the master key.
-    @Limit(CatalogLimits.wrappedBytes) package let wrappedKey: [UInt8]
+    @Limit(CatalogLimits.wrappedBytes) public let wrappedKey: [UInt8]
     /// The drive's quota in bytes, or `nil` if it is unlimited.
-    package private(set) var quotaBytes: UInt64?
+    public private(set) var quotaBytes: UInt64?
 
-    package enum Outcome: UInt8, CommandOutcome, SecretOutcome {
+    public enum Outcome: UInt8, CommandOutcome, SecretOutcome {
         case userCreated = 48
         /// The name belongs to a user, team, drive or bucket.
         case nameTaken = 49
@@ -24,11 +24,11 @@ import Wire
         case limitReached = 5
     }
 
-    package var slot: Slot? { self.name.slot }
+    public var slot: Slot? { self.name.slot }
 
-    package func isAllowed(to proof: VerifiedCredential) -> Bool { proof.isAdministrator }
+    public func isAllowed(to proof: VerifiedCredential) -> Bool { proof.isAdministrator }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         if let bucket = try entry.anyBucket(self.name.drive) {
             // The key is random, so a match identifies a retry.
             return bucket.isDrive && bucket.wrappedKey == self.wrappedKey

@@ -3,28 +3,28 @@ import Primitives
 import Wire
 
 /// Signs a user in. Only the leader proposes this, after verifying the password itself.
-@Wire package struct CreateUserSession: Command {
-    package static let rules = CommandRules(
+@Wire public struct CreateUserSession: Command {
+    public static let rules = CommandRules(
         tag: 51, scope: .dataGroups, proposer: .leader, isIdempotent: true)
 
-    package let user: UserName
-    package let token: TokenHash
-    @Limit(CatalogLimits.userLabelBytes) package let label: String
-    package let lifetimeSeconds: UInt32
+    public let user: UserName
+    public let token: TokenHash
+    @Limit(CatalogLimits.userLabelBytes) public let label: String
+    public let lifetimeSeconds: UInt32
     /// The `PasswordRecord.sha256` that the leader verified. The password may have changed since.
-    @Limit(32) package let password: [UInt8]
-    package var options = SessionOptions()
+    @Limit(32) public let password: [UInt8]
+    public var options = SessionOptions()
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case signedIn = 53
         /// The user is disabled, the password has changed, the two-factor code is missing or
         /// already used, or the session to reauthenticate was revoked.
         case signInRefused = 54
     }
 
-    package var slot: Slot? { self.user.slot }
+    public var slot: Slot? { self.user.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard var user = try entry.view.users.user(self.user), !user.isDisabled,
             user.password?.sha256 == self.password
         else { return .signInRefused }
@@ -75,16 +75,16 @@ import Wire
 }
 
 /// The options of a sign-in.
-@Wire package struct SessionOptions: WireMessage, Equatable {
-    package var scope: AccessScope?
+@Wire public struct SessionOptions: WireMessage, Equatable {
+    public var scope: AccessScope?
     /// The verified code, which is required if the user has two-factor authentication.
-    package var proof: TwoFactorProof?
-    package var origin: RequestOrigin?
-    package var purpose: SignInPurpose = .session
+    public var proof: TwoFactorProof?
+    public var origin: RequestOrigin?
+    public var purpose: SignInPurpose = .session
 }
 
 /// What a correct password achieves. Raw values are stored and never change.
-package enum SignInPurpose: UInt8, WireMessage {
+public enum SignInPurpose: UInt8, WireMessage {
     case session = 0
     /// Only updates the authentication time of an existing session.
     case reauthentication = 1

@@ -4,24 +4,24 @@ import Wire
 
 /// Creates a session for files only, on the authority of a session without a scope. It outlasts
 /// that session.
-@Wire package struct DeriveUserSession: Command {
-    package static let rules = CommandRules(tag: 183, scope: .dataGroups, proposer: .edge)
+@Wire public struct DeriveUserSession: Command {
+    public static let rules = CommandRules(tag: 183, scope: .dataGroups, proposer: .edge)
 
-    @Label("_") package let token: TokenHash
-    @Label("from") package let parent: TokenHash
-    @Label("of") package let user: UserName
+    @Label("_") public let token: TokenHash
+    @Label("from") public let parent: TokenHash
+    @Label("of") public let user: UserName
     /// The client's address, and the new session's label.
-    package let origin: RequestOrigin
+    public let origin: RequestOrigin
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case signedIn = 53
         /// The parent has a scope, or is no longer valid.
         case signInRefused = 54
     }
 
-    package var slot: Slot? { self.user.slot }
+    public var slot: Slot? { self.user.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard
             let parent = try entry.view.users.session(
                 self.parent, in: self.user.slot, at: entry.now)?.session,

@@ -3,11 +3,11 @@ import Primitives
 import Wire
 
 /// An email address in ASCII lower case, which is how addresses are compared.
-package struct EmailAddress: Hashable, Sendable, CustomStringConvertible {
-    package let text: String
+public struct EmailAddress: Hashable, Sendable, CustomStringConvertible {
+    public let text: String
 
     /// Returns `nil` unless the text has the form `LOCAL@DOMAIN`, without spaces.
-    package init?(_ text: String) {
+    public init?(_ text: String) {
         let parts = text.splitBytes(separator: "@", omittingEmptySubsequences: false)
         guard parts.count == 2, !parts.contains(where: \.isEmpty),
             text.utf8.count <= CatalogLimits.userLabelBytes,
@@ -18,33 +18,33 @@ package struct EmailAddress: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// The slot that holds the address's claim.
-    package var slot: Slot { Slot(hashing: self.text.utf8) }
-    package var description: String { self.text }
+    public var slot: Slot { Slot(hashing: self.text.utf8) }
+    public var description: String { self.text }
 
     // `String` equality depends on Unicode tables, which may differ between replicas.
-    package static func == (a: Self, b: Self) -> Bool { a.text.utf8.elementsEqual(b.text.utf8) }
+    public static func == (a: Self, b: Self) -> Bool { a.text.utf8.elementsEqual(b.text.utf8) }
 }
 
 /// Claims an email address for a user, unless its claim has changed since the caller read it.
-@Wire package struct ClaimEmail: Command {
-    package static let rules = CommandRules(
+@Wire public struct ClaimEmail: Command {
+    public static let rules = CommandRules(
         tag: 119, scope: .dataGroups, proposer: .operator, isIdempotent: true, grows: true)
 
-    @Label("_") package let address: EmailAddress
-    @Label("for") package let user: UserName
+    @Label("_") public let address: EmailAddress
+    @Label("for") public let user: UserName
     /// The previous claimant, who no longer has the address.
-    @Label("replacing") package let previous: UserName?
+    @Label("replacing") public let previous: UserName?
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case emailClaimed = 119
         case nameTaken = 49
     }
 
-    package var slot: Slot? { self.address.slot }
+    public var slot: Slot? { self.address.slot }
 
-    package func isAllowed(to proof: VerifiedCredential) -> Bool { proof.isAdministrator }
+    public func isAllowed(to proof: VerifiedCredential) -> Bool { proof.isAdministrator }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let claimant = try EmailClaimQuery(self.address).answer(from: entry.view).found
         guard claimant == self.previous || claimant == self.user else { return .nameTaken }
         entry.put(Tables.emailClaims[self.address], self.user)
@@ -53,23 +53,23 @@ package struct EmailAddress: Hashable, Sendable, CustomStringConvertible {
 }
 
 /// Returns the user who last claimed an email address.
-@Wire package struct EmailClaimQuery: Query {
-    package static let rules = QueryRules(tag: 119, mayAnswerFromMemory: true)
+@Wire public struct EmailClaimQuery: Query {
+    public static let rules = QueryRules(tag: 119, mayAnswerFromMemory: true)
 
-    @Label("_") package let address: EmailAddress
+    @Label("_") public let address: EmailAddress
 
-    package var slot: Slot? { self.address.slot }
+    public var slot: Slot? { self.address.slot }
 
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<UserName> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<UserName> {
         try view.get(Tables.emailClaims[self.address])
             .map { .found($0) } ?? .absent
     }
 }
 
 extension EmailAddress: WireMessage {
-    package func encode(into writer: inout ByteWriter) { writer.writeString(self.text) }
+    public func encode(into writer: inout ByteWriter) { writer.writeString(self.text) }
 
-    package init(from reader: inout ByteReader) throws(FormatError) {
+    public init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         let text = try reader.readString(field: "email", limit: CatalogLimits.userLabelBytes)
         guard let address = Self(text), address.text == text else {

@@ -4,46 +4,46 @@ import Wire
 
 /// The items that a user has starred, newest first. They may be in any drive. The list grants
 /// nothing, so it may name items that the user can no longer see.
-@Wire package struct Favorites: WireMessage, Equatable {
-    package static let maxCount = 1_000
+@Wire public struct Favorites: WireMessage, Equatable {
+    public static let maxCount = 1_000
 
-    @Limit(Self.maxCount) package fileprivate(set) var items: [DriveItem] = []
+    @Limit(Self.maxCount) public fileprivate(set) var items: [DriveItem] = []
 }
 
 /// Returns a user's favorites.
-@Wire package struct FavoritesQuery: Query {
-    package static let rules = QueryRules(tag: 126, mayAnswerFromMemory: true)
+@Wire public struct FavoritesQuery: Query {
+    public static let rules = QueryRules(tag: 126, mayAnswerFromMemory: true)
 
-    @Label("of") package let user: UserName
+    @Label("of") public let user: UserName
 
-    package var slot: Slot? { self.user.slot }
+    public var slot: Slot? { self.user.slot }
 
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<Favorites> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<Favorites> {
         .found(try view.get(Tables.favorites[self.user]) ?? Favorites())
     }
 }
 
 /// Adds to and removes from a user's favorites.
-@Wire package struct ChangeFavorites: ScopedCommand {
-    package static let rules = CommandRules(
+@Wire public struct ChangeFavorites: ScopedCommand {
+    public static let rules = CommandRules(
         tag: 126, scope: .dataGroups, proposer: .edge, grows: true)
 
-    @Label("of") @Convertible package let subject: Subject
-    @Label("adding") package private(set) var added: DriveItem?
-    @Label("removing") @Limit(Favorites.maxCount) package private(set) var removed: [DriveItem] = []
+    @Label("of") @Convertible public let subject: Subject
+    @Label("adding") public private(set) var added: DriveItem?
+    @Label("removing") @Limit(Favorites.maxCount) public private(set) var removed: [DriveItem] = []
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case favoritesChanged = 126
         case tooManyFavorites = 127
         case forbidden = 92
     }
 
     private var user: UserName { self.subject.user }
-    package var slot: Slot? { self.user.slot }
+    public var slot: Slot? { self.user.slot }
 
-    package func outcome(refusedFor reason: DriveRefusal) -> Outcome { .forbidden }
+    public func outcome(refusedFor reason: DriveRefusal) -> Outcome { .forbidden }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         var favorites = try entry.view.get(Tables.favorites[self.user]) ?? Favorites()
         let removed = Set(self.removed)
         favorites.items.removeAll(where: removed.contains)

@@ -3,31 +3,31 @@ import Primitives
 import Wire
 
 /// A single-use token that lets a user set a password. An administrator sends it as a link.
-@Wire package struct Invitation: WireMessage, Equatable {
+@Wire public struct Invitation: WireMessage, Equatable {
     /// The hash of the invitation's secret.
-    package let token: TokenHash
-    package let expires: Timestamp
+    public let token: TokenHash
+    public let expires: Timestamp
 }
 
 /// Invites a user to set a password, and revokes their old password, sessions and access keys.
-@Wire package struct InviteUser: Command {
-    package static let rules = CommandRules(
+@Wire public struct InviteUser: Command {
+    public static let rules = CommandRules(
         tag: 53, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
-    @Label("_") package let name: UserName
-    package let token: TokenHash
-    package let lifetimeSeconds: UInt32
+    @Label("_") public let name: UserName
+    public let token: TokenHash
+    public let lifetimeSeconds: UInt32
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case userInvited = 62
         case noSuchUser = 51
     }
 
-    package var slot: Slot? { self.name.slot }
+    public var slot: Slot? { self.name.slot }
 
-    package func isAllowed(to proof: VerifiedCredential) -> Bool { proof.isAdministrator }
+    public func isAllowed(to proof: VerifiedCredential) -> Bool { proof.isAdministrator }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard var user = try entry.view.users.user(self.name) else { return .noSuchUser }
         guard user.invitation?.token != self.token else { return .userInvited }
         user.replacePassword(with: nil)
@@ -44,25 +44,25 @@ import Wire
 
 /// Sets an invited user's password. Only the leader proposes this, after verifying the invitation's
 /// secret.
-@Wire package struct AcceptInvitation: Command {
-    package static let rules = CommandRules(
+@Wire public struct AcceptInvitation: Command {
+    public static let rules = CommandRules(
         tag: 54, scope: .dataGroups, proposer: .leader, isIdempotent: true)
 
-    @Label("_") package let token: TokenHash
-    @Label("of") package let name: UserName
-    package let password: PasswordRecord
+    @Label("_") public let token: TokenHash
+    @Label("of") public let name: UserName
+    public let password: PasswordRecord
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case passwordSet = 50
         /// The invitation has expired, was already used, or was replaced.
         case invitationExpired = 63
     }
 
-    package var slot: Slot? { self.name.slot }
+    public var slot: Slot? { self.name.slot }
 
-    package func isAllowed(to proof: VerifiedCredential) -> Bool { proof == .secret(self.token) }
+    public func isAllowed(to proof: VerifiedCredential) -> Bool { proof == .secret(self.token) }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard var user = try entry.view.users.user(self.name), !user.isDisabled else {
             return .invitationExpired
         }

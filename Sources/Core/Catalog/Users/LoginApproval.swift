@@ -6,12 +6,12 @@ import Wire
 ///
 /// The app polls without knowing its user, so this row is in the slot of the sign-in's ID. It only
 /// leads to the user's pending session, which has the same ID, and grants nothing itself.
-@Wire package struct LoginApproval: WireMessage, Equatable {
+@Wire public struct LoginApproval: WireMessage, Equatable {
     /// How long an approval and its pending session wait for the app.
-    package static let lifetimeSeconds: UInt32 = 20 * 60
+    public static let lifetimeSeconds: UInt32 = 20 * 60
 
-    package let user: UserName
-    package let expires: Timestamp
+    public let user: UserName
+    public let expires: Timestamp
 
     fileprivate static func slot(of login: TokenHash) -> Slot {
         Slot(rawValue: UInt16(login.sha256[0]) << 8 | UInt16(login.sha256[1]))
@@ -19,20 +19,20 @@ import Wire
 }
 
 /// Records who approved an app's sign-in. The first approval wins.
-@Wire package struct ApproveLogin: Command {
-    package static let rules = CommandRules(tag: 206, scope: .dataGroups, proposer: .edge)
+@Wire public struct ApproveLogin: Command {
+    public static let rules = CommandRules(tag: 206, scope: .dataGroups, proposer: .edge)
 
-    @Label("_") package let login: TokenHash
-    @Label("by") package let user: UserName
+    @Label("_") public let login: TokenHash
+    @Label("by") public let user: UserName
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case loginApproved = 206
         case approvedByAnotherUser = 207
     }
 
-    package var slot: Slot? { LoginApproval.slot(of: self.login) }
+    public var slot: Slot? { LoginApproval.slot(of: self.login) }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let key = Tables.loginApprovals[LoginApproval.slot(of: self.login), self.login.sha256]
         if let first = try entry.view.get(key) {
             return first.user == self.user ? .loginApproved : .approvedByAnotherUser
@@ -45,14 +45,14 @@ import Wire
 }
 
 /// Looks up the approval of a sign-in.
-@Wire package struct LoginApprovalQuery: Query {
-    package static let rules = QueryRules(tag: 206, mayAnswerFromMemory: true)
+@Wire public struct LoginApprovalQuery: Query {
+    public static let rules = QueryRules(tag: 206, mayAnswerFromMemory: true)
 
-    @Label("_") package let login: TokenHash
+    @Label("_") public let login: TokenHash
 
-    package var slot: Slot? { LoginApproval.slot(of: self.login) }
+    public var slot: Slot? { LoginApproval.slot(of: self.login) }
 
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<LoginApproval> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<LoginApproval> {
         let key = Tables.loginApprovals[LoginApproval.slot(of: self.login), self.login.sha256]
         return try view.get(key).map { .found($0) } ?? .absent
     }

@@ -4,22 +4,22 @@ import Wire
 
 /// Permanently deletes a team, after its members and drives have been removed. The name is never
 /// reused.
-@Wire package struct RemoveTeam: Command {
-    package static let rules = CommandRules(
+@Wire public struct RemoveTeam: Command {
+    public static let rules = CommandRules(
         tag: 61, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
-    @Label("_") package let name: UserName
+    @Label("_") public let name: UserName
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case teamRemoved = 78
         case noSuchTeam = 38
     }
 
-    package var slot: Slot? { self.name.slot }
+    public var slot: Slot? { self.name.slot }
 
-    package func isAllowed(to proof: VerifiedCredential) -> Bool { proof.isAdministrator }
+    public func isAllowed(to proof: VerifiedCredential) -> Bool { proof.isAdministrator }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard var team = try entry.view.users.team(self.name) else { return .noSuchTeam }
         team.isRemoved = true
         team.members = []

@@ -4,24 +4,24 @@ import Wire
 
 /// Permanently deletes a user, and transfers or deletes their personal drive. The name is never
 /// reused. If the user is already deleted, only the drive is affected.
-@Wire package struct RemoveUser: Command {
-    package static let rules = CommandRules(
+@Wire public struct RemoveUser: Command {
+    public static let rules = CommandRules(
         tag: 55, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
-    @Label("_") package let name: UserName
+    @Label("_") public let name: UserName
     /// The drive's new owner, or `nil` to delete the drive.
-    package let newOwner: UserName?
+    public let newOwner: UserName?
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case userRemoved = 64
         case noSuchUser = 51
     }
 
-    package var slot: Slot? { self.name.slot }
+    public var slot: Slot? { self.name.slot }
 
-    package func isAllowed(to proof: VerifiedCredential) -> Bool { proof.isAdministrator }
+    public func isAllowed(to proof: VerifiedCredential) -> Bool { proof.isAdministrator }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard var user = try entry.view.users.user(self.name) else { return .noSuchUser }
         if !user.isRemoved {
             user.isRemoved = true

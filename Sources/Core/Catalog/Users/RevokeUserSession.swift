@@ -3,21 +3,21 @@ import Primitives
 import Wire
 
 /// Revokes one of a user's sessions.
-@Wire package struct RevokeUserSession: Command {
-    package static let rules = CommandRules(
+@Wire public struct RevokeUserSession: Command {
+    public static let rules = CommandRules(
         tag: 52, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
-    @Label("_") package let token: TokenHash
-    @Label("of") package let user: UserName
+    @Label("_") public let token: TokenHash
+    @Label("of") public let user: UserName
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case sessionRevoked = 55
         case noSuchSession = 56
     }
 
-    package var slot: Slot? { self.user.slot }
+    public var slot: Slot? { self.user.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let session = try entry.view.users.sessions(of: self.user).first {
             $0.token == self.token
         }

@@ -3,29 +3,29 @@ import Primitives
 import Wire
 
 /// Updates a team's member list. The authoritative role is in the user's row: see `SetMembership`.
-@Wire package struct SetTeamMember: Command {
-    package static let rules = CommandRules(
+@Wire public struct SetTeamMember: Command {
+    public static let rules = CommandRules(
         tag: 59, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
-    @Label("_") package let user: UserName
+    @Label("_") public let user: UserName
     /// The member's role, or `nil` to remove them from the list.
-    @Label("as") package let role: DriveRole?
-    @Label("in") package let team: UserName
+    @Label("as") public let role: DriveRole?
+    @Label("in") public let team: UserName
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case teamMemberSet = 37
         case noSuchTeam = 38
         case limitReached = 5
     }
 
-    package var slot: Slot? { self.team.slot }
+    public var slot: Slot? { self.team.slot }
 
-    package func isAllowed(to proof: VerifiedCredential) -> Bool {
+    public func isAllowed(to proof: VerifiedCredential) -> Bool {
         proof.isAdministrator || proof.isManager(of: self.team)
             || self.role == nil && proof.isUser(self.user.owner)
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard var team = try entry.view.users.team(self.team), !team.isRemoved else {
             return .noSuchTeam
         }
@@ -42,29 +42,29 @@ import Wire
 
 /// Sets or removes a user's role in a team. Authorization uses this row, not the team's member
 /// list.
-@Wire package struct SetMembership: Command {
-    package static let rules = CommandRules(
+@Wire public struct SetMembership: Command {
+    public static let rules = CommandRules(
         tag: 60, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
-    @Label("of") package let user: UserName
-    @Label("in") package let team: UserName
+    @Label("of") public let user: UserName
+    @Label("in") public let team: UserName
     /// The user's role, or `nil` to remove them from the team.
-    @Label("as") package let role: DriveRole?
+    @Label("as") public let role: DriveRole?
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case membershipSet = 39
         case noSuchUser = 51
         case limitReached = 5
     }
 
-    package var slot: Slot? { self.user.slot }
+    public var slot: Slot? { self.user.slot }
 
-    package func isAllowed(to proof: VerifiedCredential) -> Bool {
+    public func isAllowed(to proof: VerifiedCredential) -> Bool {
         proof.isAdministrator || proof.isManager(of: self.team)
             || self.role == nil && proof.isUser(self.user.owner)
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard var user = try entry.view.users.user(self.user), !user.isRemoved else {
             return .noSuchUser
         }

@@ -4,25 +4,25 @@ import Wire
 
 /// Sets a user's password, and revokes their sessions and access keys. Users may change their own
 /// password shortly after entering the old one.
-@Wire package struct SetPassword: Command {
-    package static let rules = CommandRules(
+@Wire public struct SetPassword: Command {
+    public static let rules = CommandRules(
         tag: 49, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
-    @Label("_") package let password: PasswordRecord
-    @Label("of") package let name: UserName
+    @Label("_") public let password: PasswordRecord
+    @Label("of") public let name: UserName
 
-    package enum Outcome: UInt8, CommandOutcome {
+    public enum Outcome: UInt8, CommandOutcome {
         case passwordSet = 50
         case noSuchUser = 51
     }
 
-    package var slot: Slot? { self.name.slot }
+    public var slot: Slot? { self.name.slot }
 
-    package func isAllowed(to proof: VerifiedCredential) -> Bool {
+    public func isAllowed(to proof: VerifiedCredential) -> Bool {
         proof.isRecentlyAuthenticated(as: self.name)
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard var user = try entry.view.users.user(self.name), !user.isRemoved else {
             return .noSuchUser
         }

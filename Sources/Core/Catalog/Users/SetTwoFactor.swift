@@ -4,27 +4,27 @@ import Wire
 
 /// Enables or disables two-factor authentication. Users may do this for themselves shortly after
 /// signing in. Administrators can only disable it, for a user who has lost their authenticator.
-@Wire package struct SetTwoFactor: Command {
-    package static let rules = CommandRules(
+@Wire public struct SetTwoFactor: Command {
+    public static let rules = CommandRules(
         tag: 57, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
-    @Label("_") package let factor: TwoFactor?
-    @Label("of") package let user: UserName
+    @Label("_") public let factor: TwoFactor?
+    @Label("of") public let user: UserName
 
-    package enum Outcome: UInt8, CommandOutcome, SecretOutcome {
+    public enum Outcome: UInt8, CommandOutcome, SecretOutcome {
         case twoFactorSet = 35
         case noSuchUser = 51
         case wrongMasterKey = 192
         case limitReached = 5
     }
 
-    package var slot: Slot? { self.user.slot }
+    public var slot: Slot? { self.user.slot }
 
-    package func isAllowed(to proof: VerifiedCredential) -> Bool {
+    public func isAllowed(to proof: VerifiedCredential) -> Bool {
         proof.isRecentlyAuthenticated(as: self.user) || self.factor == nil && proof.isAdministrator
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard try entry.view.users.user(self.user) != nil else { return .noSuchUser }
         if let factor {
             let refusal: Outcome? = try entry.secrets.refusal(of: factor.wrappedSecret)

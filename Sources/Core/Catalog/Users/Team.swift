@@ -3,25 +3,25 @@ import Primitives
 import Wire
 
 /// A named group of users. Each membership is stored in the user's row, and mirrored in `members`.
-@Wire package struct Team: WireMessage, Equatable {
-    package let name: UserName
-    package let created: Timestamp
+@Wire public struct Team: WireMessage, Equatable {
+    public let name: UserName
+    public let created: Timestamp
     /// The members, sorted by name. The list may briefly
     /// include a removed member, but never omits a current one.
-    @Limit(CatalogLimits.usersPerTeam) package internal(set) var members: [TeamMember] = []
+    @Limit(CatalogLimits.usersPerTeam) public internal(set) var members: [TeamMember] = []
     /// Whether the team is deleted. Its name is never reused.
-    package internal(set) var isRemoved = false
+    public internal(set) var isRemoved = false
     /// The name shown to users, or empty if there is none.
-    @Limit(CatalogLimits.userLabelBytes) package internal(set) var displayName = ""
+    @Limit(CatalogLimits.userLabelBytes) public internal(set) var displayName = ""
 
     /// The display name, or else the name.
-    package var title: String { self.displayName.isEmpty ? self.name.text : self.displayName }
+    public var title: String { self.displayName.isEmpty ? self.name.text : self.displayName }
 }
 
 /// A user and their role in a team.
-@Wire package struct TeamMember: WireMessage, Equatable {
-    @Label("_") package let user: UserName
-    @Label("_") package let role: DriveRole
+@Wire public struct TeamMember: WireMessage, Equatable {
+    @Label("_") public let user: UserName
+    @Label("_") public let role: DriveRole
 }
 
 extension OpenEntry {

@@ -4,13 +4,13 @@ import Wire
 
 /// A user's two-factor authentication settings: a TOTP secret (RFC 6238, 30-second steps) and
 /// single-use recovery codes.
-@Wire package struct TwoFactor: WireMessage, Equatable {
+@Wire public struct TwoFactor: WireMessage, Equatable {
     /// The TOTP secret, wrapped with the master key.
-    @Limit(CatalogLimits.wrappedBytes) package let wrappedSecret: [UInt8]
+    @Limit(CatalogLimits.wrappedBytes) public let wrappedSecret: [UInt8]
     /// The hashes of the unused recovery codes.
-    @Limit(CatalogLimits.recoveryCodes) package private(set) var recoveryCodes: [TokenHash]
+    @Limit(CatalogLimits.recoveryCodes) public private(set) var recoveryCodes: [TokenHash]
     /// The time step of the last accepted code, which prevents replays.
-    package private(set) var lastStep: UInt64 = 0
+    public private(set) var lastStep: UInt64 = 0
 
     /// Returns the settings after consuming a code, or `nil` if it is missing or already used.
     func after(_ proof: TwoFactorProof?, at now: Timestamp) -> TwoFactor? {
@@ -36,11 +36,11 @@ import Wire
             lastStep: self.lastStep)
     }
 
-    package var withoutSecrets: TwoFactor { self.with(wrappedSecret: []) }
+    public var withoutSecrets: TwoFactor { self.with(wrappedSecret: []) }
 }
 
 /// A two-factor code that the group's leader has verified.
-@Wire package enum TwoFactorProof: WireMessage, Equatable {
+@Wire public enum TwoFactorProof: WireMessage, Equatable {
     /// A TOTP code for this time step: the seconds since 1970, divided by 30.
     @Tag(1) case code(step: UInt64)
     @Tag(2) case recoveryCode(TokenHash)

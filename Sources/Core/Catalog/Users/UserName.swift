@@ -3,17 +3,17 @@ import Wire
 
 /// The name of a user or team: a `BucketName` of at most 40 characters. It never changes, and is
 /// also the name of their first drive.
-package struct UserName: Hashable, Comparable, Sendable, CustomStringConvertible {
-    package let text: String
+public struct UserName: Hashable, Comparable, Sendable, CustomStringConvertible {
+    public let text: String
     /// The first drive. Its slot holds all rows of the user or team.
-    package let drive: BucketName
+    public let drive: BucketName
 
     /// The valid names in short, for error messages.
-    package static let rule = "3 to 40 characters from a-z, 0-9, . and -"
+    public static let rule = "3 to 40 characters from a-z, 0-9, . and -"
 
     /// Returns `nil` if the name is invalid. In a URL, it must not resemble a host's address or one
     /// of Nextcloud's endpoints.
-    package init?(_ text: String) {
+    public init?(_ text: String) {
         guard CatalogLimits.userNameBytes.contains(text.utf8.count), let drive = BucketName(text),
             !text.containsByte(".") || !(drive.isAddress || text.hasByteSuffix(".php"))
         else { return nil }
@@ -21,9 +21,9 @@ package struct UserName: Hashable, Comparable, Sendable, CustomStringConvertible
         self.drive = drive
     }
 
-    package var slot: Slot { self.drive.slot }
+    public var slot: Slot { self.drive.slot }
     /// The user as the owner of buckets and access keys.
-    package var owner: OwnerID {
+    public var owner: OwnerID {
         guard let owner = OwnerID(self.text) else {
             brokenInvariant("a user name is a valid owner ID")
         }
@@ -32,7 +32,7 @@ package struct UserName: Hashable, Comparable, Sendable, CustomStringConvertible
 
     /// Names that collide with URL path prefixes or would confuse clients. For example, a folder
     /// shared by a user called `team` would look like a team drive.
-    package static let reserved: Set<String> = [
+    public static let reserved: Set<String> = [
         "api", "apps", "assets", "dav", "drives", "files", "guest",
         "holdfast", "index-php", "login", "logout", "metrics", "nobody", "ocs", "public",
         "remote-php", "root", "shared", "static", "status-php", "system", "team", "teams", "trash",
@@ -40,19 +40,19 @@ package struct UserName: Hashable, Comparable, Sendable, CustomStringConvertible
     ]
 
     /// The user with which a new cluster begins.
-    package static let firstAdministrator: UserName = {
+    public static let firstAdministrator: UserName = {
         guard let name = UserName("admin") else { brokenInvariant("admin is a valid user name") }
         return name
     }()
 
-    package static func < (a: Self, b: Self) -> Bool { a.text < b.text }
-    package var description: String { self.text }
+    public static func < (a: Self, b: Self) -> Bool { a.text < b.text }
+    public var description: String { self.text }
 }
 
 extension UserName: WireMessage {
-    package func encode(into writer: inout ByteWriter) { writer.writeString(self.text) }
+    public func encode(into writer: inout ByteWriter) { writer.writeString(self.text) }
 
-    package init(from reader: inout ByteReader) throws(FormatError) {
+    public init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         let text = try reader.readString(
             field: "user", bounds: CatalogLimits.userNameBytes)

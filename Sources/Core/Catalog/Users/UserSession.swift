@@ -2,27 +2,27 @@ import Primitives
 import Wire
 
 /// A user's signed-in device or application. The cluster stores only the hash of its token.
-@Wire package struct UserSession: WireMessage, Equatable {
-    package let token: TokenHash
-    package let user: UserName
+@Wire public struct UserSession: WireMessage, Equatable {
+    public let token: TokenHash
+    public let user: UserName
     /// See `User.sessionEpoch`.
-    package let epoch: UInt32
+    public let epoch: UInt32
     /// A name that the user recognizes, such as "laptop".
-    @Limit(CatalogLimits.userLabelBytes) package let label: String
-    package let created: Timestamp
-    package internal(set) var expires: Timestamp
+    @Limit(CatalogLimits.userLabelBytes) public let label: String
+    public let created: Timestamp
+    public internal(set) var expires: Timestamp
     /// The scope, or `nil` if the session has all of its user's permissions. A session with any
     /// scope, even `AccessScope.allFiles`, can't manage the account or the cluster.
-    package var scope: AccessScope?
+    public var scope: AccessScope?
     /// When the user last entered their password and two-factor code for the session.
-    package internal(set) var authenticated: Timestamp
+    public internal(set) var authenticated: Timestamp
     /// The last use, accurate to `CatalogLimits.sessionUseInterval`, or `nil` if none is recorded.
-    package internal(set) var lastUsed: Timestamp?
+    public internal(set) var lastUsed: Timestamp?
     /// Whether the session waits for `ClaimUserSession`. It authenticates nothing until then, and
     /// `token` is the ID of the sign-in that its user approved.
-    package internal(set) var isPending = false
+    public internal(set) var isPending = false
 
-    package init(
+    public init(
         token: TokenHash, user: UserName, epoch: UInt32, label: String, created: Timestamp,
         expires: Timestamp
     ) {
@@ -36,15 +36,15 @@ import Wire
     }
 
     /// How long after entering the password a user may take sensitive actions.
-    package static let maxAuthenticationAge: Duration = .seconds(600)
+    public static let maxAuthenticationAge: Duration = .seconds(600)
 
-    package var mayManageAccount: Bool { self.scope == nil }
+    public var mayManageAccount: Bool { self.scope == nil }
 
     /// The scope that drives enforce, or `nil` if the session may use all of its user's files.
-    package var fileScope: AccessScope? { self.scope == .allFiles ? nil : self.scope }
+    public var fileScope: AccessScope? { self.scope == .allFiles ? nil : self.scope }
 
     /// Returns whether the session may take sensitive actions without the password.
-    package func isRecentlyAuthenticated(at now: Timestamp) -> Bool {
+    public func isRecentlyAuthenticated(at now: Timestamp) -> Bool {
         self.mayManageAccount && Self.isRecent(now - self.authenticated)
     }
 
@@ -62,29 +62,29 @@ import Wire
 
 extension AccessScope {
     /// The scope of sync clients and app passwords, which may only access and share files.
-    package static let allFiles = AccessScope(.manager)
+    public static let allFiles = AccessScope(.manager)
 }
 
 /// The SHA-256 of a `BearerToken` or recovery code. It identifies a session, invitation or link
 /// within its slot.
-package struct TokenHash: Hashable, Sendable, CustomStringConvertible {
-    package static let bytes = 32
-    package let sha256: [UInt8]
+public struct TokenHash: Hashable, Sendable, CustomStringConvertible {
+    public static let bytes = 32
+    public let sha256: [UInt8]
 
     /// Returns `nil` unless there are exactly 32 bytes.
-    package init?(sha256: [UInt8]) {
+    public init?(sha256: [UInt8]) {
         guard sha256.count == Self.bytes else { return nil }
         self.sha256 = sha256
     }
 
     /// A prefix of the hash, which is safe to log.
-    package var description: String { Hex.encode(self.sha256.prefix(8)) }
+    public var description: String { Hex.encode(self.sha256.prefix(8)) }
 }
 
 extension TokenHash: WireMessage {
-    package func encode(into writer: inout ByteWriter) { writer.writeRaw(self.sha256) }
+    public func encode(into writer: inout ByteWriter) { writer.writeRaw(self.sha256) }
 
-    package init(from reader: inout ByteReader) throws(FormatError) {
+    public init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         guard let token = Self(sha256: Array(try reader.readRaw(Self.bytes))) else {
             throw .invalid(field: "session", offset: at)

@@ -4,16 +4,16 @@ import Wire
 
 /// Looks up a session and its user by token. The result is absent if the session has expired or was
 /// revoked, or the user is disabled.
-@Wire package struct UserSessionQuery: Query {
-    package static let rules = QueryRules(tag: 50, mayAnswerFromMemory: true)
+@Wire public struct UserSessionQuery: Query {
+    public static let rules = QueryRules(tag: 50, mayAnswerFromMemory: true)
 
-    @Label("_") package let token: TokenHash
+    @Label("_") public let token: TokenHash
     /// The slot that is encoded in the bearer token.
-    @Label("in") package let tokenSlot: Slot
+    @Label("in") public let tokenSlot: Slot
 
-    package var slot: Slot? { self.tokenSlot }
+    public var slot: Slot? { self.tokenSlot }
 
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<SignedInUser> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<SignedInUser> {
         let now = try view.applied()?.time ?? AppliedPosition.start.time
         guard let found = try view.users.session(self.token, in: self.tokenSlot, at: now) else {
             return .absent
@@ -24,7 +24,7 @@ import Wire
                 hasTwoFactor: try view.users.twoFactor(of: found.user.name) != nil))
     }
 
-    package static func withoutSecrets(_ answer: SignedInUser) -> SignedInUser {
+    public static func withoutSecrets(_ answer: SignedInUser) -> SignedInUser {
         SignedInUser(
             session: answer.session, user: answer.user.withoutSecrets,
             hasTwoFactor: answer.hasTwoFactor)
@@ -32,17 +32,17 @@ import Wire
 }
 
 /// A session and its user.
-@Wire package struct SignedInUser: WireMessage, Equatable {
-    package let session: UserSession
-    package let user: User
+@Wire public struct SignedInUser: WireMessage, Equatable {
+    public let session: UserSession
+    public let user: User
     /// Whether the user has two-factor authentication turned on.
-    package private(set) var hasTwoFactor = false
+    public private(set) var hasTwoFactor = false
     /// Whether the session may only set up two-factor authentication. The edge derives it from the
     /// `AccountPolicy`, so a group's answer never sets it.
-    package var needsTwoFactor = false
+    public var needsTwoFactor = false
 
     /// Returns whether the user is an administrator and has recently entered the password.
-    package func actsAsAdministrator(at now: Timestamp) -> Bool {
+    public func actsAsAdministrator(at now: Timestamp) -> Bool {
         self.user.isAdministrator && self.session.isRecentlyAuthenticated(at: now)
     }
 }

@@ -3,14 +3,14 @@ import Primitives
 import Wire
 
 /// Returns a user's sessions that are neither expired nor revoked.
-@Wire package struct UserSessionsQuery: Query {
-    package static let rules = QueryRules(tag: 51, mayAnswerFromMemory: false)
+@Wire public struct UserSessionsQuery: Query {
+    public static let rules = QueryRules(tag: 51, mayAnswerFromMemory: false)
 
-    @Label("of") package let user: UserName
+    @Label("of") public let user: UserName
 
-    package var slot: Slot? { self.user.slot }
+    public var slot: Slot? { self.user.slot }
 
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<[UserSession]> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<[UserSession]> {
         guard let user = try view.users.user(self.user) else { return .absent }
         let now = try view.applied()?.time ?? AppliedPosition.start.time
         return .found(

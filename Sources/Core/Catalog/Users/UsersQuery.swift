@@ -3,13 +3,13 @@ import Primitives
 import Wire
 
 /// Returns one page of the users in this Raft group, ordered by slot and name.
-@Wire package struct UsersQuery: Query {
-    package static let rules = QueryRules(tag: 49, mayAnswerFromMemory: false)
+@Wire public struct UsersQuery: Query {
+    public static let rules = QueryRules(tag: 49, mayAnswerFromMemory: false)
 
-    package private(set) var after: UserName?
-    @Limit(CatalogLimits.usersPage) package private(set) var limit: Int = CatalogLimits.usersPage
+    public private(set) var after: UserName?
+    @Limit(CatalogLimits.usersPage) public private(set) var limit: Int = CatalogLimits.usersPage
 
-    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<UsersPage> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<UsersPage> {
         let rows = view.scan(Tables.users.all.after(self.after))
         let users = try PageBudget(self.limit, in: view).page(of: rows) {
             (pair) throws(StoreError) -> (ListedUser?, UserName) in
@@ -26,7 +26,7 @@ import Wire
         return .found(UsersPage(users, of: try view.ownedSlots()))
     }
 
-    package static func withoutSecrets(_ answer: UsersPage) -> UsersPage {
+    public static func withoutSecrets(_ answer: UsersPage) -> UsersPage {
         answer.map {
             var listed = $0
             listed.user = listed.user.withoutSecrets
@@ -36,12 +36,12 @@ import Wire
 }
 
 /// A user, and what administrators see of their other rows.
-@Wire package struct ListedUser: WireMessage, Equatable {
-    package var user: User
-    package let hasTwoFactor: Bool
+@Wire public struct ListedUser: WireMessage, Equatable {
+    public var user: User
+    public let hasTwoFactor: Bool
     /// The bytes that count against the quota of the user's drive.
-    package let usedBytes: UInt64
-    package let quotaBytes: UInt64?
+    public let usedBytes: UInt64
+    public let quotaBytes: UInt64?
 }
 
-package typealias UsersPage = GroupPage<ListedUser, UserName>
+public typealias UsersPage = GroupPage<ListedUser, UserName>

@@ -5,16 +5,16 @@ import Wire
 /// Read-only access to the users, teams and user sessions in a Raft group.
 ///
 /// Reads throw a `StoreError` if the store fails or a row is corrupt.
-package struct UsersView {
+public struct UsersView {
     private let view: CatalogView
 
     init(_ view: CatalogView) { self.view = view }
 
-    package func user(_ name: UserName) throws(StoreError) -> User? {
+    public func user(_ name: UserName) throws(StoreError) -> User? {
         try self.view.get(Tables.users[name])
     }
 
-    package func team(_ name: UserName) throws(StoreError) -> Team? {
+    public func team(_ name: UserName) throws(StoreError) -> Team? {
         try self.view.get(Tables.teams[name])
     }
 
@@ -24,7 +24,7 @@ package struct UsersView {
         return try self.team(name) != nil
     }
 
-    package func twoFactor(of name: UserName) throws(StoreError) -> TwoFactor? {
+    public func twoFactor(of name: UserName) throws(StoreError) -> TwoFactor? {
         try self.view.get(Tables.twoFactors[name])
     }
 
@@ -34,7 +34,7 @@ package struct UsersView {
     /// - Parameters:
     ///   - time: The latest log time that the caller knows.
     ///   - isPending: Whether to look for a pending session instead of a usable one.
-    package func session(
+    public func session(
         _ token: TokenHash, in slot: Slot, at time: Timestamp, isPending: Bool = false
     ) throws(StoreError) -> (session: UserSession, user: User)? {
         guard let session = try self.view.get(Tables.userSessions[slot, token.sha256]),
@@ -46,7 +46,7 @@ package struct UsersView {
     }
 
     /// Returns all stored sessions of a user, including expired ones and those of earlier epochs.
-    package func sessions(of user: UserName) throws(StoreError) -> [UserSession] {
+    public func sessions(of user: UserName) throws(StoreError) -> [UserSession] {
         try self.view.collect(Tables.sessionsByUser.prefix(user.drive)) {
             (row) throws(StoreError) in
             guard let session = try self.view.get(Tables.userSessions[user.slot, row.fields().1])

@@ -3,7 +3,7 @@
 /// Account commands are reserved to the operator, but users such as administrators may submit them
 /// through any edge. The edge forwards the secret and the leader verifies it, so a compromised edge
 /// can't manage the accounts of users who don't use it.
-package enum VerifiedCredential: Equatable, Sendable {
+public enum VerifiedCredential: Equatable, Sendable {
     /// A session, and the time since its user last entered the password.
     case session(SignedInUser, age: Duration)
     /// A secret with this hash. The command checks what it authorizes.

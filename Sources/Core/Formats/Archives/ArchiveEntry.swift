@@ -1,8 +1,8 @@
 import Primitives
 
 /// A file or folder in an archive.
-@Memberwise package struct ArchiveEntry: Equatable, Sendable {
-    package enum Kind: Equatable, Sendable {
+@Memberwise public struct ArchiveEntry: Equatable, Sendable {
+    public enum Kind: Equatable, Sendable {
         case file
         case folder
         /// A symbolic link, whose target need not exist.
@@ -10,12 +10,12 @@ import Primitives
     }
 
     /// The slash-separated path, without a leading or trailing slash.
-    @Label("_") package var path: String
-    @Label("_") package var kind: Kind
-    package var sizeBytes: UInt64 = 0
-    package var isExecutable = false
+    @Label("_") public var path: String
+    @Label("_") public var kind: Kind
+    public var sizeBytes: UInt64 = 0
+    public var isExecutable = false
     /// The modification time in nanoseconds since 1970.
-    package var modifiedNanoseconds: Int64 = 0
+    public var modifiedNanoseconds: Int64 = 0
 
     var modifiedSeconds: Int64 {
         let (seconds, rest) = self.modifiedNanoseconds.quotientAndRemainder(

@@ -4,13 +4,13 @@ import Primitives
 ///
 /// Follow each header with the file's content and `padding(after:)`, and finish the archive with
 /// `end`.
-package enum TarWriter {
+public enum TarWriter {
     private static let blockBytes = 512
     /// The largest value that fits in a 12-byte octal field.
     private static let maxOctalValue: UInt64 = 0o77_777_777_777
 
     /// Returns the header blocks of an entry, including an extended header if it needs one.
-    package static func header(of entry: ArchiveEntry) -> [UInt8] {
+    public static func header(of entry: ArchiveEntry) -> [UInt8] {
         var path = Array(entry.path.utf8)
         var target: [UInt8] = []
         let type: UInt8
@@ -50,12 +50,12 @@ package enum TarWriter {
     }
 
     /// Returns the zeros that fill the last block of a file.
-    package static func padding(after sizeBytes: UInt64) -> [UInt8] {
+    public static func padding(after sizeBytes: UInt64) -> [UInt8] {
         let rest = Int(sizeBytes % UInt64(Self.blockBytes))
         return [UInt8](repeating: 0, count: rest == 0 ? 0 : Self.blockBytes - rest)
     }
 
-    package static let end = [UInt8](repeating: 0, count: 2 * blockBytes)
+    public static let end = [UInt8](repeating: 0, count: 2 * blockBytes)
 
     /// Returns a pax record. Its length prefix includes itself.
     private static func record(_ name: String, _ value: [UInt8]) -> [UInt8] {

@@ -4,16 +4,16 @@ import Primitives
 ///
 /// Files are stored uncompressed, so the archive's length and each file's offset follow from the
 /// sizes alone. This makes downloads resumable.
-package struct ZipLayout: Sendable {
-    package struct File: Sendable {
-        package let entry: ArchiveEntry
-        package let crc32: UInt32
+public struct ZipLayout: Sendable {
+    public struct File: Sendable {
+        public let entry: ArchiveEntry
+        public let crc32: UInt32
         /// The offset of the file's local header.
-        package let start: UInt64
+        public let start: UInt64
         fileprivate let headerBytes: UInt64
 
         /// The range of the file's content within the archive.
-        package var content: Range<UInt64> {
+        public var content: Range<UInt64> {
             let start = self.start + self.headerBytes
             return start..<(start + self.entry.sizeBytes)
         }
@@ -21,13 +21,13 @@ package struct ZipLayout: Sendable {
 
     /// The layout version. Increment it whenever the same files yield different bytes, so that no
     /// download resumes across the change.
-    package static let version = 2
+    public static let version = 2
 
-    package private(set) var files: [File] = []
+    public private(set) var files: [File] = []
     private var end: UInt64 = 0
     private var directoryBytes: UInt64 = 0
 
-    package init() {}
+    public init() {}
 
     private static let fixedHeaderBytes: UInt64 = 30
     private static let fixedRecordBytes: UInt64 = 46
@@ -39,7 +39,7 @@ package struct ZipLayout: Sendable {
     /// The size of the ZIP64 end of central directory record, its locator, and the classic record.
     private static let closingBytes: UInt64 = 56 + 20 + 22
 
-    package mutating func append(_ entry: ArchiveEntry, crc32: UInt32) {
+    public mutating func append(_ entry: ArchiveEntry, crc32: UInt32) {
         let name = UInt64(Self.name(of: entry).count)
         let header = Self.fixedHeaderBytes + name + Self.headerExtraBytes
         self.files.append(
@@ -49,13 +49,13 @@ package struct ZipLayout: Sendable {
     }
 
     /// The size of the whole archive.
-    package var sizeBytes: UInt64 { self.end + self.directoryBytes + Self.closingBytes }
+    public var sizeBytes: UInt64 { self.end + self.directoryBytes + Self.closingBytes }
 
     /// The offset of the central directory.
-    package var directoryStart: UInt64 { self.end }
+    public var directoryStart: UInt64 { self.end }
 
     /// Returns the local header that precedes a file's content.
-    package func header(of file: File) -> [UInt8] {
+    public func header(of file: File) -> [UInt8] {
         var writer = ByteWriter(capacity: Int(file.headerBytes))
         writer.write(UInt32(0x0403_4b50))
         Self.writeCommon(file, into: &writer)
@@ -74,7 +74,7 @@ package struct ZipLayout: Sendable {
     }
 
     /// The central directory and its end records, which finish the archive.
-    package var directory: [UInt8] {
+    public var directory: [UInt8] {
         var writer = ByteWriter(capacity: Int(self.directoryBytes + Self.closingBytes))
         for file in self.files { Self.writeRecord(file, into: &writer) }
         let count = UInt64(self.files.count)

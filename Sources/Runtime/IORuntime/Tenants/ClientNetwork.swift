@@ -1,13 +1,13 @@
 /// The addresses that limits count as one client: an IPv4 address, or an IPv6 /64 network, in which
 /// one machine can choose any address (RFC 8981).
-package struct ClientNetwork: Hashable, Sendable {
+public struct ClientNetwork: Hashable, Sendable {
     /// The address or network prefix as text.
-    package let text: String
+    public let text: String
     /// Like `text`, but for IPv6 the /48, which one customer may have (RFC 6177).
     let site: String
 
     /// Creates the network of an IP address as the system formats it. Other text is kept unchanged.
-    package init(_ host: String) {
+    public init(_ host: String) {
         let colon = UInt8(ascii: ":")
         // An address with dots is IPv4, or IPv4 mapped into IPv6.
         guard !host.utf8.contains(UInt8(ascii: ".")), host.utf8.contains(colon) else {

@@ -5,14 +5,14 @@ import Synchronization
 ///
 /// Connections last too long to queue for. At a limit, the tenant that has the most loses one, and
 /// likewise among its divisions. A new connection is refused only if that is its own division.
-package final class ConnectionTable: Sendable {
+public final class ConnectionTable: Sendable {
     /// A connection or HTTP/2 stream. `@unchecked Sendable`: the table's lock guards the variables.
-    package final class Entry: @unchecked Sendable {
-        package let stream: any ByteStream
+    public final class Entry: @unchecked Sendable {
+        public let stream: any ByteStream
         /// Whether the connection is waiting for the first byte of a request.
-        package let isIdle = Atomic(true)
+        public let isIdle = Atomic(true)
         /// Whether it carries HTTP/2 streams, which end with it.
-        package let isMultiplexed = Atomic(false)
+        public let isMultiplexed = Atomic(false)
         fileprivate let hasSocket: Bool
         /// Whom it counts for, or `nil` if it isn't in the table.
         fileprivate var owner: (tenant: Tenant, client: ClientNetwork?)?
@@ -22,7 +22,7 @@ package final class ConnectionTable: Sendable {
             FairQueue.path(of: self.owner?.tenant ?? .system)
         }
 
-        package init(_ stream: any ByteStream, hasSocket: Bool = true) {
+        public init(_ stream: any ByteStream, hasSocket: Bool = true) {
             self.stream = stream
             self.hasSocket = hasSocket
         }
@@ -130,7 +130,7 @@ package final class ConnectionTable: Sendable {
     private let closingCount = Atomic(0)
 
     /// - Parameter socketLimit: A limit on the entries that need a file descriptor.
-    package init(
+    public init(
         limit: Int, socketLimit: Int = .max, clientLimit: Int = .max,
         meter: (any UsageMeter)? = nil
     ) {
@@ -145,7 +145,7 @@ package final class ConnectionTable: Sendable {
     ///
     /// - Parameter client: The network against whose limit it counts, if any.
     /// - Returns: `false` if it is refused. If it was in the table, it stays there for no client.
-    package func admit(_ entry: Entry, for tenant: Tenant, client: ClientNetwork? = nil) -> Bool {
+    public func admit(_ entry: Entry, for tenant: Tenant, client: ClientNetwork? = nil) -> Bool {
         let losses = self.state.withLock { state in
             let isNew = entry.owner == nil
             state.move(entry, to: (tenant, client))
@@ -169,22 +169,22 @@ package final class ConnectionTable: Sendable {
     }
 
     /// Counts a connection for the tenant that authentication has found.
-    package func attribute(_ entry: Entry, to tenant: Tenant) {
+    public func attribute(_ entry: Entry, to tenant: Tenant) {
         self.state.withLock { state in
             guard let owner = entry.owner, owner.tenant != tenant else { return }
             state.move(entry, to: (tenant, owner.client))
         }
     }
 
-    package func tenant(of entry: Entry) -> Tenant? {
+    public func tenant(of entry: Entry) -> Tenant? {
         self.state.withLock { _ in entry.owner?.tenant }
     }
 
     /// Stops counting a connection, if it still counts.
-    package func remove(_ entry: Entry) { self.state.withLock { $0.move(entry, to: nil) } }
+    public func remove(_ entry: Entry) { self.state.withLock { $0.move(entry, to: nil) } }
 
     /// Keeps a listener from accepting connections faster than the loops close evicted ones.
-    package func waitForEvictions(on loop: any EventLoop) async {
+    public func waitForEvictions(on loop: any EventLoop) async {
         while self.closingCount.load(ordering: .relaxed) >= Self.maxClosing {
             do { try await loop.sleep(for: .milliseconds(1)) } catch { return }
         }

@@ -6,9 +6,9 @@ import Synchronization
 ///
 /// Claims are granted in full, in the order of a `FairQueue`. A granted ticket can grow, but never
 /// waits to grow, because tickets that wait while they hold something could deadlock.
-package final class FairBudget: Sendable {
+public final class FairBudget: Sendable {
     /// Identifies a claim. Tickets are never reused.
-    package typealias Ticket = UInt64
+    public typealias Ticket = UInt64
     private typealias Verdict = @Sendable (_ isGranted: Bool) -> Void
 
     private struct State {
@@ -34,7 +34,7 @@ package final class FairBudget: Sendable {
     ///   - resource: What the use is recorded as, or `nil` to record nothing.
     ///   - reserve: See `FairQueue`. At most `capacity + reserve` is held in all.
     ///   - maxWaiting: By default, only the callers bound the queue.
-    package init(
+    public init(
         _ resource: SharedResource? = nil, capacity: Int, reserve: Int = 0, maxWaiting: Int = .max
     ) {
         self.resource = resource
@@ -42,31 +42,31 @@ package final class FairBudget: Sendable {
             State(queue: FairQueue(capacity: capacity, reserve: reserve, maxWaiting: maxWaiting)))
     }
 
-    package var held: Int { self.state.withLock { $0.queue.held } }
+    public var held: Int { self.state.withLock { $0.queue.held } }
 
-    package func held(by tenant: Tenant) -> Int {
+    public func held(by tenant: Tenant) -> Int {
         self.state.withLock { $0.queue.held(by: tenant) }
     }
 
     /// Whether any claim is waiting. Holders should then release what they don't need.
-    package var hasWaiters: Bool { self.state.withLock { !$0.waiting.isEmpty } }
+    public var hasWaiters: Bool { self.state.withLock { !$0.waiting.isEmpty } }
 
     /// Like `hasWaiters`, but also while the reserve is in use.
-    package var isContended: Bool { self.state.withLock { $0.queue.isContended } }
+    public var isContended: Bool { self.state.withLock { $0.queue.isContended } }
 
     /// Returns whether other tenants are waiting because this one holds too much.
-    package func isOverShare(_ tenant: Tenant) -> Bool {
+    public func isOverShare(_ tenant: Tenant) -> Bool {
         self.state.withLock { $0.queue.isOverShare(tenant) }
     }
 
-    package func newTicket() -> Ticket {
+    public func newTicket() -> Ticket {
         self.lastTicket.wrappingAdd(1, ordering: .relaxed).newValue
     }
 
     /// Takes an amount for a tenant, or returns `nil` if it would have to wait.
     ///
     /// - Parameter cost: What the tenant is charged. By default, the size.
-    package func takeNow(
+    public func takeNow(
         _ size: Int, cost: Int? = nil, for context: TenantContext = .current
     ) -> Ticket? {
         let claim = FairQueue.Claim(
@@ -81,7 +81,7 @@ package final class FairBudget: Sendable {
     /// - Parameter loop: The caller's loop.
     /// - Returns: `nil` at the deadline, on cancellation, if the work is abandoned, or if the queue
     ///   overflows and this tenant has most of it.
-    package func take(
+    public func take(
         _ size: Int, cost: Int? = nil, for context: TenantContext = .current,
         on loop: any EventLoop, by deadline: Instant
     ) async -> Ticket? {
@@ -105,7 +105,7 @@ package final class FairBudget: Sendable {
 
     /// Calls `grant` once an amount is available, possibly before returning. The budget must have
     /// no `maxWaiting`.
-    package func claim(
+    public func claim(
         _ size: Int, as ticket: Ticket, for tenant: Tenant = .system,
         grant: @escaping @Sendable () -> Void
     ) {
@@ -118,7 +118,7 @@ package final class FairBudget: Sendable {
     }
 
     /// Adds to a granted ticket, or returns `false` if that would have to wait.
-    package func extend(_ ticket: Ticket, by size: Int) -> Bool {
+    public func extend(_ ticket: Ticket, by size: Int) -> Bool {
         let isGranted = self.state.withLock { state in
             guard let tenant = state.held[ticket]?.tenant else { return false }
             return state.grantAtOnce(
@@ -131,7 +131,7 @@ package final class FairBudget: Sendable {
     /// Releases what a ticket holds, or cancels its waiting claim. An unknown ticket is ignored.
     ///
     /// - Parameter cost: What the work turned out to cost beyond the first charge.
-    package func release(_ ticket: Ticket, charging cost: Int = 0) {
+    public func release(_ ticket: Ticket, charging cost: Int = 0) {
         if cost > 0 { self.record(.used(cost: cost), in: .current) }
         self.update { state in
             if let (tenant, size) = state.held.removeValue(forKey: ticket) {

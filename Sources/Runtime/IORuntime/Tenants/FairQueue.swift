@@ -9,15 +9,15 @@ import Primitives
 /// until it releases some. So a *reserve* beyond the capacity is open only to tenants that hold
 /// little: nothing, or with the claim at most a quarter of it. Each level of divisions has half of
 /// the reserve of the level above, by the same rule.
-package struct FairQueue: Sendable {
-    @Memberwise package struct Claim: Equatable, Sendable {
+public struct FairQueue: Sendable {
+    @Memberwise public struct Claim: Equatable, Sendable {
         /// The caller's identifier.
-        package let ticket: UInt64
-        package let tenant: Tenant
+        public let ticket: UInt64
+        public let tenant: Tenant
         /// How much of the capacity is held from the grant until `release`.
-        package let size: Int
+        public let size: Int
         /// What the tenant is charged at the grant. `charge` adds what is known only later.
-        package let cost: Int
+        public let cost: Int
     }
 
     /// A tenant, one of its divisions, or at the root all tenants.
@@ -120,7 +120,7 @@ package struct FairQueue: Sendable {
 
     /// - Parameter capacity: In the unit of the claims' sizes, like `reserve`. A larger claim is
     ///   granted when nothing else is held.
-    package init(capacity: Int, reserve: Int = 0, maxWaiting: Int) {
+    public init(capacity: Int, reserve: Int = 0, maxWaiting: Int) {
         invariant(capacity > 0 && reserve >= 0, "a resource has a capacity")
         self.capacity = capacity
         self.reserve = reserve
@@ -128,8 +128,8 @@ package struct FairQueue: Sendable {
     }
 
     /// The total size of the granted claims.
-    package var held: Int { self.root.held }
-    package var waitingCount: Int { self.root.waitingCount }
+    public var held: Int { self.root.held }
+    public var waitingCount: Int { self.root.waitingCount }
 
     /// Whether claims are waiting or have had to use the reserve.
     var isContended: Bool { self.waitingCount > 0 || self.held > self.capacity }
@@ -148,7 +148,7 @@ package struct FairQueue: Sendable {
     ///
     /// - Returns: If the queue was full, the claim that it dropped: the newest one of the tenant
     ///   that has the most. That may be `claim` itself.
-    package mutating func append(_ claim: Claim) -> Claim? {
+    public mutating func append(_ claim: Claim) -> Claim? {
         self.apply(Change(added: claim), to: claim.tenant)
         guard self.waitingCount > self.maxWaiting, let excess = self.root.excess else { return nil }
         self.remove(excess)
@@ -156,7 +156,7 @@ package struct FairQueue: Sendable {
     }
 
     /// Withdraws a claim, which must be waiting.
-    package mutating func remove(_ claim: Claim) {
+    public mutating func remove(_ claim: Claim) {
         self.apply(Change(removed: claim.ticket), to: claim.tenant)
     }
 
@@ -164,7 +164,7 @@ package struct FairQueue: Sendable {
     ///
     /// A claim that doesn't fit is overtaken only by claims that may use more of the reserve, so
     /// small claims can't starve a large one.
-    package var first: Claim? {
+    public var first: Claim? {
         var blocked = -1
         return self.root.first(ceiling: self.reserve, holdsMuch: true, blocked: &blocked) {
             claim, blocked in
@@ -177,7 +177,7 @@ package struct FairQueue: Sendable {
     }
 
     /// Grants `first`.
-    package mutating func popFirst() -> Claim? {
+    public mutating func popFirst() -> Claim? {
         guard let claim = self.first else { return nil }
         let grant = Change(removed: claim.ticket, held: claim.size, cost: claim.cost, isGrant: true)
         self.apply(grant, to: claim.tenant)
@@ -185,7 +185,7 @@ package struct FairQueue: Sendable {
     }
 
     /// Grants a claim if it needn't wait. Otherwise nothing is queued.
-    package mutating func grantAtOnce(_ claim: Claim) -> Bool {
+    public mutating func grantAtOnce(_ claim: Claim) -> Bool {
         guard self.fits(claim, 0) || self.fits(claim, self.allowance(of: claim)) else {
             return false
         }
@@ -200,18 +200,18 @@ package struct FairQueue: Sendable {
     }
 
     /// Grants one entry of a table, for which nobody waits.
-    package mutating func admit(_ tenant: Tenant) -> Bool {
+    public mutating func admit(_ tenant: Tenant) -> Bool {
         self.grantAtOnce(Claim(ticket: 0, tenant: tenant, size: 1, cost: 0))
     }
 
     /// Returns what granted claims held.
-    package mutating func release(_ size: Int, of tenant: Tenant) {
+    public mutating func release(_ size: Int, of tenant: Tenant) {
         self.apply(Change(held: -size), to: tenant)
     }
 
     /// Delays a tenant's next turn by a cost that wasn't known at the grant. Call it before
     /// `release`, because an idle tenant's divisions are forgotten.
-    package mutating func charge(_ cost: Int, to tenant: Tenant) {
+    public mutating func charge(_ cost: Int, to tenant: Tenant) {
         self.apply(Change(cost: cost), to: tenant)
     }
 

@@ -1,5 +1,5 @@
 /// What tenants wait for. The raw values are labels of metrics.
-package enum SharedResource: String, CaseIterable, Sendable {
+public enum SharedResource: String, CaseIterable, Sendable {
     case commands
     case queries
     case searches
@@ -19,14 +19,14 @@ package enum SharedResource: String, CaseIterable, Sendable {
 }
 
 /// A tenant has waited for its share of a resource in vain. The work was not done.
-package struct OverloadError: Error, Equatable, Sendable {
-    package let resource: SharedResource
+public struct OverloadError: Error, Equatable, Sendable {
+    public let resource: SharedResource
 
-    package init(_ resource: SharedResource) { self.resource = resource }
+    public init(_ resource: SharedResource) { self.resource = resource }
 }
 
 /// What happened to a claim on a resource.
-package enum UsageEvent: Equatable, Sendable {
+public enum UsageEvent: Equatable, Sendable {
     /// The cost is in the resource's own unit: rows, bytes or a fixed weight.
     case used(cost: Int)
     /// The claim was queued for this long, whatever came of it.
@@ -35,7 +35,7 @@ package enum UsageEvent: Equatable, Sendable {
 }
 
 /// Records the use of shared resources for the operator.
-package protocol UsageMeter: Sendable {
+public protocol UsageMeter: Sendable {
     func record(_ event: UsageEvent, of resource: SharedResource, by tenant: Tenant)
     /// Counts finished requests, and bytes of bodies in either direction.
     func record(requests: UInt64, bytes: UInt64, by tenant: Tenant)

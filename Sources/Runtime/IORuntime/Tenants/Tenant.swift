@@ -2,28 +2,28 @@
 ///
 /// Tenants get equal shares of a resource, and a tenant's divisions get equal parts of its share.
 /// More sessions, keys, links or addresses therefore buy no more service.
-package struct Tenant: Hashable, Sendable {
+public struct Tenant: Hashable, Sendable {
     /// The tenant's name, then those of its divisions from the outermost in. Never empty.
-    package let path: [String]
+    public let path: [String]
 
     /// Creates a tenant from its `path`. An empty one means `system`.
-    package init(path: [String]) { self.path = path.isEmpty ? ["(system)"] : path }
+    public init(path: [String]) { self.path = path.isEmpty ? ["(system)"] : path }
 
     /// The name that operators see. Names in parentheses can't be usernames.
-    package var name: String { self.path[0] }
+    public var name: String { self.path[0] }
 
     /// The cluster's own work, operators, and the rechecks of running requests.
-    package static let system = Tenant(path: [])
+    public static let system = Tenant(path: [])
 
     /// A user, or the owner of an access key, with all their credentials.
-    package static func user(_ name: String) -> Tenant { Tenant(path: [name]) }
+    public static func user(_ name: String) -> Tenant { Tenant(path: [name]) }
 
     /// Anonymous access to an owner's files, which can't use up the owner's own share.
     ///
     /// - Parameters:
     ///   - link: Identifies the share link or signing key. It must not be a secret.
     ///   - cacheNode: The cache node that relays the request, which may state any address.
-    package static func anonymous(
+    public static func anonymous(
         of owner: String, link: String, cacheNode: String?, address: String
     ) -> Tenant {
         Tenant(path: ["\(owner) (anonymous)", link, cacheNode ?? "", ClientNetwork(address).text])
@@ -32,13 +32,13 @@ package struct Tenant: Hashable, Sendable {
     /// All work before authentication, divided by network: IPv6 by /48, then by /64.
     ///
     /// - Parameter cacheNode: The cache node that relays the request. It counts as one network.
-    package static func unauthenticated(from address: String, cacheNode: String? = nil) -> Tenant {
+    public static func unauthenticated(from address: String, cacheNode: String? = nil) -> Tenant {
         let network = ClientNetwork(address)
         return Tenant(path: ["(unauthenticated)", cacheNode ?? network.site, network.text])
     }
 
     /// Returns the tenant of another client that uses the same credential.
-    package func at(_ address: String) -> Tenant {
+    public func at(_ address: String) -> Tenant {
         guard self.path.count > 1 else { return self }
         return Tenant(path: self.path.dropLast() + [ClientNetwork(address).text])
     }

@@ -4,19 +4,19 @@ import Synchronization
 ///
 /// An edge binds a context to each request, so that no path to a shared resource can forget its
 /// tenant. Child tasks inherit it. Spawned tasks don't, because they may outlive the request.
-package final class TenantContext: Sendable {
-    @TaskLocal package static var current = TenantContext.system
+public final class TenantContext: Sendable {
+    @TaskLocal public static var current = TenantContext.system
 
     /// The context of tasks that serve no tenant.
-    package static let system = TenantContext(.system)
+    public static let system = TenantContext(.system)
 
-    package let meter: (any UsageMeter)?
+    public let meter: (any UsageMeter)?
     /// Returns whether nobody waits for the work any more.
-    package let isAbandoned: @Sendable () -> Bool
+    public let isAbandoned: @Sendable () -> Bool
     private let identity: Mutex<Tenant>
     private let onIdentify: (@Sendable (Tenant) -> Void)?
 
-    package init(
+    public init(
         _ tenant: Tenant, meter: (any UsageMeter)? = nil,
         isAbandoned: @escaping @Sendable () -> Bool = { false },
         onIdentify: (@Sendable (Tenant) -> Void)? = nil
@@ -27,20 +27,20 @@ package final class TenantContext: Sendable {
         self.isAbandoned = isAbandoned
     }
 
-    package var tenant: Tenant { self.identity.withLock { $0 } }
+    public var tenant: Tenant { self.identity.withLock { $0 } }
 
     /// A context of the same tenant, for work that continues when the client has gone.
-    package var detached: TenantContext { TenantContext(self.tenant, meter: self.meter) }
+    public var detached: TenantContext { TenantContext(self.tenant, meter: self.meter) }
 
     /// Charges further work to the tenant that authentication has found. `system` never changes.
-    package func identify(as tenant: Tenant) {
+    public func identify(as tenant: Tenant) {
         guard self !== Self.system else { return }
         let previous = self.identity.withLock { exchange(&$0, with: tenant) }
         if previous != tenant { self.onIdentify?(tenant) }
     }
 
     /// Runs `work` with this context as the current one.
-    package func run<Value>(_ work: () async throws -> Value) async rethrows -> Value {
+    public func run<Value>(_ work: () async throws -> Value) async rethrows -> Value {
         try await Self.$current.withValue(self) { try await work() }
     }
 }
