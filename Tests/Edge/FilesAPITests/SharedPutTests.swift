@@ -19,6 +19,7 @@ import Testing
         try APIClient.run { ada, ben in
             let id = try await ada.expect(201, "POST folders", ["path": "ada/in"]).string("id")
             try await ada.grant(role, on: id, to: "ben")
+            try await ben.eventually { try await ben.get("shares/with-me").list("shares") != [] }
             let (cluster, path) = (ben.testbed.cluster, try #require(RemotePath("\(id)/a")))
             let environment = cluster.clientMachine.environment
             let edge = EdgeAddress(SimulatedClient.edge(of: ben.testbed[0]))

@@ -46,15 +46,11 @@ extension FileClient {
 
     /// Returns whether the user is an uploader, who creates folders only with files in them.
     private func mayOnlyUpload(to path: RemotePath) async throws(FileClientError) -> Bool {
-        let names = path.key.splitBytes(separator: "/")
-        for count in (0...names.count).reversed() {
-            let ancestor = path.with(key: names.prefix(count).joined(separator: "/"))
-            do throws(FileClientError) {
-                guard let folder = try await self.drives?.file(at: ancestor) else { continue }
-                return folder[.role] == ShareRole.uploader.rawValue
-            } catch .refused(let refusal, _) where refusal.code == "forbidden" { return true }
+        // Uploaders can't look the folder up.
+        let shares = try await self.drives?.sharedWithMe() ?? []
+        return shares.contains {
+            $0.file.path == path.bucket && $0.file[.role] == ShareRole.uploader.rawValue
         }
-        return false
     }
 
     /// Uploads one planned file, and counts it as finished or unchanged.
