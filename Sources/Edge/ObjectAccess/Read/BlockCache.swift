@@ -11,10 +11,14 @@ package final class BlockCache: Sendable {
     package static let blockBytes = 1 << 20
     package static let framesPerBlock = BlockCache.blockBytes / SealedLayout.frameBytes
 
-    private struct WeakLoad {
+    /// Not a struct: Swift 6.3.1 would write only `id` to make an optional `nil`, but test both
+    /// fields, so a failed lookup could return whichever weak reference was last on the stack.
+    private final class WeakLoad {
         weak var load: BlockLoad?
         /// Comparing `load` itself could run its deinitializer under the lock.
         let id: ObjectIdentifier
+
+        init(_ load: BlockLoad) { (self.load, self.id) = (load, ObjectIdentifier(load)) }
     }
 
     private struct State {
@@ -87,7 +91,7 @@ package final class BlockCache: Sendable {
                 if before & bits == bits { key = whole }
             }
             let load = BlockLoad(key, in: self)
-            state.loads[key] = WeakLoad(load: load, id: ObjectIdentifier(load))
+            state.loads[key] = WeakLoad(load)
             return load
         }
     }
