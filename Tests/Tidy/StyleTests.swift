@@ -74,6 +74,16 @@ struct StyleTests {
         #expect(try SourceTree.search(pattern, in: ["Sources"], named: "*.swift") == [])
     }
 
+    /// Swift 6.3 can take `nil` for a value if an optional struct has a weak property.
+    @Test func `only classes have weak properties`() throws {
+        for match in try SourceTree.search(#"\bweak (var|let)\b"#, in: ["Sources"]) {
+            let lines = try Checkout.text(match.path).components(separatedBy: "\n")
+            let indent = lines[match.line - 1].prefix { $0 == " " }
+            let owner = lines.prefix(match.line).last { !$0.isEmpty && !$0.hasPrefix(indent) }
+            #expect(owner?.contains("class ") == true, "\(match)")
+        }
+    }
+
     /// The build plugin runs in SwiftPM, not in a node.
     private static let plugin = "Sources/Web/Plugin/"
 
