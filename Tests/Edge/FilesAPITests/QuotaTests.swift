@@ -145,7 +145,7 @@ import Testing
         }
     }
 
-    @Test func `a sender who has discarded too much is told so, and nobody else`() throws {
+    @Test func `only the user over the limit on discarded uploads gets 507`() throws {
         try APIClient.run { ada, ben in
             try await ada.call("PATCH", "/v1/users/ada", ["quota_bytes": .integer(1 << 20)])
             try await ada.grant("editor", on: "ada:1", to: "ben")
