@@ -3,7 +3,7 @@
 import {element, icon} from "../core/dom.js";
 
 /**
- * @param entries `{text, icon, run, kind, command}`, or null for a separator; `command` is the CLI equivalent
+ * @param entries `{text, icon, run, kind, hint}`, null for a separator, or an element
  * @param anchor an element, or `{x, y}`
  */
 export function openMenu(entries, anchor, label = "Actions") {
@@ -16,7 +16,8 @@ export function openMenu(entries, anchor, label = "Actions") {
     menu.addEventListener("beforetoggle", event => {
         if (event.newState === "closed" && menu.contains(document.activeElement)) opener?.focus();
     });
-    (document.querySelector("main") ?? document.body).append(menu);
+    // Everything outside a modal dialog is inert.
+    (anchor.closest?.("dialog") ?? document.querySelector("main") ?? document.body).append(menu);
     menu.showPopover();
     moveTo(menu, anchor);
     menu.querySelector("button")?.focus();
@@ -24,14 +25,15 @@ export function openMenu(entries, anchor, label = "Actions") {
 
 function createItem(entry, close) {
     if (entry === null) return element("hr");
+    if (entry instanceof Element) return entry;
     return element("button", {
         type: "button", role: "menuitem", tabindex: -1, class: entry.kind,
         onclick: () => {
             close();
             entry.run();
         },
-    }, icon(entry.icon), entry.command
-        ? element("span", {}, entry.text, element("code", {}, entry.command)) : entry.text);
+    }, entry.avatar ?? icon(entry.icon),
+    element("span", {}, entry.text, entry.hint ? element("small", {}, entry.hint) : null));
 }
 
 /** Positions the menu within the viewport. */
