@@ -1,7 +1,7 @@
-/// Parses and formats durations as they are written in settings: `90s`, `15m`, `1h`, `7d`.
+/// Parses and formats durations as they are written in settings: `90s`, `15m`, `1h`, `7d`, `2w`.
 package enum DurationText {
     private static let units: [(suffix: Character, seconds: Int64)] = [
-        ("d", 86_400), ("h", 3_600), ("m", 60), ("s", 1),
+        ("w", 604_800), ("d", 86_400), ("h", 3_600), ("m", 60), ("s", 1),
     ]
 
     /// Returns the number of seconds, or `nil` unless `text` is a positive integer with a unit.
@@ -13,9 +13,9 @@ package enum DurationText {
         return overflows ? nil : seconds
     }
 
-    /// Formats a number of seconds in the largest unit that divides it.
+    /// Formats a number of seconds in the largest unit up to days that divides it.
     package static func format(_ seconds: Int64) -> String {
-        let unit = Self.units.first { seconds.isMultiple(of: $0.seconds) } ?? ("s", 1)
+        let unit = Self.units.dropFirst().first { seconds.isMultiple(of: $0.seconds) } ?? ("s", 1)
         return "\(seconds / unit.seconds)\(unit.suffix)"
     }
 

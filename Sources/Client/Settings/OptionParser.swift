@@ -51,8 +51,8 @@ package struct OptionParser: Sendable {
 
     /// Parses the arguments after the command's name. Everything after `--` is an operand.
     ///
-    /// - Throws: `OptionError.helpRequested` for `--help` or `-h`, or another `OptionError` if the
-    ///   arguments don't match the declaration.
+    /// - Throws: `OptionError.helpRequested` for `--help` or an undeclared `-h`, or another
+    ///   `OptionError` if the arguments don't match the declaration.
     package func parse(_ words: [String]) throws(OptionError) -> ParsedOptions {
         var parsed = ParsedOptions(declared: self.kinds)
         var rest = words[...]
@@ -61,7 +61,9 @@ package struct OptionParser: Sendable {
                 parsed.operands += rest
                 break
             }
-            if word == "--help" || word == "-h" { throw .helpRequested }
+            if word == "--help" || (word == "-h" && self.shortFlags["h"] == nil) {
+                throw .helpRequested
+            }
             guard word.hasPrefix("-"), word != "-" else {
                 parsed.operands.append(word)
                 continue

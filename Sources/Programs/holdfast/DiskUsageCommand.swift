@@ -6,36 +6,36 @@ enum DiskUsageCommand {
     static let subcommand = Subcommand(
         name: "du", summary: StatCommand.subcommand.summary,
         help: """
-            Usage: holdfast du [PATH]
+            Usage: holdfast du [-sh] [PATH...]
 
             Show the total size and number of files in a folder and in each subfolder, with
             the total last. Without PATH, show your drive, or with an access key, every
             bucket. Sizes are logical sizes, before compression and replication.
 
               --depth N          folder levels to show, 0 to 64 (default 1)
+              -s, --summarize    show only the total, like --depth 0
+              -h, --human        print sizes with units (the default)
               --bytes            print exact sizes in bytes
               --json             print one JSON object per line; see holdfast help json
             \(ClientCommand.optionsHelp)
 
             """,
         parser: ClientCommand.parser(
-            flags: ["bytes", "json"], values: ["depth"], operands: 0...1,
-            operandName: "PATH"),
+            flags: ["bytes", "json", "summarize", "human"],
+            shortFlags: ["s": "summarize", "h": "human", "b": "bytes"], values: ["depth"],
+            operands: 0...Int.max, operandName: "PATH"),
         run: { options, environment in
             let client = try await ClientCommand.client(options, environment)
             let texts = options.operands.isEmpty && client.drives != nil ? ["."] : options.operands
-            let path = try await ClientCommand.paths(texts, client).first
+            var paths = try await ClientCommand.paths(texts, client)
             let depth =
                 try SettingSources(options: options).number("depth", in: 0...64)
-                ?? (path == nil ? 0 : 1)
+                ?? (paths.isEmpty || options.flag("summarize") ? 0 : 1)
             let text = UsageText(isJSON: options.flag("json"), inBytes: options.flag("bytes"))
             var isWritten = true
-            let paths: [RemotePath] =
-                if let path {
-                    [path]
-                } else {
-                    try await client.objects.buckets().map { RemotePath(bucket: $0.name) }
-                }
+            if paths.isEmpty {
+                paths = try await client.objects.buckets().map { RemotePath(bucket: $0.name) }
+            }
             for path in paths {
                 try await client.store(of: path).usage(of: path, depth: depth) { usage in
                     isWritten = Terminal.write(text.line(usage), to: .output)

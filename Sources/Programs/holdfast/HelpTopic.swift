@@ -78,7 +78,7 @@ struct HelpTopic: Sendable {
               holdfast link PATH --change ID   update a link with the options below
               holdfast link PATH --revoke ID   revoke a link
 
-              --expires DURATION    lifetime, such as 90s, 15m, 1h or 7d (default: none)
+              --expires TIME        after 1h, 2w or the day 2027-01-31 (default: none)
               --password-file FILE  require the password in the first line of FILE
               --label TEXT          a description to show in the list
               --downloads N         limit the number of downloads, 1 to 1000

@@ -5,7 +5,7 @@ import Settings
 
 enum LinkCommand {
     static let subcommand = Subcommand(
-        name: "link", summary: "share files with others, and see who locks them",
+        name: "link", summary: "share files with users, teams, or by link",
         help: """
             \(Self.verbs.usage(of: "link"))
 
@@ -15,7 +15,7 @@ enum LinkCommand {
 
             \(Self.verbs.summaries)
 
-              --expires DURATION lifetime, such as 90s, 15m or 1h (default 1h, at most 7d)
+              --expires TIME     after 90s, 15m, or a date in UTC (default 1h, at most 7d)
               --starts DURATION  delay until the link becomes valid
               --method LIST      allowed methods: GET, PUT, DELETE (default GET)
               --prefix           allow everything in the folder KEY/; insert an object's
@@ -62,7 +62,7 @@ enum LinkCommand {
                     + "HOLDFAST_KEY")
         }
         if options.flag("json") { throw CommandError.option("json", requires: "show") }
-        let (wanted, count) = try SignedURLArguments.read(call.operands, options)
+        let (wanted, count) = try SignedURLArguments.read(call)
         let urls =
             if let count {
                 try await client.signedURLs.create(wanted, count: count)
@@ -223,12 +223,12 @@ enum SignedURLArguments {
     static let values = ["expires", "starts", "method", "network", "max-mib", "count", "bucket"]
 
     /// Returns the options, and the number of links if more than one was requested.
-    static func read(_ words: [String], _ options: ParsedOptions) throws -> (SignedURLOptions, Int?)
-    {
-        let (path, count) = try Self.target(words, options)
+    static func read(_ call: Invocation) throws -> (SignedURLOptions, Int?) {
+        let (options, now) = (call.options, call.environment.wallClock)
+        let (path, count) = try Self.target(call.operands, options)
         var wanted = SignedURLOptions(path, expiresInSeconds: Self.defaultExpirySeconds)
         let sources = SettingSources(options: options)
-        if let seconds = try sources.seconds("expires", in: SignedURLOptions.expiresRange) {
+        if let seconds = try options.lifetime(in: SignedURLOptions.expiresRange, from: now) {
             wanted.expiresInSeconds = seconds
         }
         wanted.startsInSeconds =

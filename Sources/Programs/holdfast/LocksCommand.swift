@@ -6,7 +6,7 @@ import Settings
 /// `holdfast locks`: lists and breaks the locks that WebDAV clients hold.
 enum LocksCommand {
     static let subcommand = Subcommand(
-        name: "locks", summary: ShareCommand.subcommand.summary,
+        name: "locks", summary: StatCommand.subcommand.summary,
         help: """
             Usage: holdfast locks PATH [--json]
                    holdfast locks PATH --break

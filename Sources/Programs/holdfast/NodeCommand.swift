@@ -89,7 +89,7 @@ enum NodeCommand {
                 "--zone must be one word of at most \(NewCluster.zoneLimitBytes) bytes")
         }
         let seconds =
-            try call.settings.seconds("expires", in: Self.tokenSecondsRange)
+            try call.options.lifetime(in: Self.tokenSecondsRange, from: call.environment.wallClock)
             ?? Self.defaultTokenSeconds
         let (cluster, identity) = try await call.connect()
         let authority = try OperatorAuthority(cluster, root: identity.authority)

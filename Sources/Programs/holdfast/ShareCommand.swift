@@ -6,26 +6,25 @@ import Settings
 
 struct ShareCommand {
     static let subcommand = Subcommand(
-        name: "share", summary: "share files with others, and see who locks them",
+        name: "share", summary: LinkCommand.subcommand.summary,
         help: """
             Usage: holdfast share PATH [--json]
-                   holdfast share PATH --with NAME [--role ROLE] [--expires DURATION]
-                   holdfast share PATH --revoke NAME
+                   holdfast share PATH [--with] NAME [--role ROLE] [--expires TIME]
+                   holdfast unshare PATH NAME
                    holdfast share --with-me|--by-me [--json]
                    holdfast share accept|decline NAME|ID
 
-            Without options, list who has access to a file or folder: user, role, time of
+            With only PATH, list who has access to a file or folder: user, role, time of
             the grant (UTC), and the folder that grants it. A role on a folder applies to
             everything in it. To share without an account, see holdfast link --help.
             What others share with you appears in your sync clients once you accept it.
 
-              --with NAME        grant a role to a user or team, or change their role:
+              --role ROLE        the role that the user or team NAME gets:
                                    viewer    can read (default)
                                    uploader  can add files to a folder, but not see it
                                    editor    can read, write, delete and restore
                                    manager   can also share and delete permanently
-              --expires DURATION revoke the role after a time, such as 12h or 30d, or never
-              --revoke NAME      remove the role of a user or team
+              --expires TIME     revoke after 12h, 1w, the day 2027-01-31 (UTC), or never
               --with-me          list what is shared with you
               --by-me            list what you have shared
               --json             print one JSON object per line; see holdfast help json
@@ -34,12 +33,36 @@ struct ShareCommand {
 
             """,
         parser: ClientCommand.parser(
-            flags: ["with-me", "by-me", "json"], values: ["with", "role", "expires", "revoke"],
+            flags: ["with-me", "by-me", "json"], values: ["with", "role", "expires"],
             operands: 0...2, operandName: "PATH"),
         run: { options, environment in
             let command = try ShareCommand(options, now: environment.wallClock)
             let drives = try await ClientCommand.drives(options, environment, for: "share")
             return try await command.run(drives)
+        })
+
+    static let unshare = Subcommand(
+        name: "unshare", summary: LinkCommand.subcommand.summary,
+        help: """
+            Usage: holdfast unshare PATH NAME
+
+            Remove the role of a user or team on a file or folder. Fails if they still
+            have access through a folder above it. For links, see holdfast help drives.
+
+            Connection options: holdfast help connection
+
+            """,
+        parser: ClientCommand.parser(operands: 2...2, operandName: "PATH or NAME"),
+        run: { options, environment in
+            let drives = try await ClientCommand.drives(options, environment, for: "unshare")
+            let file = try await drives.file(named: options.operands[0])
+            let user = options.operands[1]
+            guard let other = try await drives.unshare(file, from: user).first else {
+                return Self.say("\(user) has no access to \(file.path)")
+            }
+            throw CommandError.failed(
+                "\(user) still has access to \(file.path) as \(other.role) of "
+                    + "\(other.through.path): holdfast unshare \(other.through.path) \(user)")
         })
 
     private enum Action {
@@ -48,7 +71,6 @@ struct ShareCommand {
         case show(String)
         case share(String, with: String, ShareRole, expires: Timestamp??)
         case answer(String, isAccepted: Bool)
-        case revoke(String, from: String)
     }
 
     private let action: Action
@@ -58,20 +80,22 @@ struct ShareCommand {
 
     init(_ options: ParsedOptions, now: Timestamp) throws {
         self.options = options
-        let given = ["with", "revoke", "with-me", "by-me"].filter { options.isGiven($0) }
+        let given = ["with", "with-me", "by-me"].filter { options.isGiven($0) }
         guard given.count < 2 else {
             throw CommandError.usage(
                 "options '--\(given[0])' and '--\(given[1])' cannot be used together")
         }
-        for option in ["role", "expires"] where options.isGiven(option) && given != ["with"] {
-            throw CommandError.option(option, requires: "--with")
+        let second = options.operands.dropFirst().first
+        if let second, !given.isEmpty {
+            throw CommandError.usage("unexpected argument '\(second)'")
         }
-        if options.operands.count == 2 {
-            let (verb, name) = (options.operands[0], options.operands[1])
-            guard ["accept", "decline"].contains(verb), given.isEmpty else {
-                throw CommandError.usage("unexpected argument '\(name)'")
-            }
-            self.action = .answer(name, isAccepted: verb == "accept")
+        let isAnswer = second != nil && ["accept", "decline"].contains(options.operands[0])
+        let user = isAnswer ? nil : second ?? options.value("with")
+        for option in ["role", "expires"] where options.isGiven(option) && user == nil {
+            throw CommandError.option(option, requires: "a user or team")
+        }
+        if isAnswer, let second {
+            self.action = .answer(second, isAccepted: options.operands[0] == "accept")
             return
         }
         if let list = given.first, list.hasSuffix("-me") {
@@ -84,15 +108,11 @@ struct ShareCommand {
         guard let path = options.operands.first else {
             throw CommandError.usage("missing argument PATH; or pass --with-me or --by-me")
         }
-        if options.flag("json"), let option = given.first {
-            throw CommandError.usage("option '--json' cannot be used with --\(option)")
-        }
-        if let user = options.value("with") {
+        if let user {
+            if options.flag("json") { throw CommandError.option("json", requires: "a listing") }
             self.action = .share(
                 path, with: user, try Self.role(options, default: .viewer),
                 expires: try Self.expiry(options, now: now))
-        } else if let user = options.value("revoke") {
-            self.action = .revoke(path, from: user)
         } else {
             self.action = .show(path)
         }
@@ -100,8 +120,7 @@ struct ShareCommand {
 
     private static func expiry(_ options: ParsedOptions, now: Timestamp) throws -> Timestamp?? {
         guard options.value("expires") != "never" else { return .some(nil) }
-        let sources = SettingSources(options: options)
-        guard let seconds = try sources.seconds("expires", in: Self.expiresSecondsRange) else {
+        guard let seconds = try options.lifetime(in: Self.expiresSecondsRange, from: now) else {
             return nil
         }
         return now + .seconds(seconds)
@@ -130,17 +149,6 @@ struct ShareCommand {
             return Self.say("\(user) now has the \(role) role on \(file.path)")
         case .answer(let name, let isAccepted):
             return try await Self.answer(name, isAccepted: isAccepted, drives)
-        case .revoke(let path, let user):
-            let file = try await drives.file(named: path)
-            let left = try await drives.unshare(file, from: user)
-            guard let other = left.first else {
-                return Self.say("\(user) has no access to \(file.path)")
-            }
-            ErrorLine.write(
-                "\(user) still has access to \(file.path) as \(other.role) of "
-                    + "\(other.through.path): holdfast share \(other.through.path) --revoke "
-                    + user)
-            return ExitStatus.failure
         }
     }
 

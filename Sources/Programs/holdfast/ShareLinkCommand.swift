@@ -108,8 +108,8 @@ struct ShareLinkCommand {
     ) async throws -> ShareLinkSettings {
         var wanted = ShareLinkSettings()
         let sources = SettingSources(options: options)
-        wanted.expiresInSeconds = try sources.seconds(
-            "expires", in: ShareLinkSettings.expiresRange)
+        wanted.expiresInSeconds = try options.lifetime(
+            in: ShareLinkSettings.expiresRange, from: environment.wallClock)
         wanted.maxDownloads = try sources.number(
             "downloads", in: ShareLinkSettings.downloadsRange)
         wanted.publicCacheSeconds =

@@ -5,7 +5,7 @@ import Settings
 
 enum StatCommand {
     static let subcommand = Subcommand(
-        name: "stat", summary: "show details of files, and the space used by folders",
+        name: "stat", summary: "show details of files, used space and locks",
         help: """
             Usage: holdfast stat PATH…
 

@@ -18,7 +18,7 @@ enum TeamCommand {
               --quota SIZE       the drive's storage quota
               --json             print one JSON object per line; see holdfast help json
 
-            To share a folder with a team: holdfast share PATH --with TEAM
+            To share a folder with a team: holdfast share PATH TEAM
             Connection options: holdfast help connection
 
             """,

@@ -24,7 +24,7 @@ import Testing
             flags: ["long", "human"], shortFlags: ["l": "long", "h": "human"])
         let parsed = try parser.parse(["-lh"])
         #expect(parsed.flag("long") && parsed.flag("human"))
-        #expect(throws: OptionError.helpRequested) { try parser.parse(["-h"]) }
+        #expect(try parser.parse(["-h"]).flag("human"))
         #expect(throws: OptionError.unknown("-lx", nearest: nil)) { try parser.parse(["-lx"]) }
         #expect(throws: OptionError.unknown("-long", nearest: "--long")) {
             try parser.parse(["-long"])

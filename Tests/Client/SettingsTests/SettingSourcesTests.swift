@@ -87,7 +87,7 @@ import Testing
         #expect(DurationText.format(seconds) == text)
     }
 
-    @Test(arguments: ["", "1", "h", "-1h", "1.5h", "1w", "9223372036854775807d"])
+    @Test(arguments: ["", "1", "h", "-1h", "1.5h", "1x", "9223372036854775807d"])
     func `an invalid duration is an error`(text: String) throws {
         let parser = OptionParser(values: ["expires"])
         let sources = SettingSources(options: try parser.parse(["--expires=\(text)"]))

@@ -1,5 +1,6 @@
 """`holdfast share`, `link` and `team`, and commands on paths that others have shared."""
 
+import datetime
 import subprocess
 
 import pytest
@@ -26,8 +27,8 @@ def test_shares_are_listed_for_both_users_until_they_are_revoked(ada, bob, notes
     assert (share["role"], share["sharedBy"]) == ("editor", ada.name)
     assert "notes/" in bob.run("share", "--with-me")
 
-    assert f"as editor of {notes}" in ada.stderr(FAILED, "share", plan, "--revoke", bob)
-    ada.run("share", notes, "--revoke", bob)
+    assert f"as editor of {notes}" in ada.stderr(FAILED, "unshare", plan, bob)
+    ada.run("unshare", notes, bob)
     wait_for("bob no longer sees the share", lambda: "notes" not in shared_with(bob))
 
 
@@ -41,6 +42,17 @@ def test_a_share_with_an_expiration_date_is_accepted_and_declined_by_name(ada, b
     bob.stderr(FAILED, "share", "accept", "other")
     ada.run("share", notes, "--with", bob, "--expires", "never")
     assert "expires" not in ada.json("share", notes)[1]
+
+
+def test_shares_and_links_expire_after_weeks_or_at_the_end_of_a_day(ada, bob, notes):
+    day = str(datetime.date.today() + datetime.timedelta(days=40))
+    ada.run("share", notes, bob, "--expires", "1w")
+    ada.run("share", notes, bob, "--expires", day)
+    ada.run("link", notes, "--expires", day)
+    for listed in ada.json("share", notes)[1], ada.json("link", notes, "--list")[0]:
+        assert listed["expires"].startswith(f"{day}T23:5")
+    for wrong in "2020-01-31", "2030-02-30", "soon":
+        assert "YYYY-MM-DD" in ada.stderr(USAGE, "share", notes, bob, "--expires", wrong)
 
 
 def test_share_rejects_unknown_users_roles_and_drives(ada, notes):
@@ -75,6 +87,7 @@ def test_a_shared_folder_is_read_and_written_by_the_path_that_ls_shows(cluster, 
     assert ada.run("cat", f"{ada}/team work/inner/two") == "from bob"
     assert bob.json("stat", f"{work}/inner/two")[0]["sizeBytes"] == 8
     assert bob.json("stat", work)[0]["files"] == bob.json("du", work)[-1]["objects"] == 2
+    assert len(bob.run("du", "-sh", work, ".").splitlines()) == 2
     bob.run("get", work, "work")
     assert contents(bob.home / "work/inner") == {"one": b"1", "two": b"from bob"}
     assert "requires a session" in bob.stderr(
@@ -202,7 +215,7 @@ def test_members_see_their_team_and_use_its_drives_by_role(admin, ada, bob, crew
 def test_a_member_gets_the_shares_of_a_team_and_can_leave_it(ada, bob, crew, notes):
     ada.run("share", notes, "--with", crew, "--role", "editor")
     assert wait_for("bob sees the share", lambda: shared_with(bob).get("notes"))["team"] == crew
-    ada.run("share", notes, "--revoke", crew)
+    ada.run("unshare", notes, crew)
     bob.run("team", "remove", crew, bob)
     wait_for("bob has left", lambda: bob.json("team", "list") == [])
 

@@ -181,7 +181,7 @@ def test_a_revoked_share_leaves_only_the_unsent_edits(ada, bob, notes, new_devic
     laptop.sync()
     assert ada.run("cat", f"{notes}/sent") == "by bob"
     laptop.save({"plan": "unsent"})
-    ada.run("share", notes, "--revoke", bob)
+    ada.run("unshare", notes, bob)
     wait_for("the revocation has reached bob's account", lambda: bob.api.send("GET", "mounts")["revoked"])
     assert "no longer have access" in laptop.sync(status=FAILED)
     assert laptop.files == {"Unsynced/plan": "unsent"}
