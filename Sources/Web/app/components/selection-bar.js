@@ -1,17 +1,19 @@
-// The bar that replaces a view's toolbar while items are selected.
+// The bar that floats above a view while items are selected.
 
 import {button, element, iconButton} from "../core/dom.js";
 import * as format from "../core/format.js";
+import {openMenu} from "./menu.js";
 
-/** @param entries menu items; those marked `isMenuOnly` are omitted */
+/** @param entries menu items; those marked `isMenuOnly` go under "More" */
 export function selectionBar(items, entries, {clear, detail = ""}) {
     if (items.length === 0) return [];
+    const others = entries.filter(entry => entry?.isMenuOnly);
+    const more = {icon: "more", "aria-label": "More for the selection", "aria-haspopup": "menu"};
     return [
-        iconButton("close", "Clear selection", clear),
-        element("strong", {}, `${format.number(items.length)} selected`),
-        element("span", {class: "detail"}, detail),
-        element("span", {class: "spacer"}),
-        ...entries.filter(entry => entry !== null && !entry.isMenuOnly).map(({text, icon, run}) =>
-            button(text, run, {icon, title: text, "aria-label": text})),
+        element("div", {class: "count"}, iconButton("close", "Clear selection", clear),
+            element("strong", {}, `${format.number(items.length)} selected`),
+            detail && element("span", {class: "detail"}, detail)),
+        ...entries.filter(entry => entry && !entry.isMenuOnly).map(({text, icon, run}) => button(text, run, {icon})),
+        ...(others.length > 0 ? [button("More", event => openMenu(others, event.currentTarget), more)] : []),
     ];
 }

@@ -20,13 +20,13 @@ export async function loadFavorites(options) {
 
 /** A star that is visible while the file is a favorite. */
 export function favoriteMark(file) {
-    return element("span", {class: "favorite", role: "img", "aria-label": "Favorite", "data-id": file.id,
+    return element("span", {class: "favorite", role: "img", "aria-label": "Starred", "data-id": file.id,
         hidden: !ids.has(file.id)}, icon("star"));
 }
 
 export function favoriteMenuItem(files) {
     const isAdding = !files.every(file => ids.has(file.id));
-    return {text: isAdding ? "Add to favorites" : "Remove from favorites", icon: "star", isMenuOnly: true,
+    return {text: isAdding ? "Star" : "Unstar", icon: "star", isMenuOnly: true,
         run: () => setFavorites(files, isAdding)};
 }
 
@@ -39,7 +39,7 @@ async function setFavorites(files, isAdding) {
             updateMarks();
         }
     } catch (error) {
-        showError(error, `Couldn’t ${isAdding ? "add" : "remove"} ${format.items(files)}`);
+        showError(error, `Couldn’t ${isAdding ? "star" : "unstar"} ${format.items(files)}`);
     }
     favoriteEvents.dispatchEvent(new Event("change"));
 }

@@ -4,13 +4,15 @@ const kinds = [
     {icon: "image", viewer: "image", has: /^image\//},
     {icon: "video", viewer: "video", has: /^video\//},
     {icon: "audio", viewer: "audio", has: /^audio\//},
-    {icon: "document", viewer: "pdf", has: /^application\/pdf$/},
+    {icon: "pdf", viewer: "pdf", has: /^application\/pdf$/},
+    {icon: "sheet", viewer: "text", has: /^text\/(csv|tab-separated-values)$/},
     {icon: "text", viewer: "markdown", has: /^text\/markdown$/},
     {icon: "text", viewer: "text",
         has: /^text\/|^application\/(json|xml|javascript|x-sh|yaml|toml|sql|x-yaml)$|[+](json|xml)$/},
-    {icon: "archive", viewer: null, has: /zip|x-tar|compressed|x-7z|x-rar|x-bzip|x-xz|zstd/},
-    {icon: "table", viewer: null, has: /spreadsheet|ms-excel/},
-    {icon: "document", viewer: null, has: /pdf|msword|ms-powerpoint|officedocument|opendocument|rtf|epub/},
+    {icon: "sheet", viewer: null, has: /spreadsheet|ms-excel|apple\.numbers/},
+    {icon: "slides", viewer: null, has: /presentation|ms-powerpoint|apple\.keynote/},
+    {icon: "document", viewer: null, has: /pdf|ms-?word|officedocument|opendocument|rtf|epub|apple\.pages/},
+    {icon: "archive", viewer: null, has: /zip|x-tar|compressed|x-7z|[-.]rar|x-xz|zstd/},
     // Any other file may be text. The viewer checks its content.
     {icon: "file", viewer: "text", has: /^/},
 ];
@@ -30,8 +32,14 @@ function kindOf(file) {
 }
 
 export function iconOf(file) {
-    if (file.kind === "folder") return "folder";
-    return kindOf(file).icon;
+    if (file.kind === "folder") return file.shared ? "type-shared" : "type-folder";
+    return `type-${kindOf(file).icon}`;
+}
+
+/** Whether most of a folder's items are photos or videos. */
+export function arePhotos(files) {
+    const {length} = files.filter(file => hasThumbnail(file) && viewerOf(file) !== "pdf");
+    return length > 1 && length > files.length / 2;
 }
 
 /** Whether the server may be able to generate a thumbnail. */
