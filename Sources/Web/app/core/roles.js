@@ -27,3 +27,14 @@ export function canEdit({role}) {
 export function canShare({role}) {
     return role === "manager";
 }
+
+let linkableDrives = [];
+
+/** Sets the drives whose teams let the user create links. */
+export function setLinkableDrives(names) {
+    linkableDrives = names;
+}
+
+export function canLink({role, id}) {
+    return role === "manager" || role === "editor" && linkableDrives.includes(id?.split(":")[0]);
+}

@@ -7,9 +7,17 @@ import {loadDeferred} from "../core/deferred.js";
 export const sharingEvents = new EventTarget();
 
 /** Resolves when the dialog closes. */
-export async function openShareDialog(file, user) {
+export function openShareDialog(file, user) {
+    return open(file, deferred => deferred.showShareDialog(file, user));
+}
+
+export function openFileRequest(folder, link = null) {
+    return open(folder, deferred => deferred.showFileRequest(folder, link));
+}
+
+async function open(file, show) {
     try {
-        await (await loadDeferred()).showShareDialog(file, user);
+        await show(await loadDeferred());
     } catch (error) {
         showError(error, `Couldn’t share “${file.name}”`);
     }

@@ -2,9 +2,12 @@
 
 import {drives} from "../api/drive.js";
 import {answerShare, inbox, sharedWithMe} from "../api/sharing.js";
+import {teams} from "../api/teams.js";
 import {showError, toast} from "../components/toasts.js";
 import * as format from "../core/format.js";
 import {cacheSharedName, isOwn} from "../core/locations.js";
+import {displayName, fullName, isTeam, loadNames} from "../core/people.js";
+import {setLinkableDrives} from "../core/roles.js";
 
 /** Notifications arrive in bursts. */
 const debounceMilliseconds = 200;
@@ -69,10 +72,17 @@ export class Received extends EventTarget {
 export async function readShares(options) {
     const [shares, known] = await Promise.all([sharedWithMe(options), drives(options)]);
     const items = new Map(shares.map(({file, ...share}) => [file.id, {...file, ...share}]));
-    for (const {id, name, role, file_bytes: size} of known) {
-        if (isOwn(name) || items.has(id)) continue;
-        items.set(id, {id, name, role, size, kind: "folder", path: name, parent_id: null,
-            isDrive: true, state: "accepted", shared_by: "Team", shared_at: null});
+    const others = known.filter(({name}) => !isOwn(name));
+    const linkable = others.filter(({role, member_links: isAllowed}) => isAllowed && role === "editor");
+    const [mine] = await Promise.all(
+        [linkable.length > 0 && teams({mine: true}), loadNames(others.map(({owner}) => owner))]);
+    setLinkableDrives(linkable.filter(({owner}) => mine.some(({name}) => name === owner)).map(({name}) => name));
+    for (const {id, name: path, owner, role, file_bytes: size} of others) {
+        const item = items.get(id) ?? {id, role, size, kind: "folder", path, parent_id: null,
+            isDrive: true, state: "accepted", shared_by: owner ?? path, shared_at: null};
+        // A stranger's drive must not pass for that of one of the user's teams.
+        const name = path !== owner ? path : item.isDrive ? displayName(owner) : fullName(owner);
+        items.set(id, {...item, name, owner: owner ?? path, isTeam: isTeam(owner)});
     }
     items.forEach(cacheSharedName);
     return [...items.values()];
