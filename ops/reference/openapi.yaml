@@ -1747,6 +1747,12 @@ paths:
         long as the folder hasn't changed. A tar archive can't be resumed, but can hold any number of files.
       parameters:
         - {name: format, in: query, schema: {type: string, enum: [zip, tar], default: zip}}
+        - name: only
+          in: query
+          schema: {type: string}
+          description: >
+            Limits a zip archive to these files, at any depth in the folder. It lists the parts of their IDs after the
+            colon, such as 1k9x,1k9y.
         - name: If-Range
           in: header
           schema: {type: string}

@@ -14,14 +14,14 @@ package enum FolderResponse {
     /// - Throws: 409 if the folder exceeds the limits of `ZipDownload`, or 416 for an unsatisfiable
     ///   range.
     package static func serveZip(
-        of folder: LocatedItem, in drive: BucketName, for subject: Subject, _ drives: DriveAccess,
-        to exchange: APIExchange
+        of folder: LocatedItem, only: Set<ItemNumber>? = nil, in drive: BucketName,
+        for subject: Subject, _ drives: DriveAccess, to exchange: APIExchange
     ) async throws {
         drives.reads.note(folder.item, in: drive, by: subject, on: exchange.loop)
         drives.requireReadPermission(to: DriveItem(folder.item.number, in: drive), for: subject)
         let name = self.name(of: folder, in: drive)
         let prepared = try await ZipDownload.prepare(
-            folder, named: name, in: drive, for: subject, drives, on: exchange.loop)
+            folder, only: only, named: name, in: drive, for: subject, drives, on: exchange.loop)
         guard let archive = prepared else {
             throw Refusal(
                 .protocolSpecific, status: .conflict,

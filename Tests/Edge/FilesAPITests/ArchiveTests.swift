@@ -69,4 +69,19 @@ import Testing
             expectTrue(changed.body != whole.body)
         }
     }
+
+    @Test func `a zip archive can be limited to some files of its folder`() throws {
+        try APIClient.run { _, ben in
+            var numbers: [Substring] = []
+            let paths = ["d/in/chosen", "elsewhere", "d/skipped"]
+            for path in paths {
+                let file = try await ben.expect(
+                    201, "PUT content/ben/\(path)?parents=true", body: [1])
+                numbers.append(file.string("id").dropFirst("ben:".count))
+            }
+            let zip = try await ben.get("archive/ben/d?only=\(numbers[0]),\(numbers[1])").body
+            expectTrue(paths.filter { zip.firstRange(of: Array($0.utf8)) != nil } == [paths[0]])
+            try await ben.expect(400, "GET archive/ben/d?format=tar&only=\(numbers[0])")
+        }
+    }
 }

@@ -64,24 +64,25 @@ package final class ZipDownload {
 
     /// Lists the folder recursively and computes the layout.
     ///
+    /// - Parameter only: The items to include, or `nil` for all.
     /// - Returns: `nil` if there are more than `maxFiles` entries, or they need more than
     ///   `maxListingBytes`.
     /// - Throws: If a folder can't be listed, or the tenant's archives hold too much memory.
     package static func prepare(
-        _ folder: LocatedItem, named name: String, in drive: BucketName, for subject: Subject,
-        _ drives: DriveAccess, on loop: any EventLoop
+        _ folder: LocatedItem, only: Set<ItemNumber>?, named name: String, in drive: BucketName,
+        for subject: Subject, _ drives: DriveAccess, on loop: any EventLoop
     ) async throws -> ZipDownload? {
         for _ in 0..<Self.maxRestarts {
             do {
-                return try await Self.list(folder, name, drive, subject, drives, loop)
+                return try await Self.list(folder, only, name, drive, subject, drives, loop)
             } catch DriveRefusal.noSuchItem { continue }
         }
-        return try await Self.list(folder, name, drive, subject, drives, loop)
+        return try await Self.list(folder, only, name, drive, subject, drives, loop)
     }
 
     private static func list(
-        _ folder: LocatedItem, _ name: String, _ drive: BucketName, _ subject: Subject,
-        _ drives: DriveAccess, _ loop: any EventLoop
+        _ folder: LocatedItem, _ only: Set<ItemNumber>?, _ name: String, _ drive: BucketName,
+        _ subject: Subject, _ drives: DriveAccess, _ loop: any EventLoop
     ) async throws -> ZipDownload? {
         var layout = ZipLayout()
         var sources: [Source] = []
@@ -92,8 +93,9 @@ package final class ZipDownload {
         var walk = DriveWalk(
             folder.item.number, with: folder.item, named: name, in: drive, for: subject, drives)
         while true {
-            let entries = try await walk.next(deadline: loop.now + Self.stepTimeout)
+            var entries = try await walk.next(deadline: loop.now + Self.stepTimeout)
             if entries.isEmpty { return ZipDownload(layout, sources, files, memory) }
+            if let only { entries.removeAll { !only.contains($0.item.number) } }
             let pageBytes = entries.reduce(0) { $0 + Self.memoryBytes(of: $1) }
             listingBytes += pageBytes
             guard sources.count + entries.count <= Self.maxFiles,

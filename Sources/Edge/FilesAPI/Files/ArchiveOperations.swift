@@ -22,9 +22,16 @@ enum ArchiveOperations {
         guard ["zip", "tar"].contains(format) else {
             throw Refusal.invalid("format", "format must be zip or tar")
         }
+        let only = try request.parameter("only")?.split(separator: ",").map { text in
+            guard format == "zip", let number = ItemNumber(text: text) else {
+                throw Refusal.invalid("only", "only must be a list such as 1k9x,1k9y, for a zip")
+            }
+            return number
+        }
         if format == "zip" {
             try await FolderResponse.serveZip(
-                of: located, in: drive, for: subject, request.drives, to: request.exchange)
+                of: located, only: only.map { Set($0) }, in: drive, for: subject, request.drives,
+                to: request.exchange)
         } else {
             try await FolderResponse.serveTar(
                 of: located, in: drive, for: subject, request.drives, to: request.exchange)
