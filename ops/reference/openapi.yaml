@@ -598,6 +598,37 @@ paths:
                         summary: {type: string}
                         advice: {type: string}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/cluster/setup:
+    get:
+      summary: Get the steps of setting up the cluster. Administrators only, but not sensitive
+      responses:
+        "200":
+          description: Which steps are done
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [certificate, backup, master_key, master_key_saved]
+                properties:
+                  certificate: {type: boolean, description: "A node has a certificate from another authority, or the request came through an HTTPS proxy"}
+                  backup: {type: boolean, description: A backup has been completed}
+                  master_key: {type: string, nullable: true, description: The ID of the newest master key}
+                  master_key_saved: {type: boolean, description: An administrator has confirmed a copy of that key}
+        default: {$ref: "#/components/responses/Problem"}
+    patch:
+      summary: Confirm that a master key has a copy outside the cluster. Administrators only. Sensitive
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [saved_master_key]
+              properties:
+                saved_master_key: {type: string, description: The key's ID}
+      responses:
+        "204": {description: The confirmation is recorded}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/cluster:
     get:
       summary: Get the status of the cluster. Administrators only

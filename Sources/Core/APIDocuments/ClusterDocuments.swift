@@ -43,6 +43,15 @@ import Primitives
     public let advice: String
 }
 
+/// Which steps of setting up a cluster are done.
+@Memberwise public struct SetupDocument: APIDocument {
+    public let certificate: Bool
+    public let backup: Bool
+    /// The ID of the newest master key, or `nil` if no meta node has reported it.
+    public let masterKey: String?
+    public let masterKeySaved: Bool
+}
+
 /// A node other than a cache node.
 @Memberwise public struct NodeDocument: APIDocument {
     public let id: Int

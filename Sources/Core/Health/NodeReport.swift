@@ -31,6 +31,10 @@ import Wire
     @Limit(Self.maxCount, Self.maxTextBytes) public var clones: [String] = []
     /// The tenants that have used this edge the most. Stores are not told.
     @Limit(Self.maxCount) public var tenants: [TenantUsage] = []
+    /// Whether the HTTPS certificate is from an authority other than the cluster's.
+    public var hasInstalledCertificate = false
+    /// The ID of the last key in `master.keys`, or `nil` without the meta role.
+    @Limit(Self.maxTextBytes) public var newestMasterKey: String?
 
     @Wire public struct PeerLink: WireMessage, Codable, Equatable {
         @Wire public enum State: String, WireMessage, CaseIterable, Codable {
@@ -156,5 +160,7 @@ import Wire
         text.utf8.allSatisfy { (0x20..<0x7f).contains($0) }
     }
 
-    private var isWellFormed: Bool { ([self.version] + self.clones).allSatisfy(Self.isPrintable) }
+    private var isWellFormed: Bool {
+        ([self.version, self.newestMasterKey ?? ""] + self.clones).allSatisfy(Self.isPrintable)
+    }
 }

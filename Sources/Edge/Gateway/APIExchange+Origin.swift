@@ -21,6 +21,15 @@ extension APIExchange {
     /// Whether users reach this origin over HTTPS.
     package var isSecure: Bool { self.request.usesHTTPS(at: self.publicURL) }
 
+    /// Whether a proxy seems to terminate the client's TLS. A client can fake it, so it only suits
+    /// advice to that client.
+    package var isBehindTLSProxy: Bool {
+        let headers = self.request.head.headers
+        return self.isSecure
+            && (!self.request.isSecure || headers.contains("forwarded")
+                || headers.contains("x-forwarded-for") || headers.contains("x-forwarded-proto"))
+    }
+
     /// The host and port at which users reach this origin.
     package var host: ArraySlice<UInt8>? { self.request.host(at: self.publicURL) }
 

@@ -134,6 +134,7 @@ final class MemberStatus: AdminSource {
         }
         guard let meta = self.meta else { return report }
         report.lacksMasterKey = meta.masterKeys.isIncomplete
+        report.newestMasterKey = meta.masterKeys.ring.ids.last?.description
         report.groups = await meta.replicaReports()
         let disk = await meta.diskStatus
         report.disk = NodeReport.Disk(

@@ -36,6 +36,7 @@ struct ProcessMetrics: Sendable {
                 lifetimeSeconds: UInt64(
                     clamping: (validity.upperBound - validity.lowerBound).components.seconds))
         }
+        report.hasInstalledCertificate = self.startup.security.credentials?.isSelfIssued == false
         return report
     }
 

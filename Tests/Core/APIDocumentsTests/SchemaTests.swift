@@ -27,6 +27,7 @@ import Testing
         "post /v1/teams": NameDocument.self,
         "get /v1/teams/{name}": TeamDocument.self,
         "post /v1/teams/{name}/drives": NameDocument.self,
+        "get /v1/cluster/setup": SetupDocument.self,
         "get /v1/cluster/health": DocumentList<HealthDocument>.self,
         "get /v1/cluster": ClusterDocument.self,
         "get /v1/edges": EdgesDocument.self,

@@ -96,6 +96,10 @@ enum RoleTable {
         Row("POST teams/<crew>/drives", #"{"name": "<new>"}"#, admins, 201),
         Row("GET cluster", admins),
         Row("GET cluster/health", admins),
+        Row("GET cluster/setup", admins),
+        Row(
+            "PATCH cluster/setup", #"{"saved_master_key": "000102030405060708090a0b0c0d0e0f"}"#,
+            admins, 204),
         Row("GET edges", signedIn),
         Row("GET drives", signedIn),
         Row("PATCH drives/<drive>", #"{"quota_bytes": null}"#, admins, 204),

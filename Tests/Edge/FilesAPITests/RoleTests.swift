@@ -30,7 +30,7 @@ import Testing
             let rows = RoleTable.groups.values.joined().filter {
                 $0.statuses[RoleTable.Actor.administrator.rawValue]
                     != $0.statuses[RoleTable.Actor.stranger.rawValue]
-                    && $0.line != "GET cluster/health"
+                    && !["GET cluster/health", "GET cluster/setup"].contains($0.line)
             }
             let reads = ["teams", "drives?owner=guest", "audit?drive=guest&about=account"]
             for row in rows.sorted(by: { $0.line < $1.line })
@@ -42,6 +42,7 @@ import Testing
             }
             try await ada.get("directory?q=gue").has(["results": []])
             #expect(try await ada.expect(403, "PUT /missing").text.contains(">reauthentication-"))
+            try await ada.get("cluster/setup")
             for target in ["cluster/health", "teams?mine=true", "audit?about=account"] {
                 try await ada.get(target)
             }

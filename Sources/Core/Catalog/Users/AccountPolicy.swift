@@ -12,6 +12,8 @@ import Wire
     public var hasDirectory = true
     /// Whether a password alone only allows setting up two-factor authentication.
     public var requiresTwoFactor = false
+    /// The master key of which an administrator has confirmed a copy outside the cluster.
+    public var savedMasterKey: MasterKeyID?
 }
 
 /// Changes the account policy. A `nil` property leaves its rule unchanged.
@@ -21,6 +23,7 @@ import Wire
 
     public let hasDirectory: Bool?
     public let requiresTwoFactor: Bool?
+    public var savedMasterKey: MasterKeyID?
 
     public enum Outcome: UInt8, CommandOutcome {
         case policyChanged = 120
@@ -34,6 +37,7 @@ import Wire
         var policy = try entry.view.get(Tables.accountPolicy[AccountPolicy.slot]) ?? AccountPolicy()
         policy.hasDirectory = self.hasDirectory ?? policy.hasDirectory
         policy.requiresTwoFactor = self.requiresTwoFactor ?? policy.requiresTwoFactor
+        policy.savedMasterKey = self.savedMasterKey ?? policy.savedMasterKey
         entry.put(Tables.accountPolicy[AccountPolicy.slot], policy)
         return .policyChanged
     }

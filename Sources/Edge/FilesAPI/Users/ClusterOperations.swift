@@ -12,7 +12,7 @@ import Placement
 import Primitives
 import Signing
 
-/// The read-only views of the cluster. Changes are made on the command line.
+/// The views of the cluster. Its nodes are changed on the command line.
 enum ClusterOperations {
     private static let path = Array("/v1/cluster".utf8)
 
@@ -48,6 +48,33 @@ enum ClusterOperations {
         guard request.signedIn?.user.isAdministrator == true else { throw Refusal.notAdministrator }
         let status = await HealthMonitor(request.drives.objects.metadata.cluster).check()
         await request.respond(.ok, DocumentList(status.problems.map { self.describe($0.check) }))
+    }
+
+    /// Says what is left to set up. Like `getHealth`, it needs no recent sign-in.
+    static func getSetup(_ request: FilesRequest) async throws {
+        guard request.signedIn?.user.isAdministrator == true else { throw Refusal.notAdministrator }
+        let status = await HealthMonitor(request.drives.objects.metadata.cluster).check()
+        let reports = status.nodes.filter(\.isResponding).compactMap(\.report)
+        let key = reports.compactMap(\.newestMasterKey).first
+        let saved = try await request.accounts.policy().savedMasterKey
+        let document = SetupDocument(
+            certificate: request.exchange.isBehindTLSProxy
+                || reports.contains(where: \.hasInstalledCertificate),
+            backup: status.backup != nil, masterKey: key,
+            masterKeySaved: key != nil && key == saved?.description)
+        await request.respond(.ok, document)
+    }
+
+    /// Records that the administrator has copied a master key, which no node can observe.
+    static func changeSetup(_ request: FilesRequest) async throws {
+        let document = try await request.document()
+        try document.allow(only: ["saved_master_key"])
+        guard let key = MasterKeyID(try document.requiredText("saved_master_key")) else {
+            throw Refusal.invalid("saved_master_key", "saved_master_key must be a master key's ID")
+        }
+        try await request.accounts.changePolicy(
+            ChangeAccountPolicy(hasDirectory: nil, requiresTwoFactor: nil, savedMasterKey: key))
+        await request.respond(.noContent)
     }
 
     /// Names the reason if `GET /v1/cluster` is unavailable for lack of a quorum. Nobody can be

@@ -61,13 +61,15 @@ final class NodeCredentials: ChannelSecurity {
             + [("root", self.root.validity)]
     }
 
+    /// Whether the HTTPS certificate is from the cluster's own authority.
+    var isSelfIssued: Bool { self.server.chain.ends(at: self.root) }
+
     /// Describes the current certificates to an issuer.
     var application: Application {
         Application(
             node: self.configuration.node,
             certificate: self.current.withLock { $0.pair.certificatePEM },
-            serverCertificate: self.server.chain.ends(at: self.root)
-                ? self.server.pair.certificatePEM : nil,
+            serverCertificate: self.isSelfIssued ? self.server.pair.certificatePEM : nil,
             serverNames: self.configuration.serverNames)
     }
 
