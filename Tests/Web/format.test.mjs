@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
+import {dateFormat} from "../../Sources/Web/app/core/locale.js";
 import * as format from "../../Sources/Web/app/core/format.js";
 
 test("sizes have at most three digits", () => {
@@ -21,8 +22,18 @@ test("durations use the largest unit", () => {
     assert.deepEqual([0.1, 45, 90, 3_900].map(format.duration), ["1 second", "45 seconds", "2 minutes", "1 h 5 min"]);
 });
 
-test("dates are in local time", () => {
+function setLanguage(language) {
+    Object.defineProperty(globalThis, "navigator", {value: {languages: [language]}, configurable: true});
+}
+
+test("a malformed language or date doesn't throw", () => {
+    setLanguage("en-US@posix");
+    assert.deepEqual(["2001-06-01", "999999999-01-01"].map(dateFormat({year: "numeric"})), ["2001", "–"]);
+});
+
+test("dates are in local time and in the browser's locale", () => {
+    setLanguage("de-DE");
     const time = new Date(2001, 1, 3, 4, 5, 6).toISOString();
     assert.deepEqual([format.date(time), format.fullDate(time), format.exactDate(time)],
-        ["3 Feb 2001", "3 February 2001 at 04:05", "3 Feb 2001 at 04:05:06"]);
+        ["03.02.2001", "03.02.2001, 04:05", "03.02.2001, 04:05:06"]);
 });

@@ -5,6 +5,12 @@ import "./main.js";
 
 export {AccountView} from "./views/account.js";
 
+export {openAccountMenu} from "./accounts/menu.js";
+
+export {SetupView, setupSteps} from "./accounts/setup.js";
+
+export {InvitationView} from "./views/invitation.js";
+
 export {ActivityView} from "./views/activity.js";
 
 export {createTextFile, editFile} from "./files/editor.js";

@@ -9,7 +9,6 @@ import {loadDeferred} from "./core/deferred.js";
 import {button, element} from "./core/dom.js";
 import {currentRoute} from "./core/route.js";
 import {clearCachedUser, mayBeSignedIn, cachedUser} from "./core/storage.js";
-import {InvitationView} from "./views/invitation.js";
 import {Shell} from "./views/shell.js";
 import {SignInView} from "./views/sign-in.js";
 
@@ -36,7 +35,7 @@ async function start() {
 function refresh(user, cached) {
     const isSame = user.username === cached.username && user.administrator === cached.administrator
         && user.drive.id === cached.drive.id && !user.needs_two_factor === !cached.needs_two_factor;
-    if (isSame) shell?.showUsage(user.drive);
+    if (isSame) shell?.showUser(user);
     else reloadPage();
 }
 
@@ -44,7 +43,8 @@ function isInvitation() {
     return currentRoute()[0] === "invitation";
 }
 
-function showInvitation() {
+async function showInvitation() {
+    const {InvitationView} = await loadDeferred();
     const view = new InvitationView(currentRoute().slice(1));
     root.replaceChildren(view.element);
     view.focus();

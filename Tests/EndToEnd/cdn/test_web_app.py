@@ -40,7 +40,7 @@ def test_thumbnails_and_previews_come_from_the_cache_node_and_its_hits_are_shown
     expect(preview).to_have_js_property("naturalWidth", 60)
     assert preview.get_attribute("src").startswith("blob:")
     admin.press("Close")
-    admin.open("Admin", "Cluster")
+    admin.go("Admin console", "Status")
     expect(admin.page.get_by_role("row").filter(has_text=cluster.cache_url)).to_contain_text("% hits", timeout=20_000)
     admin.expect_accessible()
 

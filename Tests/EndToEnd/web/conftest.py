@@ -31,7 +31,7 @@ def sign_in(visit):
 def admin(cluster, sign_in):
     """An administrator's browser, on the list of users."""
     visitor = sign_in(cluster.add_user("--administrator", prefix="admin"))
-    visitor.link("Admin").click()
+    visitor.go("Admin console")
     return visitor
 
 

@@ -16,25 +16,27 @@ def test_signing_out_removes_file_names_from_the_browser(user, visit):
     expect(ada.field("Username or email")).to_be_visible()
     ada.expect_accessible()
     ada.sign_in(user)
-    ada.open("Account")
-    for text in ("This browser", "Access keys"):
+    ada.go("Settings")
+    expect(ada.text("S3 access keys")).to_be_hidden()
+    ada.text("Advanced").click()
+    for text in ("This browser", "S3 access keys"):
         expect(ada.text(text, exact=True)).to_be_visible()
     ada.expect_accessible()
     ada.page.evaluate("""localStorage.setItem("holdfast.uploads", '{"7": "secret.txt"}')""")
-    ada.press("Sign out")
+    ada.go("Sign out")
     expect(ada.field("Username or email")).to_be_visible()
     assert "secret.txt" not in ada.page.evaluate("JSON.stringify(localStorage)")
 
 
 @pytest.mark.long
-def test_the_avatar_shows_the_first_character_of_the_display_name(user, sign_in):
+def test_the_avatar_shows_the_initials_of_the_display_name(user, sign_in):
     bob = sign_in(user)
-    bob.open("Account")
+    bob.go("Settings")
     bob.press("Edit profile")
     bob.field("Name").fill("🦊 Bob Hopper")
     bob.press("Save")
     expect(bob.heading("Bob Hopper")).to_be_visible()
-    expect(bob.page.locator(".initial")).to_have_text("🦊")
+    expect(bob.button("Account").locator(".avatar")).to_have_attribute("data-initials", "BH")
     bob.expect_accessible()
 
 
@@ -70,7 +72,7 @@ def test_an_invitation_link_sets_a_password_once(admin, visit):
 
 def test_with_two_factor_authentication_signing_in_needs_a_code(user, sign_in, visit):
     ada = sign_in(user)
-    ada.open("Account")
+    ada.go("Settings")
     ada.press("Turn on")
     secret = ada.page.get_by_role("textbox", name="Setup key").input_value()
     expect(ada.page.get_by_role("img", name="QR code")).to_be_visible()
@@ -121,7 +123,7 @@ def test_an_administrator_creates_a_team_adds_a_member_and_deletes_it(user, admi
 def test_requiring_two_factor_authentication_leads_to_its_setup(own_cluster, sign_in):
     user = own_cluster.add_user("--administrator")
     admin = sign_in(user, allow=["status of 403", "WebSocket"])
-    admin.open("Admin")
+    admin.go("Admin console")
     admin.press("Settings")
     admin.field("Require two-factor authentication").check()
     admin.expect_accessible()
@@ -155,12 +157,12 @@ def test_an_old_session_is_asked_for_the_password_once_and_never_by_the_banner(c
         admin.press_in_dialog("Confirm")
         expect(admin.heading("Confirm your password")).to_have_count(0)
 
-    admin.open("Admin", "Cluster")
+    admin.go("Admin console", "Status")
     expect(admin.text("Node 1").first).to_be_visible()
     admin.page.route(re.compile(r"/v1/(cluster|users|teams)$"),
                      lambda route: route.fallback() if confirmations else route.fulfill(status=403, json=refusal))
     expire()
-    admin.press("Show nodes")
+    admin.press("Show details")
     confirm()
     expect(admin.text("Node 1").first).to_be_visible()
     expire()
@@ -171,7 +173,7 @@ def test_an_old_session_is_asked_for_the_password_once_and_never_by_the_banner(c
 
 def test_the_table_of_the_busiest_users_fits_a_phone(cluster, sign_in):
     admin = sign_in(cluster.add_user("--administrator"))
-    admin.open("Admin", "Cluster")
+    admin.go("Admin console", "Status")
     admin.text("Busiest users").click()
     admin.page.set_viewport_size({"width": 375, "height": 667})
     expect(admin.page.locator(".tenants td").first).to_be_visible()
@@ -180,7 +182,7 @@ def test_the_table_of_the_busiest_users_fits_a_phone(cluster, sign_in):
 
 def test_the_cluster_view_says_how_many_nodes_can_fail(own_cluster, sign_in):
     admin = sign_in(own_cluster.add_user("--administrator"))
-    admin.open("Admin", "Cluster")
+    admin.go("Admin console", "Status")
     expect(admin.heading("Any 2 nodes of 5 can fail without data loss")).to_be_visible()
     expect(admin.text("All data is fully replicated")).to_be_visible()
     expect(admin.text("Healthy", exact=True)).to_have_count(5)

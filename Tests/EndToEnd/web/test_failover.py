@@ -52,7 +52,7 @@ def test_uploads_and_an_open_dialog_survive_a_killed_node(own_cluster, visit, si
     expect(ada.heading("Title")).to_be_visible()
     assert edge in ada.page.url
 
-    admin.open("Admin", "Cluster")
+    admin.go("Admin console", "Status")
     expect(admin.heading("1 of 5 nodes is down. 1 more can fail")).to_be_visible()
 
 

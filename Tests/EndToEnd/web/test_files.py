@@ -121,7 +121,7 @@ def test_a_search_result_can_be_deleted_and_restored(ada):
 
 def test_recent_activity_and_trash_show_what_happened(ada, user):
     user.send("DELETE", f"files/{user.send('GET', f'files?path={user.name}/trip/plan.txt')['id']}", status=None)
-    ada.open("Recent")
+    ada.go("Recents")
     expect(ada.link("beach 1.png")).to_be_visible()
     ada.open("Activity")
     expect(ada.text("Deleted “plan.txt”")).to_be_visible()

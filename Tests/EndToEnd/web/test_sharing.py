@@ -42,7 +42,7 @@ def test_a_recipient_sees_renames_and_role_changes_without_reloading(ada, user, 
     ada.expect_accessible()
 
     bob = sign_in(friend)
-    bob.open("Shared with me", "trip")
+    bob.open("Shared", "trip")
     expect(bob.link("plan.txt")).to_be_visible()
     bob.expect_accessible()
     expect(bob.button("Upload")).to_be_hidden()
@@ -77,7 +77,7 @@ def test_a_role_that_changes_while_the_folder_opens_is_shown(user, trip, friend,
     bob = sign_in(friend)
     # The feed starts after the listing.
     bob.page.route(re.compile(r"/v1/changes\?folder="), promote, times=1)
-    bob.open("Shared with me", "trip")
+    bob.open("Shared", "trip")
     bob.select("plan.txt")
     expect(bob.button("Delete")).to_be_visible()
 
@@ -86,9 +86,9 @@ def test_a_role_that_changes_while_the_folder_opens_is_shown(user, trip, friend,
 def test_an_open_folder_disappears_when_it_is_unshared(ada, user, trip, friend, sign_in):
     user.send("POST", f"{trip}/grants", {"username": friend.name, "role": "editor"}, status=None)
     bob = sign_in(friend, allow=["status of 404"])
-    bob.open("Shared with me", "trip")
+    bob.open("Shared", "trip")
     expect(bob.link("plan.txt")).to_be_visible()
-    ada.open("Shared with me", "Shared by me")
+    ada.open("Shared", "Shared by me")
     expect(ada.link("trip")).to_be_visible()
     ada.expect_accessible()
     ada.menu_item("trip", "Share").click()
@@ -97,14 +97,14 @@ def test_an_open_folder_disappears_when_it_is_unshared(ada, user, trip, friend, 
     expect(bob.text("Folder not found")).to_be_visible()
     ada.key("Escape")
     expect(ada.link("trip")).to_be_hidden()
-    bob.open("Shared with me")
+    bob.open("Shared")
     expect(bob.text("Nothing has been shared with you")).to_be_visible()
 
 
 @pytest.mark.long
 def test_a_team_member_uploads_to_a_folder_that_is_shared_for_upload_only(ada, friend, team, sign_in):
     bob = sign_in(friend)
-    bob.open("Shared with me")
+    bob.open("Shared")
     ada.open_sharing("trip")
     ada.share(team, "Can upload only")
     expect(ada.field(f"Role for {team}")).to_have_value("uploader")
@@ -124,7 +124,7 @@ def test_a_team_member_moves_a_file_to_the_team_drive(friend, team, sign_in):
     bob.page.get_by_role("treeitem", name=team).click()
     bob.press("Move here")
     expect(bob.text(f"Moved “plan.txt” to “{team}”")).to_be_visible()
-    bob.open("Shared with me", team)
+    bob.open("Shared", team)
     expect(bob.link("plan.txt")).to_be_visible()
     expect(bob.button("Upload")).to_be_visible()
 
@@ -273,7 +273,7 @@ def test_a_link_enforces_its_password_its_download_limit_and_its_deletion(ada, v
 def test_shared_by_me_counts_links_and_can_delete_one(ada, user, trip):
     for label in ("first", "second"):
         user.send("POST", f"{trip}/links", {"label": label}, status=201)
-    ada.open("Shared with me", "Shared by me")
+    ada.open("Shared", "Shared by me")
     row = ada.page.get_by_role("row").filter(has=ada.link("trip"))
     expect(row.get_by_role("gridcell", name="2 links", exact=True)).to_be_visible()
     ada.menu_item("trip", "Share").click()

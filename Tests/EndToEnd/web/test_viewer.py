@@ -118,7 +118,7 @@ def test_the_app_is_installable_and_explains_how_to_connect_a_phone(ada, user):
     devtools = ada.context.new_cdp_session(ada.page)
     errors = devtools.send("Page.getInstallabilityErrors")["installabilityErrors"]
     assert {error["errorId"] for error in errors} <= {"in-incognito"}
-    ada.open("Account")
+    ada.go("Settings")
     ada.press("Connect a device")
     ada.page.get_by_role("combobox", name="Device").select_option("Android")
     expect(ada.link("Nextcloud app")).to_be_visible()

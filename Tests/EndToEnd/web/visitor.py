@@ -100,6 +100,19 @@ class Visitor:
         for name in links:
             self.link(name).first.click()
 
+    def go(self, place, *links):
+        """Opens an entry of the navigation or of the account menu, and then follows links."""
+        navigation = self.page.get_by_role("navigation", name="Main")
+        entry = self.page.get_by_role("menuitem", name=place, exact=True)
+        if place in ("Settings", "Connect a device", "Admin console", "Sign out"):
+            self.press("Account")
+        elif self.page.viewport_size["width"] <= 720 and place not in ("My files", "Photos", "Shared"):
+            navigation.get_by_role("button", name="More").click()
+        else:
+            entry = navigation.get_by_role("link", name=place, exact=True)
+        entry.click()
+        self.open(*links)
+
     def press(self, name):
         self.button(name).click()
 

@@ -8,7 +8,7 @@ import {toast, showError} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
 
 export class AccessKeyCard {
-    element = element("section", {class: "card"});
+    element = element("section");
     #drive;
 
     constructor({drive}) {
@@ -18,7 +18,7 @@ export class AccessKeyCard {
     async load() {
         const keys = await accessKeys();
         this.element.replaceChildren(
-            element("div", {class: "card-head"}, element("h2", {}, "Access keys"),
+            element("div", {class: "card-head"}, element("h3", {}, "S3 access keys"),
                 button("Create key", () => this.#create(), {icon: "key"})),
             element("p", {class: "hint"}, "S3 clients use access keys to reach your files. "
                 + `Use the bucket “${this.#drive.name}” and the endpoint ${currentEdge().origin}.`),

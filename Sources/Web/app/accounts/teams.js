@@ -9,7 +9,7 @@ import {toast, showError} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
 import {roles} from "../core/roles.js";
 import {
-    bytesOf, commandHint, describeUsage, newOwnerField, nameHint, nameRules, quotaField, setQuota,
+    bytesOf, describeUsage, newOwnerField, nameHint, nameRules, quotaField, setQuota,
 } from "./users.js";
 
 /** @returns the new team's name, or null */
@@ -20,7 +20,6 @@ export function create() {
             field("Name", "name", {...nameRules, hint: `${nameHint}. Also names the team’s drive`}),
             titleField(),
             quotaField(),
-            commandHint("holdfast team create NAME"),
         ],
         save: async ({name, title, quota}) => {
             await createTeam({name, display_name: title.trim(), quota_bytes: bytesOf(quota)});

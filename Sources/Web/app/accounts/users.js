@@ -21,12 +21,6 @@ export const nameRules = {required: true, minlength: 3, maxlength: 40, pattern: 
 export const nameHint = "3–40 characters: a–z, 0–9, dots and hyphens";
 const emailHint = "Optional. They can sign in with this address, and others can find them by it";
 
-/** Shows the CLI equivalent of a form. */
-export function commandHint(...commands) {
-    return element("p", {class: "hint commands"}, "From the command line:",
-        ...commands.map(command => element("code", {}, command)));
-}
-
 /** @returns the new user's username, or null */
 export async function add() {
     const created = await showFormDialog({
@@ -36,7 +30,6 @@ export async function add() {
             ...profileFields({}, emailHint),
             quotaField(),
             checkbox("Administrator", "administrator"),
-            commandHint("holdfast user add NAME", "holdfast user invite NAME"),
         ],
         save: async ({username, display_name: name, email, quota, administrator}) => ({
             username,
@@ -89,7 +82,6 @@ export async function changePolicy() {
             setting("Require two-factor authentication", "require_two_factor",
                 "Users without it, including you, have to set it up before they continue. "
                 + "Connected devices, app passwords and access keys keep working."),
-            commandHint("holdfast user policy"),
         ],
         save: values => updatePolicy(
             {directory: "directory" in values, require_two_factor: "require_two_factor" in values}),

@@ -3,6 +3,7 @@
 import {send, sleep} from "./client.js";
 
 const pollIntervalMilliseconds = 3_000;
+const pollsPerSetupCheck = 10;
 /** An edge that hangs must not leave an old state on the screen for long. */
 const timeoutMilliseconds = 6_000;
 
@@ -18,12 +19,27 @@ export class ClusterWatch extends EventTarget {
     problems = [];
     /** Whether the state needs the password. Until `unlock`, only `problems` is updated, without details. */
     isLocked = false;
+    /** Which steps of the setup are done, or null until that is known. A change dispatches `setup`. */
+    setup = null;
 
     async run(signal) {
-        while (!signal.aborted) {
+        for (let polls = 0; !signal.aborted; polls += 1) {
+            if (!document.hidden && (!this.setup || polls % pollsPerSetupCheck === 0)) this.loadSetup(signal);
             if (!document.hidden) await this.#poll(signal);
             await sleep(pollIntervalMilliseconds);
         }
+    }
+
+    get stepsLeft() {
+        return Object.values(this.setup ?? {}).filter(isDone => isDone === false).length;
+    }
+
+    /** Keeps the last state after an error, which the health banner reports. */
+    async loadSetup(signal) {
+        const setup = await send("GET", "cluster/setup", {signal, timeoutMilliseconds}).catch(() => null);
+        if (!setup?.master_key || JSON.stringify(setup) === JSON.stringify(this.setup)) return;
+        this.setup = setup;
+        this.dispatchEvent(new Event("setup"));
     }
 
     /** Loads the state, and asks for the password if necessary. */

@@ -1,18 +1,17 @@
-// Tabs that link related views.
+// The heading of a group of related views, and the tabs that link them.
 
 import {element} from "../core/dom.js";
 import {linkTo} from "../core/route.js";
 
 const groups = [
-    {label: "Shared files", views: {"shared": "Shared with me", "shared-by-me": "Shared by me"}},
-    {label: "Recent", views: {recent: "Recent files", activity: "Activity"}},
-    {label: "Admin", views: {users: "Users", teams: "Teams", cluster: "Cluster"}},
+    {label: "Shared", views: {"shared": "Shared with me", "shared-by-me": "Shared by me"}},
+    {label: "Recents", views: {recent: "Recent files", activity: "Activity"}},
+    {label: "Admin console", views: {users: "Users", teams: "Teams", cluster: "Status", setup: "Setup"}},
 ];
 
 export function tabs(current) {
     const {label, views} = groups.find(group => current in group.views);
-    return element("nav", {class: "tabs", "aria-label": label},
-        element("h1", {class: "visually-hidden"}, views[current]),
-        Object.entries(views).map(([name, title]) => element("a",
-            {href: linkTo(name), "aria-current": name === current ? "page" : null}, title)));
+    return element("div", {class: "tabbed"}, element("h1", {}, label),
+        element("nav", {class: "tabs", "aria-label": label}, Object.entries(views).map(([name, title]) =>
+            element("a", {href: linkTo(name), "aria-current": name === current ? "page" : null}, title))));
 }

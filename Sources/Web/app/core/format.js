@@ -1,5 +1,7 @@
 // Formats sizes, dates and counts.
 
+import {dateFormat} from "./locale.js";
+
 const sizeUnits = ["KB", "MB", "GB", "TB", "PB"];
 
 /** Formats a size in decimal units. The API sends sizes above 2^53 as strings. */
@@ -14,17 +16,13 @@ export function size(bytes) {
     return `${amount < 9.95 ? amount.toFixed(1) : Math.round(amount)} ${sizeUnits[unit]}`;
 }
 
-/** `Intl.DateTimeFormat` would delay the first render by about 50 ms. */
-const months = ["January", "February", "March", "April", "May", "June", "July", "August", "September", "October",
-    "November", "December"];
-
-function clock(time) {
-    return [time.getHours(), time.getMinutes()].map(number => String(number).padStart(2, "0")).join(":");
-}
-
-function dayOfYear(time) {
-    return `${time.getDate()} ${months[time.getMonth()].slice(0, 3)}`;
-}
+const clock = dateFormat({timeStyle: "short"});
+const dayOfYear = dateFormat({month: "short", day: "numeric"});
+export const day = dateFormat({dateStyle: "medium"});
+export const month = dateFormat({year: "numeric", month: "long"});
+export const fullDate = dateFormat({dateStyle: "medium", timeStyle: "short"});
+/** The date and time, including seconds. */
+export const exactDate = dateFormat({dateStyle: "medium", timeStyle: "medium"});
 
 /** The time of day for today, and the date for other days. */
 export function date(text) {
@@ -34,32 +32,10 @@ export function date(text) {
     return time.getFullYear() === now.getFullYear() ? dayOfYear(time) : day(text);
 }
 
-export function day(text) {
-    const time = new Date(text);
-    return `${dayOfYear(time)} ${time.getFullYear()}`;
-}
-
-/** "December 2026" */
-export function month(text) {
-    const time = new Date(text);
-    return `${months[time.getMonth()]} ${time.getFullYear()}`;
-}
-
 /** The local date in the format of date inputs. */
 export function inputDay(time) {
     const two = number => String(number).padStart(2, "0");
     return `${time.getFullYear()}-${two(time.getMonth() + 1)}-${two(time.getDate())}`;
-}
-
-export function fullDate(text) {
-    const time = new Date(text);
-    return `${time.getDate()} ${months[time.getMonth()]} ${time.getFullYear()} at ${clock(time)}`;
-}
-
-/** The date and time, including seconds. */
-export function exactDate(text) {
-    const time = new Date(text);
-    return `${day(text)} at ${clock(time)}:${String(time.getSeconds()).padStart(2, "0")}`;
 }
 
 /** "10,000" */

@@ -7,9 +7,10 @@ import {showPasswordDialog} from "../accounts/password.js";
 import {showProfileDialog} from "../accounts/profile.js";
 import {TwoFactorCard} from "../accounts/two-factor.js";
 import {send} from "../api/client.js";
-import {currentUser, signOut} from "../api/session.js";
+import {currentUser} from "../api/session.js";
+import {avatar} from "../components/avatar.js";
 import {toast, showError} from "../components/toasts.js";
-import {button, element, icon, iconButton} from "../core/dom.js";
+import {button, element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {titleOfRole} from "../core/roles.js";
 
@@ -23,16 +24,18 @@ export class AccountView {
     #twoFactor = new TwoFactorCard();
     #user;
     #refresh;
+    #onLoad;
 
-    constructor({user, refresh}) {
+    constructor({user, refresh, showUser}) {
+        this.#onLoad = showUser;
         this.#user = user;
         this.#refresh = refresh;
         this.#keys = new AccessKeyCard(user);
         this.element = element("div", {class: "view account"},
-            element("header", {class: "top"}, element("h1", {}, "Account")),
+            element("header", {class: "top"}, element("h1", {}, "Settings")),
             element("div", {class: "cards"},
                 this.#profile, this.#storage, this.#uploads, this.#twoFactor.element, this.#sessions,
-                this.#keys.element));
+                element("details", {class: "card"}, element("summary", {}, "Advanced"), this.#keys.element)));
         this.#showUser();
         this.showUsage(user.drive);
     }
@@ -40,6 +43,7 @@ export class AccountView {
     async open() {
         const user = await currentUser();
         if (!user) return;
+        this.#onLoad(user);
         this.#user = user;
         this.#showUser();
         this.showUsage(user.drive);
@@ -52,13 +56,11 @@ export class AccountView {
         const {username, display_name: name, email, administrator} = this.#user;
         const details = [email, administrator && "Administrator"].filter(Boolean).join(" · ");
         this.#profile.replaceChildren(
-            element("span", {class: "initial", "aria-hidden": "true"}, initialOf(name || username)),
+            avatar(username, name),
             element("div", {}, element("h2", {}, name || username),
                 element("p", {}, name ? username : "", name && details ? " · " : "", details)),
-            iconButton("rename", "Edit profile", () => this.#changeProfile()),
-            button("Change password", () => this.#changePassword(), {icon: "key"}),
-            button("Sign out", () => signOut().catch(error => showError(error, "Couldn’t sign out")),
-                {icon: "sign-out"}));
+            button("Edit profile", () => this.#changeProfile(), {icon: "rename"}),
+            button("Change password", () => this.#changePassword(), {icon: "key"}));
     }
 
     async #changeProfile() {
@@ -91,7 +93,7 @@ export class AccountView {
             element("h2", {}, "Storage"),
             element("p", {}, quota === null ? `${format.size(used)} used`
                 : `${format.size(drive.file_bytes)} of ${format.size(quota)} used by files`),
-            bar,
+            quota === null ? "" : bar,
             element("dl", {class: "legend"}, parts.map(({key, title, bytes}) => element("div", {class: key},
                 element("dt", {}, title), element("dd", {}, format.size(bytes))))),
             element("p", {class: "hint"},
@@ -143,7 +145,7 @@ export class AccountView {
             `signed in on ${format.fullDate(session.created_at)}`,
             session.scope && `files only: ${titleOfRole(session.scope.role).toLowerCase()}`,
         ].filter(Boolean).join(" · ");
-        return element("li", {}, icon("device"),
+        return element("li", {}, element("span", {class: "avatar large soft"}, icon("device")),
             element("div", {}, element("strong", {}, session.label),
                 element("small", {}, details[0].toUpperCase() + details.slice(1))),
             session.current ? element("span", {class: "tag"}, "This browser")
@@ -160,10 +162,4 @@ export class AccountView {
             showError(error, `Couldn’t sign out “${session.label}”`);
         }
     }
-}
-
-/** The first grapheme cluster, which may have several code points. */
-function initialOf(name) {
-    const [first] = new Intl.Segmenter().segment(name);
-    return first.segment.toUpperCase();
 }

@@ -10,6 +10,7 @@ import {showError} from "../components/toasts.js";
 import {element, button, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {titleOfRoot} from "../core/locations.js";
+import {nameOf, personOf} from "../core/people.js";
 import {canShare} from "../core/roles.js";
 
 const icons = {
@@ -24,6 +25,9 @@ const icons = {
 /** The colon keeps the key distinct from drive names. */
 const allAccounts = {key: "accounts:", title: "All accounts"};
 const maxConcurrentRequests = 4;
+
+/** Visitors of links have no account. */
+const actorOf = ({username}, describe) => username ? describe(username) : "";
 
 export class ActivityView {
     element;
@@ -44,15 +48,15 @@ export class ActivityView {
             columns: [
                 {key: "name", title: "Action", cell: entry => element("div", {class: "names"},
                     element("span", {title: entry.description}, entry.description),
-                    element("small", {}, `${entry.username} · ${format.date(entry.time)}`))},
-                {key: "user", title: "User", cell: entry => element("span", {}, entry.username)},
+                    element("small", {}, actorOf(entry, nameOf), ` · ${format.date(entry.time)}`))},
+                {key: "user", title: "User", cell: entry => actorOf(entry, personOf)},
                 {key: "modified", title: "Date", cell: entry => element("span", {}, format.fullDate(entry.time))},
                 {key: "place", title: "Source", cell: entry => {
                     const origin = [entry.session, entry.address].filter(Boolean).join(" · ");
                     return element("span", {title: origin}, origin);
                 }},
             ],
-            preview: ({action}) => icon(icons[action] ?? "file"),
+            preview: ({action}) => element("span", {class: "avatar soft"}, icon(icons[action] ?? "file")),
         });
         this.element = element("div", {class: "view activity"},
             element("header", {class: "top"}, tabs("activity"),

@@ -1,9 +1,7 @@
 // The cluster view for administrators: failing health checks, nodes, fault tolerance, repairs, caches and tenants.
 
 import {Grid} from "../components/grid.js";
-import {openMenu} from "../components/menu.js";
 import {tabs} from "../components/tabs.js";
-import {toast} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
 
@@ -20,7 +18,7 @@ export class ClusterView {
     /** The most replicas that were missing since the view opened, as the total for the progress bar. */
     #peakMissing = 0;
     #lifetime = new AbortController();
-    #unlock = button("Show nodes", () => this.#watch.unlock(), {kind: "primary"});
+    #unlock = button("Show details", () => this.#watch.unlock(), {kind: "primary"});
 
     constructor({cluster}) {
         this.#watch = cluster;
@@ -39,7 +37,6 @@ export class ClusterView {
                 {key: "place", title: "Address", cell: ({address}) => element("span", {title: address}, address)},
             ],
             preview: () => icon("node"),
-            onMenu: ([node], place) => openMenu(commandsFor(node), place),
         });
         this.element = element("div", {class: "view cluster"},
             element("header", {class: "top"}, tabs("cluster"), element("div", {class: "tools"}, this.#unlock)),
@@ -57,10 +54,13 @@ export class ClusterView {
 
     #show() {
         const {state, updated, isStale, isLocked, problems} = this.#watch;
-        const summary = isStale ? describeStaleness(updated) : state ? this.#describe(state) : [];
+        const summary = isStale ? describeStaleness(updated) : !state ? []
+            : [...isSingleNode(state) ? describeServer(state) : this.#describe(state), describeBackup(state)];
         this.#health.replaceChildren(...summary, ...problems.map(describeProblem));
         this.#unlock.hidden = !isLocked;
-        this.#tenants.hidden = !state || isStale;
+        this.#health.hidden = !this.#health.hasChildNodes();
+        this.#grid.element.hidden = !state || isSingleNode(state);
+        this.#tenants.hidden = this.#grid.element.hidden || isStale;
         if (!state) return this.#grid.show([]);
         this.#usage.replaceChildren(...usageRows(state.tenants));
         const cacheNodes = state.caches.filter(({site}) => site)
@@ -71,7 +71,7 @@ export class ClusterView {
         })));
     }
 
-    #describe({nodes, copies, tolerated_losses: losses, repairs, backup_age_seconds: backupAge}) {
+    #describe({nodes, copies, tolerated_losses: losses, repairs}) {
         const missing = Number(repairs.missing_copies);
         const lost = Number(repairs.chunks_without_copy);
         this.#peakMissing = missing === 0 ? 0 : Math.max(this.#peakMissing, missing);
@@ -91,10 +91,23 @@ export class ClusterView {
             parts.push(element("p", {class: "healthy"}, icon("check"), "All data is fully replicated."));
         }
         if (!isKnown) parts.push(element("p", {}, "Some replicas haven’t been counted yet, so more may be missing."));
-        parts.push(element("p", {class: "hint"}, backupAge === null ? "No backup has been made yet."
-            : `Last backup: ${format.fullDate(new Date(Date.now() - backupAge * 1000).toISOString())}`));
         return parts;
     }
+}
+
+function isSingleNode({nodes, caches}) {
+    return nodes.length === 1 && !caches.some(({site}) => site);
+}
+
+function describeServer({nodes: [node], problems}) {
+    return [problems.length > 0 ? element("h2", {}, "The server needs attention")
+        : element("h2", {class: "healthy"}, icon("check"), "The server is healthy"),
+    diskCell({...node, name: "the server"})];
+}
+
+function describeBackup({backup_age_seconds: age}) {
+    return element("p", {class: "hint"},
+        age === null ? "No backup has been made yet." : `Last backup: ${format.fullDate(Date.now() - age * 1000)}`);
 }
 
 function usageRows(tenants) {
@@ -176,29 +189,8 @@ function diskCell(node) {
     const {size, free} = node.disk;
     const used = Number(size) - Number(free);
     return element("div", {class: "disk", title: `${format.size(node.disk.chunk_bytes)} of files`},
-        element("meter", {min: 0, max: size, value: used, high: size * 0.9, "aria-label": `Disk of ${node.name}`}),
+        element("progress",
+            {max: size, value: used, class: used > size * 0.9 && "full", "aria-label": `Disk of ${node.name}`}),
         element("small", {}, `${format.size(free)} of ${format.size(size)} free`),
         node.stale_seconds ? element("small", {}, `as of ${format.duration(node.stale_seconds)} ago`) : null);
-}
-
-/** Nodes are managed only from the command line, which needs the directory from `holdfast init`. */
-function commandsFor({id, draining, site}) {
-    const commands = [
-        site && ["Assign networks", "node", `holdfast cache set --dir DIR ${id} --networks LIST`],
-        draining ? ["Cancel drain", "restore", `holdfast node undrain --dir DIR ${id}`]
-            : ["Drain node", "move", `holdfast node drain --dir DIR ${id}`],
-        ["Remove node", "trash", `holdfast node remove --dir DIR ${id}`],
-        ["Add node", "plus", "holdfast node add --dir DIR"],
-    ];
-    return commands.filter(Boolean)
-        .map(([text, name, command]) => ({text, icon: name, command, run: () => copy(command)}));
-}
-
-async function copy(command) {
-    try {
-        await navigator.clipboard.writeText(command);
-        toast("Command copied. DIR is the directory that holdfast init created");
-    } catch {
-        toast(`Run this command: ${command}`);
-    }
 }

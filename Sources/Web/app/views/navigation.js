@@ -1,52 +1,59 @@
-// The side bar's links: the views, the shared folders and team drives, and the number of unread notifications.
+// The links to views, shared folders and teams: a side bar, or the bottom bar of a phone.
 
 import {openMenu} from "../components/menu.js";
-import {button, element, icon} from "../core/dom.js";
+import {element, icon} from "../core/dom.js";
+import {faceOf} from "../core/people.js";
 import {canRead} from "../core/roles.js";
 import {linkTo, linkToFile, navigate} from "../core/route.js";
 
 /** The views that fit the bottom bar of a phone. The others are in a menu. */
-const primaryViews = ["files", "photos", "shared", "notifications"];
-/** "Shared with me" lists the rest. */
+const primaryViews = ["files", "photos", "shared"];
+/** The Shared view lists the rest. */
 const maxPlaces = 50;
 
 export class Navigation {
     element;
-    #links = new Map();
+    #badge = element("span", {class: "badge", hidden: true});
+    /** The link to the notifications, for the top bar. */
+    bell = element("a", {class: "icon-button", href: linkTo("notifications"), title: "Notifications"},
+        icon("bell"), element("span", {class: "visually-hidden"}, "Notifications"), this.#badge);
+    #links = new Map([["notifications", this.bell]]);
     /** The links to shared folders and team drives, by the first component of their paths. */
     #placeLinks = new Map();
-    #places = element("div", {class: "places", role: "group", "aria-label": "Shared folders and team drives"});
+    #places = element("div", {class: "places desktop"});
+    #teams = [];
+    #teamsButton = menuButton("Teams", "teams", () => this.#teams.map(team =>
+        ({text: team.name, avatar: faceOf(team.owner, "team"), run: () => navigate(linkToFile(team))})));
+    #moreButton;
     #shownPlaces = "";
-    #badge = element("span", {class: "badge", hidden: true});
     #current = {};
 
     /** @param views `{name, title, icon}` */
     constructor(views, received) {
-        const secondary = views.filter(({name}) => !primaryViews.includes(name));
-        const more = button("More", () => openMenu(secondary.map(({name, title, icon}) =>
-            ({text: title, icon, run: () => navigate(linkTo(name))})), more, "More"),
-        {icon: "more", kind: "more-views", "aria-haspopup": "menu"});
-        this.element = element("nav", {"aria-label": "Main"}, views.flatMap(view =>
-            [this.#createLink(view), view.name === "shared" && this.#places]), more);
-        this.#links.get("notifications").append(this.#badge);
+        this.#moreButton = menuButton("More", "more", () => views.filter(({name}) => !primaryViews.includes(name))
+            .map(({name, title, icon}) => ({text: title, icon, run: () => navigate(linkTo(name))})));
+        this.#teamsButton.hidden = true;
+        this.element = element("nav", {"aria-label": "Main"}, views.map(view => this.#createLink(view)),
+            this.#places, this.#teamsButton, this.#moreButton);
         received.addEventListener("change", () => this.#show(received));
     }
 
     /** @param root the first component of the open folder's path, if it isn't in the user's own drive */
     mark(view, root = null) {
         this.#current = {view, root};
-        const current = this.#placeLinks.get(root) ?? this.#links.get(root ? "shared" : view);
-        for (const link of [...this.#links.values(), ...this.#placeLinks.values()]) {
-            link.setAttribute("aria-current", link === current ? "page" : "false");
+        const link = this.#links.get(root ? "shared" : view);
+        const current = this.#placeLinks.get(root) ?? link;
+        const tab = this.#teams.some(({path}) => path === root) ? this.#teamsButton
+            : link?.matches(".desktop") ? this.#moreButton : link;
+        for (const control of [this.bell, ...this.element.querySelectorAll("a, button")]) {
+            control.setAttribute("aria-current", control === current ? "page" : "false");
+            control.classList.toggle("current-tab", control === tab);
         }
     }
 
     #createLink({name, title, icon: iconName}) {
-        // Phones show only the first word.
-        const [word, ...more] = title.split(" ");
-        const rest = more.length > 0 && element("span", {class: "more"}, ` ${more.join(" ")}`);
-        const link = element("a", {href: linkTo(name), class: !primaryViews.includes(name) && "secondary"},
-            icon(iconName), element("span", {}, word, rest));
+        const link = element("a", {href: linkTo(name), class: !primaryViews.includes(name) && "desktop"},
+            icon(iconName), element("span", {}, title));
         this.#links.set(name, link);
         return link;
     }
@@ -59,13 +66,33 @@ export class Navigation {
             .sort((a, b) => Boolean(b.isDrive) - Boolean(a.isDrive) || a.name.localeCompare(b.name))
             .slice(0, maxPlaces);
         // Rebuilding the links would take the focus from them.
-        const shown = JSON.stringify(places.map(({path, name}) => [path, name]));
+        const shown = JSON.stringify(places.map(({path, name, isTeam}) => [path, name, isTeam]));
         if (shown === this.#shownPlaces) return;
         this.#shownPlaces = shown;
-        this.#placeLinks = new Map(places.map(place => [place.path,
-            element("a", {href: linkToFile(place), title: place.name},
-                icon(place.isDrive ? "users" : "folder"), element("span", {}, place.name))]));
-        this.#places.replaceChildren(...this.#placeLinks.values());
+        this.#teams = places.filter(place => place.isDrive && place.isTeam);
+        this.#teamsButton.hidden = this.#teams.length === 0;
+        this.#placeLinks.clear();
+        this.#places.replaceChildren(
+            this.#createGroup("Teams", this.#teams, team => faceOf(team.owner, "team small")),
+            this.#createGroup("Shared folders", places.filter(place => !this.#teams.includes(place)),
+                () => icon("folder")));
         this.mark(this.#current.view, this.#current.root);
     }
+
+    #createGroup(title, places, pictureOf) {
+        if (places.length === 0) return "";
+        return element("div", {role: "group", "aria-label": title}, element("h2", {}, title), places.map(place => {
+            const link = element("a", {href: linkToFile(place), title: place.name},
+                pictureOf(place), element("span", {}, place.name));
+            this.#placeLinks.set(place.path, link);
+            return link;
+        }));
+    }
+}
+
+function menuButton(title, iconName, entries) {
+    return element("button", {
+        type: "button", class: "phone", "aria-haspopup": "menu",
+        onclick: event => openMenu(entries(), event.currentTarget, title),
+    }, icon(iconName), title);
 }

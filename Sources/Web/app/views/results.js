@@ -187,9 +187,9 @@ export class FavoritesView extends ResultsView {
 
 /** Its route is `search/TEXT`, or `search/TYPE/PERIOD/TEXT` with filters. */
 export class SearchView extends ResultsView {
-    #field;
-    #type = select(types, "any", {"aria-label": "Type", onchange: () => this.#navigate()});
-    #period = select(periods, "any", {"aria-label": "Modified", onchange: () => this.#navigate()});
+    #box;
+    #type = select(types, "any", {"aria-label": "Type", onchange: () => this.submitSearch()});
+    #period = select(periods, "any", {"aria-label": "Modified", onchange: () => this.submitSearch()});
     #refresh;
     /** The route whose results are shown. */
     #route = null;
@@ -197,11 +197,8 @@ export class SearchView extends ResultsView {
     #timer = null;
 
     constructor(context) {
-        const field = element("input", {type: "search", placeholder: "Search all files", maxlength: 80,
-            "aria-label": "Search all files", oninput: () => this.#navigateSoon(),
-            onkeydown: event => this.#handleKey(event)});
-        super(context, element("label", {class: "search wide"}, icon("search"), field));
-        this.#field = field;
+        super(context, element("h1", {}, "Search"));
+        this.#box = context.search;
         this.#refresh = context.refresh;
         this.status.before(element("div", {class: "filters"}, this.#type, this.#period));
     }
@@ -213,8 +210,8 @@ export class SearchView extends ResultsView {
         this.#type.value = type.key;
         this.#period.value = period.key;
         const isTyping = this.#timer !== null;
-        if (!isTyping && this.#field.value.trim() !== text) this.#field.value = text;
-        if (document.activeElement === document.body) this.#field.focus();
+        if (!isTyping && this.#box.text.trim() !== text) this.#box.text = text;
+        if (document.activeElement === document.body) this.#box.focus();
         if (this.#route !== names.join("/")) {
             this.#route = names.join("/");
             this.#limit = initialResultLimit;
@@ -253,22 +250,21 @@ export class SearchView extends ResultsView {
         this.#refresh();
     }
 
-    #handleKey(event) {
-        if (event.key === "Enter") this.#navigate();
-        if (event.key === "ArrowDown") this.grid.element.focus();
+    leaveSearch() {
+        this.grid.element.focus();
     }
 
-    #navigateSoon() {
+    find() {
         clearTimeout(this.#timer);
-        this.#timer = setTimeout(() => this.#navigate(), typingDebounceMilliseconds);
+        this.#timer = setTimeout(() => this.submitSearch(), typingDebounceMilliseconds);
     }
 
     /** Puts the search into the URL, so that the Back button returns to it. */
-    #navigate() {
+    submitSearch() {
         clearTimeout(this.#timer);
         this.#timer = null;
         const filters = [this.#type.value, this.#period.value];
-        const names = [...(filters.every(key => key === "any") ? [] : filters), this.#field.value.trim()];
+        const names = [...(filters.every(key => key === "any") ? [] : filters), this.#box.text.trim()];
         navigate(linkTo("search", ...names.filter(name => name !== "")), {replace: true});
     }
 }

@@ -1,17 +1,20 @@
-// The layout around all views: navigation, storage usage and the upload panel.
+// The layout around all views: navigation, search, the account menu and the upload panel.
 
 import {ChangeFeed} from "../api/changes.js";
 import {ClusterWatch} from "../api/cluster.js";
 import {discoverEdges} from "../api/edges.js";
 import {Notifications} from "../api/notifications.js";
 import {currentUser} from "../api/session.js";
+import {avatar} from "../components/avatar.js";
 import {healthBanner} from "../components/health-banner.js";
 import {showOfflineToast} from "../components/offline-toast.js";
+import {SearchBox} from "../components/search-box.js";
 import {showError} from "../components/toasts.js";
 import {loadDeferred} from "../core/deferred.js";
 import {element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {setOwnDrive} from "../core/locations.js";
+import {remember} from "../core/people.js";
 import {currentRoute, linkTo} from "../core/route.js";
 import {setTitle} from "../core/title.js";
 import {loadFavorites} from "../files/favorites.js";
@@ -28,29 +31,32 @@ import {FilesView} from "./files.js";
 import {Navigation} from "./navigation.js";
 
 /**
- * All views. The first is the default. Those without an icon appear under the `section` of another. A `View` that
- * is a string names an export of deferred.js.
+ * All views. The first is the default. The navigation lists those with an icon, and marks the `section` of others.
+ * A `View` that is a string names an export of deferred.js.
  *
- * A view is constructed with `{user, feed, notifications, received, navigation, uploader, refresh, cluster}`. It has
+ * A view is constructed with `{user, feed, notifications, received, navigation, search, uploader, refresh, cluster,
+ * showUser}`. `SearchBox.attach` describes how it can use the search box. It has
  * an `element`, `open(names)`, which receives the rest of the route, and `close()`. `open` is called once the feed is
  * ready, unless the view sets `awaitsFeed`, and again after `refresh()`. The optional `fail(error)` handles errors of
  * `open`, and the optional `showUsage(drive)` receives changes of the storage usage.
  */
 const views = [
-    {name: "files", title: "Files", icon: "folder", View: FilesView},
+    {name: "files", title: "My files", icon: "folder", View: FilesView},
     {name: "photos", title: "Photos", icon: "image", View: "PhotosView"},
-    {name: "recent", title: "Recent", icon: "versions", View: "RecentView"},
-    {name: "favorites", title: "Favorites", icon: "star", View: "FavoritesView"},
+    {name: "recent", title: "Recents", icon: "clock", View: "RecentView"},
+    {name: "favorites", title: "Starred", icon: "star", View: "FavoritesView"},
     {name: "activity", title: "Activity", section: "recent", View: "ActivityView"},
-    {name: "search", title: "Search", section: "files", View: "SearchView"},
-    {name: "shared", title: "Shared with me", icon: "share", View: "SharedWithMeView"},
+    {name: "search", title: "Search", View: "SearchView"},
+    {name: "shared", title: "Shared", icon: "users", View: "SharedWithMeView"},
     {name: "shared-by-me", title: "Shared by me", section: "shared", View: "SharedByMeView"},
+    {name: "requests", title: "File requests", icon: "request", View: "FileRequestsView"},
     {name: "trash", title: "Trash", icon: "trash", View: "TrashView"},
-    {name: "notifications", title: "Notifications", icon: "bell", View: "NotificationsView"},
-    {name: "users", title: "Admin", icon: "users", isFor: ({administrator}) => administrator, View: "UsersView"},
-    {name: "teams", title: "Teams", section: "users", isFor: ({administrator}) => administrator, View: "TeamsView"},
-    {name: "cluster", title: "Cluster", section: "users", isFor: ({administrator}) => administrator, View: "ClusterView"},
-    {name: "account", title: "Account", icon: "user", View: "AccountView"},
+    {name: "notifications", title: "Notifications", View: "NotificationsView"},
+    {name: "users", title: "Users", isForAdministrators: true, View: "UsersView"},
+    {name: "teams", title: "Teams", isForAdministrators: true, View: "TeamsView"},
+    {name: "cluster", title: "Status", isForAdministrators: true, View: "ClusterView"},
+    {name: "setup", title: "Setup", isForAdministrators: true, View: "SetupView"},
+    {name: "account", title: "Settings", View: "AccountView"},
 ];
 
 const usageDelayMilliseconds = 3_000;
@@ -63,7 +69,9 @@ export class Shell {
     #main = element("main");
     /** Closes the offline toast, or is null while connected. */
     #offlineToast = null;
-    #usage = element("a", {class: "usage", href: linkTo("account")});
+    #usage = element("a", {class: "gauge", href: linkTo("account")});
+    #account = element("button", {type: "button", class: "account-button", "aria-label": "Account",
+        "aria-haspopup": "menu", onclick: () => this.#openAccountMenu().catch(showError)});
     #usageTimer = null;
     /** Whether an item has left its folder since the last check. */
     #hasRemovals = false;
@@ -82,12 +90,16 @@ export class Shell {
         const uploader = new Uploader(this.#queue);
         const {signal} = this.#lifetime;
         const received = new Received(notifications, signal);
-        this.#context = {user, feed, notifications, received, uploader, refresh, cluster: new ClusterWatch()};
+        this.#context = {user, feed, notifications, received, uploader, refresh, cluster: new ClusterWatch(),
+            search: new SearchBox(signal), showUser: changed => this.showUser(changed)};
         this.#context.navigation = new Navigation(this.#views.filter(view => view.icon), received);
         this.#main.append(healthBanner(this.#context.cluster));
         this.#panel = new UploadPanel(this.#queue, uploader, signal);
-        this.element = element("div", {class: "shell"}, this.#createSidebar(), this.#main, this.#panel.element);
-        this.showUsage(user.drive);
+        this.element = element("div", {class: "shell"}, this.#createSidebar(),
+            element("header", {}, element("span", {class: "logo phone"}, icon("holdfast")),
+                this.#context.search.element, this.#context.navigation.bell, this.#account),
+            this.#main, this.#panel.element);
+        this.showUser(user);
         addEventListener("hashchange", () => this.showRoute(), {signal});
         feed.addEventListener("changes", event => this.#scheduleUsageRefresh(event.detail), {signal});
         feed.addEventListener("connection", event => this.#showConnection(event.detail), {signal});
@@ -161,6 +173,7 @@ export class Shell {
         this.#current?.view.element.remove();
         this.#current = {entry, view: new View(this.#context)};
         this.#main.append(this.#current.view.element);
+        this.#context.search.attach(this.#current.view);
         setTitle(entry.title);
     }
 
@@ -171,21 +184,35 @@ export class Shell {
     }
 
     get #views() {
-        return views.filter(({isFor}) => isFor?.(this.#context.user) ?? true);
+        return views.filter(view => !view.isForAdministrators || this.#context.user.administrator);
     }
 
     #createSidebar() {
+        const {cluster, navigation} = this.#context;
+        const setup = element("a", {class: "gauge", href: linkTo("setup"), hidden: true});
+        cluster.addEventListener("setup", () => {
+            setup.hidden = cluster.stepsLeft === 0;
+            setup.replaceChildren(element("b", {}, "Finish setting up"), `${format.count(cluster.stepsLeft, "step")} left`);
+        });
         return element("aside", {class: "sidebar"},
             element("a", {class: "logo", href: linkTo("files")}, icon("holdfast"), "Holdfast"),
-            this.#context.navigation.element, this.#usage);
+            navigation.element, setup, this.#usage);
     }
 
-    showUsage({file_bytes: files, upload_bytes: uploads, bucket_bytes: buckets, quota_bytes: quota}) {
+    /** Updates the user's face, and the storage bar, which only a quota gives a meaning. */
+    showUser(user) {
+        this.#context.user = user;
+        remember([user]);
+        this.#account.replaceChildren(avatar(user.username, user.display_name), icon("chevron-down"));
+        const {file_bytes: files, upload_bytes: uploads, bucket_bytes: buckets, quota_bytes: quota} = user.drive;
         const used = Number(files) + Number(uploads) + Number(buckets);
-        const limit = quota === null ? "" : ` of ${format.size(quota)}`;
-        const meter = quota === null ? null : element("meter",
-            {min: 0, max: quota, value: used, high: quota * 0.9, "aria-label": "Storage used"});
-        this.#usage.replaceChildren(element("div", {}, meter, `${format.size(used)}${limit} used`));
+        this.#usage.hidden = quota === null;
+        this.#usage.replaceChildren(`${format.size(used)}${quota === null ? "" : ` of ${format.size(quota)}`} used`,
+            element("progress", {max: quota, value: used, class: used > quota * 0.9 && "full", "aria-hidden": "true"}));
+    }
+
+    async #openAccountMenu() {
+        (await loadDeferred()).openAccountMenu(this.#context.user, this.#usage.textContent, this.#account);
     }
 
     async #checkMassDeletions() {
@@ -206,7 +233,7 @@ export class Shell {
             try {
                 const user = await currentUser();
                 if (!user) return;
-                this.showUsage(user.drive);
+                this.showUser(user);
                 this.#current?.view.showUsage?.(user.drive);
             } catch (error) {
                 if (!error.isTransient) showError(error);

@@ -55,14 +55,14 @@ export class TeamsView {
 
     #menuItems(team) {
         return [
-            {text: "Members", icon: "user-plus", command: `holdfast team add ${team.name} USER`,
+            {text: "Members", icon: "user-plus",
                 run: () => this.#run(actions.changeMembers(team))},
-            {text: "Rename", icon: "rename", command: `holdfast team rename ${team.name} TEXT`,
+            {text: "Rename", icon: "rename",
                 run: () => this.#run(actions.rename(team))},
-            {text: "Drives and quotas", icon: "space", command: `holdfast team drive ${team.name} NAME`,
+            {text: "Drives and quotas", icon: "space",
                 run: () => this.#run(actions.changeDrives(team))},
             null,
-            {text: "Delete", icon: "trash", kind: "danger", command: `holdfast team delete ${team.name} --transfer-to NAME`,
+            {text: "Delete", icon: "trash", kind: "danger",
                 run: () => this.#run(actions.remove(team, this.#users.map(({username}) => username)))},
         ];
     }

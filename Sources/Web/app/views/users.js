@@ -2,30 +2,33 @@
 
 import * as actions from "../accounts/users.js";
 import {allUsers} from "../api/accounts.js";
+import {avatar} from "../components/avatar.js";
 import {Grid} from "../components/grid.js";
 import {openMenu} from "../components/menu.js";
 import {tabs} from "../components/tabs.js";
-import {button, element, icon} from "../core/dom.js";
+import {button, element} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {matching} from "../files/sorting.js";
 
 export class UsersView {
     element;
+    searchLabel = "Search users";
     #user;
     #refresh;
     #grid;
     #users = [];
-    #field = element("input", {type: "search", placeholder: "Search", "aria-label": "Search users",
-        oninput: () => this.#show()});
+    #search;
 
-    constructor({user, refresh}) {
+    constructor({user, refresh, search}) {
+        this.#search = search;
         this.#user = user;
         this.#refresh = refresh;
         this.#grid = new Grid({
             label: "Users",
             columns: [
                 {key: "name", title: "User", cell: user => element("div", {class: "names"},
-                    element("span", {}, user.display_name ? `${user.username} (${user.display_name})` : user.username),
+                    element("span", {}, user.display_name || user.username,
+                        user.display_name ? element("span", {class: "hint"}, ` ${user.username}`) : null),
                     element("small", {}, [describe(user), usage(user), user.last_sign_in_at && lastSignIn(user)]
                         .filter(Boolean).join(" · ")))},
                 {key: "email", title: "Email", cell: user => element("span", {},
@@ -35,40 +38,42 @@ export class UsersView {
                 {key: "storage-used", title: "Storage", cell: usage},
                 {key: "modified", title: "Last sign-in", cell: lastSignIn},
             ],
-            preview: () => icon("user"),
-            onMenu: ([user], place) => openMenu(this.#menuItems(user), place),
+            preview: user => avatar(user.username, user.display_name),
+            onMenu: ([user], place) => openMenu(this.#menuItems(user, place), place),
         });
         const add = button("Invite", () => this.#add(), {icon: "user-plus", kind: "primary"});
-        const settings = button("Settings", () => this.#run(actions.changePolicy()));
+        const settings = button("Settings", () => this.#run(actions.changePolicy()), {icon: "settings"});
         this.element = element("div", {class: "view users"},
             element("header", {class: "top"},
                 tabs("users"),
-                element("div", {class: "tools"},
-                    element("label", {class: "search"}, icon("search"), this.#field), settings, add)),
+                element("div", {class: "tools"}, settings, add)),
             this.#grid.element);
     }
 
     async open() {
         this.#users = await allUsers();
-        this.#show();
+        this.find();
     }
 
     close() {}
 
-    #show() {
+    submitSearch() {
+        this.#grid.element.focus();
+    }
+
+    find() {
         const entries = this.#users.map(user => ({
             ...user, id: user.username,
             name: [user.username, user.display_name, user.email].join(" "),
         }));
-        this.#grid.show(matching(entries, this.#field.value).map(entry => ({...entry, name: entry.id})));
+        this.#grid.show(matching(entries, this.#search.text).map(entry => ({...entry, name: entry.id})));
     }
 
     async #add() {
         const username = await actions.add();
         await this.#refresh();
         if (!username) return;
-        this.#field.value = "";
-        this.#show();
+        this.#search.clear();
         this.#grid.reveal({id: username});
     }
 
@@ -78,46 +83,38 @@ export class UsersView {
     }
 
     /** Administrators can't lock themselves out. */
-    #menuItems(user) {
+    #menuItems(user, place) {
         const {username, disabled, administrator} = user;
         const isOther = username !== this.#user.username;
         const others = this.#users.filter(other => other.username !== username);
-        const change = (text, name, changes, outcome, command, question) =>
-            ({text, icon: name, command, run: () => this.#run(actions.change(user, changes, outcome, question))});
+        const change = (text, name, changes, outcome, question) =>
+            ({text, icon: name, run: () => this.#run(actions.change(user, changes, outcome, question))});
+        const buckets = user.may_create_buckets
+            ? change("Don’t allow creating buckets", "block", {may_create_buckets: false}, "can no longer create buckets")
+            : change("Allow creating buckets", "check", {may_create_buckets: true}, "can now create buckets");
         return [
-            {text: "Edit profile", icon: "rename", command: `holdfast user edit ${username} --email ADDRESS`,
-                run: () => this.#run(actions.edit(user))},
-            {text: "Set quota", icon: "space", command: `holdfast user quota ${username} --quota SIZE`,
-                run: () => this.#run(actions.setQuota(user))},
-            isOther && {text: "Reset password", icon: "key", command: `holdfast user invite ${username}`,
-                run: () => this.#run(actions.resetPassword(user))},
+            {text: "Edit profile", icon: "rename", run: () => this.#run(actions.edit(user))},
+            {text: "Set quota", icon: "space", run: () => this.#run(actions.setQuota(user))},
+            isOther && {text: "Reset password", icon: "key", run: () => this.#run(actions.resetPassword(user))},
             isOther && user.two_factor && {text: "Reset two-factor", icon: "key",
-                command: `holdfast user reset-two-factor ${username}`,
                 run: () => this.#run(actions.resetTwoFactor(user))},
             isOther && (administrator
                 ? change("Remove admin role", "user", {administrator: false},
-                    "is no longer an administrator", `holdfast user demote ${username}`,
+                    "is no longer an administrator",
                     {title: `Remove the admin role from ${username}?`, choice: "Remove admin role",
                         text: "They will no longer be able to manage users, teams or quotas."})
                 : change("Make admin", "users", {administrator: true},
-                    "is now an administrator", `holdfast user promote ${username}`,
+                    "is now an administrator",
                     {title: `Make ${username} an administrator?`, choice: "Make admin",
                         text: "They will be able to manage all users and teams, including your account."})),
-            !administrator && (user.may_create_buckets
-                ? change("Don’t allow creating buckets", "block", {may_create_buckets: false},
-                    "can no longer create buckets", `holdfast user deny-buckets ${username}`)
-                : change("Allow creating buckets", "check", {may_create_buckets: true},
-                    "can now create buckets", `holdfast user allow-buckets ${username}`)),
             isOther && (disabled
-                ? change("Enable", "check", {disabled: false}, "can sign in again",
-                    `holdfast user enable ${username}`)
-                : change("Disable", "block", {disabled: true}, "is disabled",
-                    `holdfast user disable ${username}`, {title: `Disable ${username}?`, choice: "Disable",
+                ? change("Enable", "check", {disabled: false}, "can sign in again")
+                : change("Disable", "block", {disabled: true}, "is disabled", {title: `Disable ${username}?`, choice: "Disable",
                         text: "Their devices, access keys and links stop working until you enable the account. "
                             + "Their files are kept."})),
+            !administrator && {text: "Advanced", icon: "settings", run: () => openMenu([buckets], place, "Advanced")},
             isOther && null,
             isOther && {text: "Delete", icon: "trash", kind: "danger",
-                command: `holdfast user remove ${username} --transfer-to NAME`,
                 run: () => this.#run(actions.remove(user, others))},
         ].filter(entry => entry !== false);
     }
