@@ -10,7 +10,7 @@ enum SearchCommand {
         help: """
             Usage: holdfast search [-l] [WORD…]
 
-            Print the paths of the files and folders whose names contain all the words, in
+            Print the files and folders whose names or paths contain all the words, in
             any order and ignoring case and accents, best match first. The search covers
             your drive, your teams' drives and what is shared with you. If a drive doesn't
             answer, it is named and the exit status is 3.

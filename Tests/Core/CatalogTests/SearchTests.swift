@@ -66,6 +66,38 @@ private final class Searcher {
                 == ["tax.pdf", "new_taxes", "old taxes", "syntax"])
     }
 
+    @Test func `words match along the path, after names, and follow renames and moves`() throws {
+        let searcher = try Searcher(["taxes 2024.pdf", "Taxes/2024/Return", "Taxes/2023/Old"])
+        let world = searcher.world
+        for text in ["taxes 2024", "2024 TAX", "Taxes/2024"] {
+            #expect(
+                try searcher.names(SearchOptions(text)) == ["taxes 2024.pdf", "2024", "Return"])
+        }
+        try world.change(world.move(path("Taxes"), to: path("Duty")))
+        #expect(try searcher.names(SearchOptions("taxes return")) == [])
+        #expect(try searcher.names(SearchOptions("duty return")) == ["Return"])
+        try world.change(world.move(path("Duty/2024"), to: path("2024")))
+        #expect(try searcher.names(SearchOptions("duty return")) == [])
+    }
+
+    @Test(arguments: [("secret", 0), ("secret plan", 0), ("open plan", 1), ("plan", 2)])
+    func `a folder above a share or a link never matches`(text: String, total: Int) throws {
+        let searcher = try Searcher(["secret/open/in/plan", "secret/plan"])
+        let (world, bob) = (searcher.world, user("bob"))
+        let tops = try ["secret/open", "secret/open/in", "secret/plan"].map {
+            try world.change(SetGrant(.viewer, to: bob, on: path($0), in: world.drive, by: ada))
+                .item.number
+        }
+        var link = Subject(ada)
+        link.scope = AccessScope(.viewer, on: DriveItem(tops[0], in: world.drive))
+        for (subject, total) in [(Subject(bob), total), (link, min(total, 1))] {
+            var query = SearchQuery(
+                SearchOptions(text), below: [.root] + tops, in: world.drive, for: subject)
+            query.includesTops = true
+            #expect(try searcher.page(query).total == total)
+        }
+    }
+
     @Test func `types and dates filter the results`() throws {
         let searcher = try Searcher(["a.JPG", "b.pdf", "c.mov"])
         var options = SearchOptions()

@@ -30,7 +30,9 @@ import Testing
                 ["ben/plan c.txt", "crew/plan b.jpg", "\(share)/Plan Müller.pdf"])
             for page in pages { page.has(["total": 3, "unavailable": []]) }
             try await ben.get("search?q=muller%20PLAN").has(["total": 1])
-            try await ben.get("search?q=open").has(["files": [["path": .text(share)]]])
+            try await ben.get("search?q=open").has([
+                "files": [["path": .text(share)], ["name": "Plan Müller.pdf"]]
+            ])
             try await ben.get("search?q=plan&folder=crew:1").has(["total": 1])
             let photos = try await ben.get("search?type=image,video&order=taken").has(["total": 1])
             expectEqual(photos.rows("files", "taken_at"), photos.rows("files", "modified_at"))

@@ -1,10 +1,13 @@
 import Primitives
 
-/// Tests whether a name contains all words of a search, in time linear in the name's length.
+/// Finds the words of a search in a name, in time linear in the name's length.
 ///
 /// It uses the Shift-And algorithm (Baeza-Yates and Gonnet, "A new approach to text searching",
 /// 1992), with several words in one machine word.
 struct NameMatcher {
+    /// A set of the search's words, one bit for each. Words beyond the first 64 are ignored.
+    typealias Words = UInt64
+
     /// Words with a total of at most 64 bytes. Each bit stands for one of those bytes.
     private struct Automaton {
         /// The positions at which each byte value occurs.
@@ -16,10 +19,11 @@ struct NameMatcher {
 
     private let phrase: [UInt8]
     private var automata: [Automaton] = []
+    private var all: Words = 0
 
     init(_ text: String) {
         // Users type operators of other search engines, as in `*.pdf`. They add nothing here.
-        let words = text.split { $0.isWhitespace || "*\"".contains($0) }.map {
+        let words = text.split { $0.isWhitespace || "*\"/".contains($0) }.map {
             FoldedName.withoutAccents(String($0))
         }
         self.phrase = Array(words.joined(separator: [UInt8(ascii: " ")]))
@@ -32,6 +36,8 @@ struct NameMatcher {
     }
 
     private mutating func add(_ word: ArraySlice<UInt8>) {
+        guard self.all != .max else { return }
+        self.all = self.all << 1 | 1
         let fits = self.automata.last.map { $0.count + word.count <= UInt64.bitWidth } ?? false
         var automaton = fits ? self.automata.removeLast() : Automaton()
         automaton.firstBytes |= 1 << automaton.count
@@ -45,17 +51,21 @@ struct NameMatcher {
 
     /// Returns how well a name matches, or `nil` if a word is missing.
     ///
-    /// - Parameter name: The result of `FoldedName.withoutAccents`.
-    /// - Returns: 2 if the name is the search text, apart from an extension. 1 if each word begins
-    ///   a word of the name. Otherwise 0.
-    func rank(of name: UnsafeBufferPointer<UInt8>) -> UInt8? {
-        guard !self.automata.isEmpty else { return 0 }
-        guard self.contains(name, wordMayFollow: { _ in true }) else { return nil }
+    /// - Parameters:
+    ///   - name: The result of `FoldedName.withoutAccents`.
+    ///   - inherited: The words in the names of the folders above.
+    /// - Returns: 5 if the name is the search text, apart from an extension. 4 if each word begins
+    ///   a word of the name, and 3 if it has them all. 2 and 1 likewise for some words, 0 for none.
+    func rank(of name: UnsafeBufferPointer<UInt8>, inherited: Words) -> UInt8? {
+        let own = self.words(in: name)
+        guard own | inherited == self.all else { return nil }
+        guard own != 0 else { return 0 }
         let end = self.phrase.count
         if name.starts(with: self.phrase), name.count == end || name[end] == UInt8(ascii: ".") {
-            return 2
+            return 5
         }
-        return self.contains(name, wordMayFollow: Self.isSeparator) ? 1 : 0
+        let beginsWords = self.words(in: name, wordMayFollow: Self.isSeparator) == own
+        return (own == self.all ? 3 : 1) + (beginsWords ? 1 : 0)
     }
 
     private static func isSeparator(_ byte: UInt8) -> Bool {
@@ -63,9 +73,10 @@ struct NameMatcher {
     }
 
     @inline(__always)
-    private func contains(
-        _ name: UnsafeBufferPointer<UInt8>, wordMayFollow: (UInt8) -> Bool
-    ) -> Bool {
+    func words(
+        in name: UnsafeBufferPointer<UInt8>, wordMayFollow: (UInt8) -> Bool = { _ in true }
+    ) -> Words {
+        var words: Words = 0
         for index in self.automata.indices {
             let (first, last) = (self.automata[index].firstBytes, self.automata[index].lastBytes)
             let found = self.automata[index].masks.withUnsafeBufferPointer { masks in
@@ -77,8 +88,12 @@ struct NameMatcher {
                 }
                 return found
             }
-            if found & last != last { return false }
+            var ends = last
+            while ends != 0 {
+                words = words << 1 | found >> ends.trailingZeroBitCount & 1
+                ends &= ends - 1
+            }
         }
-        return true
+        return words
     }
 }

@@ -36,12 +36,11 @@ extension SearchIndex {
         )
         let after = query.after?.key
         let includesAfter = query.after.map { $0.drive < query.drive } ?? false
-        var isTop = [Bool](repeating: false, count: self.entries.count)
-        for position in tops.compactMap({ self.positions[$0] }) { isTop[Int(position)] = true }
+        var paths = VisiblePaths(self, matcher, query, tops)
 
         var matches = Matches()
         // Siblings are mostly adjacent.
-        var folder = (position: Entry.detached, isVisible: false)
+        var folder = (position: Entry.detached, words: NameMatcher.Words?.none)
         self.names.withUnsafeBufferPointer { names in
             // Later entries tend to be newer, and then few matches pass the cutoff. The root is
             // first.
@@ -52,10 +51,11 @@ extension SearchIndex {
                     continue
                 }
                 if entry.parent != folder.position {
-                    folder = (entry.parent, self.isWithin(isTop, entry.parent))
+                    folder = (entry.parent, paths.words(below: entry.parent, names))
                 }
-                guard folder.isVisible || (query.includesTops && isTop[position]),
-                    let rank = matcher.rank(of: UnsafeBufferPointer(rebasing: names[entry.name]))
+                let name = UnsafeBufferPointer(rebasing: names[entry.name])
+                guard folder.words != nil || (query.includesTops && paths.isTop[position]),
+                    let rank = matcher.rank(of: name, inherited: folder.words ?? 0)
                 else { continue }
                 matches.total += 1
                 let key = SearchPosition.Key(
@@ -68,16 +68,52 @@ extension SearchIndex {
         matches.trim(to: limit)
         return matches
     }
+}
 
-    /// Returns whether an entry is one of the tops, or below one.
-    private func isWithin(_ isTop: [Bool], _ position: Int32) -> Bool {
-        var position = position
-        for _ in 0...CatalogLimits.itemDepth {
-            guard position != Entry.detached else { break }
-            if isTop[Int(position)] { return true }
-            position = self.entries[Int(position)].parent
+/// Finds a search's words in the part of each path that the user can see. Each folder's name is
+/// matched once per search, so the index has no paths that a move would outdate.
+private struct VisiblePaths {
+    private enum Folder {
+        case unknown, hidden
+        case visible(NameMatcher.Words)
+    }
+
+    private let entries: [SearchIndex.Entry]
+    private let matcher: NameMatcher
+    private let query: SearchQuery
+    private(set) var isTop: [Bool]
+    private var folders: [Folder]
+
+    init(_ index: SearchIndex, _ matcher: NameMatcher, _ query: SearchQuery, _ tops: [ItemNumber]) {
+        (self.entries, self.matcher, self.query) = (index.entries, matcher, query)
+        self.folders = Array(repeating: .unknown, count: index.entries.count)
+        self.isTop = Array(repeating: false, count: index.entries.count)
+        for top in tops.compactMap({ index.positions[$0] }) { self.isTop[Int(top)] = true }
+    }
+
+    /// Returns the words that a folder passes on to its children, or `nil` if they are hidden.
+    mutating func words(
+        below folder: Int32, _ names: UnsafeBufferPointer<UInt8>, depth: Int = 0
+    ) -> NameMatcher.Words? {
+        guard folder != SearchIndex.Entry.detached, depth <= CatalogLimits.itemDepth else {
+            return nil
         }
-        return false
+        let position = Int(folder)
+        switch self.folders[position] {
+        case .visible(let words): return words
+        case .hidden: return nil
+        case .unknown: self.folders[position] = .hidden
+        }
+        let entry = self.entries[position]
+        let above = self.words(below: entry.parent, names, depth: depth + 1)
+        guard above != nil || self.isTop[position] else { return nil }
+        var words = above ?? 0
+        // The name of the one folder that is searched would match everything.
+        if self.query.options.matchesPaths, above != nil || self.query.includesTops {
+            words |= self.matcher.words(in: UnsafeBufferPointer(rebasing: names[entry.name]))
+        }
+        self.folders[position] = .visible(words)
+        return words
     }
 }
 

@@ -19,6 +19,8 @@ import Wire
 
     /// The words that a name must contain, in any order. Case and accents are ignored.
     @Label("_") @Limit(Self.maxTextBytes) public private(set) var text = ""
+    /// Whether a word may instead be in the name of a visible folder above the item.
+    public var matchesPaths = true
     /// The types to find, or empty for all.
     @Limit(ItemType.allCases.count) public var types: [ItemType] = []
     /// The earliest date to find.
