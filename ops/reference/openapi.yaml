@@ -1249,11 +1249,23 @@ paths:
                     type: array
                     items:
                       type: object
-                      required: [first_at, last_at, changes]
+                      required: [first_at, last_at, changes, actions]
                       properties:
                         first_at: {type: string, format: date-time}
                         last_at: {type: string, format: date-time}
                         changes: {type: integer}
+                        actions:
+                          type: array
+                          description: Who did what. At most 12
+                          items:
+                            type: object
+                            required: [action, username, device, count, name]
+                            properties:
+                              action: {type: string, enum: [created, changed, renamed, moved, deleted, restored]}
+                              username: {type: string}
+                              device: {type: string, description: "Empty for other users, unless you manage the drive"}
+                              count: {type: integer}
+                              name: {type: string, description: The name of one of the items}
         default: {$ref: "#/components/responses/Problem"}
   /v1/files/{id}/locks:
     get:
@@ -1542,12 +1554,12 @@ paths:
                     type: array
                     items:
                       type: object
-                      required: [id, kind, file_id, name, actors, count, time, share_state, read]
+                      required: [id, kind, file_id, name, actors, count, time, share_state, read, mass_change]
                       properties:
                         id: {type: string, description: Changes when another event is added}
                         kind:
                           type: string
-                          enum: [shared, filesReceived, addedToTeam, teamJoined, passwordReset, twoFactorReset]
+                          enum: [shared, filesReceived, addedToTeam, teamJoined, passwordReset, twoFactorReset, massChange]
                         file_id: {type: string, description: The item or drive that it concerns}
                         name: {type: string, description: The item's name at the time}
                         actors:
@@ -1558,6 +1570,17 @@ paths:
                         time: {type: string, format: date-time}
                         share_state: {type: string, nullable: true, enum: [pending, accepted, declined, null]}
                         read: {type: boolean}
+                        mass_change:
+                          type: object
+                          nullable: true
+                          description: The files that one device has overwritten or deleted. `id` stays while they grow
+                          required: [username, device, changed, deleted, rewind_to]
+                          properties:
+                            username: {type: string}
+                            device: {type: string}
+                            changed: {type: integer}
+                            deleted: {type: integer}
+                            rewind_to: {type: string, format: date-time, description: The last time before it began}
         default: {$ref: "#/components/responses/Problem"}
   /v1/me/notifications/read:
     post:
@@ -1607,7 +1630,7 @@ paths:
         - name: q
           in: query
           schema: {type: string, maxLength: 255}
-          description: Words that the name must contain, in any order. Case and accents are ignored
+          description: Words that the name or its visible folders must contain, in any order. Case and accents are ignored
         - name: type
           in: query
           schema: {type: string}
@@ -2089,60 +2112,6 @@ paths:
         - {name: drive, in: query, schema: {type: string}, description: Defaults to the user's own drive}
       responses:
         "204": {description: The items are permanently deleted}
-        default: {$ref: "#/components/responses/Problem"}
-  /v1/trash/mass-deletions:
-    get:
-      summary: List mass deletions, which may have been mistakes
-      description: >
-        A mass deletion removes more than 1,000 items within a minute, or more than half of a drive with at least 50
-        items. The list covers the last 7 days in all of the user's drives, newest first within each drive.
-      responses:
-        "200":
-          description: The mass deletions. To undo one, pass its `since` and `until` to `/v1/trash/restore`
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [deletions]
-                properties:
-                  deletions:
-                    type: array
-                    items:
-                      type: object
-                      required: [drive, items, since, until, deleted_by]
-                      properties:
-                        drive: {type: string}
-                        items: {$ref: "#/components/schemas/Size"}
-                        since: {type: string, format: date-time}
-                        until: {type: string, format: date-time}
-                        deleted_by: {type: array, items: {type: string}}
-        default: {$ref: "#/components/responses/Problem"}
-  /v1/trash/restore:
-    post:
-      summary: Restore everything that was deleted within a time range
-      requestBody:
-        required: true
-        content:
-          application/json:
-            schema:
-              type: object
-              required: [drive, since, until]
-              properties:
-                drive: {type: string}
-                since: {type: string, format: date-time}
-                until: {type: string, format: date-time}
-      responses:
-        "200":
-          description: How many trash entries were restored. An item whose name is taken is renamed
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [restored, failed, truncated]
-                properties:
-                  restored: {type: integer}
-                  failed: {type: integer}
-                  truncated: {type: boolean, description: "Whether only the newest 10,000 entries of the trash were examined"}
         default: {$ref: "#/components/responses/Problem"}
   /v1/trash/{id}/restore:
     post:

@@ -18,23 +18,6 @@ import Primitives
     public let nextCursor: String?
 }
 
-/// A burst of deletions that may have been a mistake.
-@Memberwise public struct MassDeletionDocument: ListedDocument {
-    public static let listName = "deletions"
-    public let drive: String
-    public let items: UInt64
-    public let since: String
-    public let until: String
-    public let deletedBy: [String]
-}
-
-/// The result of undoing a mass deletion.
-@Memberwise public struct RestorationDocument: APIDocument {
-    public let restored: Int
-    public let failed: Int
-    public let truncated: Bool
-}
-
 /// A page of the changes that a rewind would make.
 @Memberwise public struct RewindDocument: PagedDocument {
     public let counts: NamedValues<Int>
@@ -60,6 +43,15 @@ import Primitives
         public let firstAt: String
         public let lastAt: String
         public let changes: UInt64
+        public let actions: [Action]
+    }
+
+    @Memberwise public struct Action: APIDocument {
+        public let action: String
+        public let username: String
+        public let device: String
+        public let count: UInt64
+        public let name: String
     }
 }
 

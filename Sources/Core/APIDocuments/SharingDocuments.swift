@@ -99,5 +99,14 @@ import Primitives
         public let time: String
         public let shareState: String?
         public let read: Bool
+        public let massChange: Damage?
+    }
+
+    @Memberwise public struct Damage: APIDocument {
+        public let username: String
+        public let device: String
+        public let changed: UInt64
+        public let deleted: UInt64
+        public let rewindTo: String
     }
 }

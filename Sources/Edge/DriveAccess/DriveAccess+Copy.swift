@@ -110,6 +110,8 @@ extension DriveAccess {
     func deleteMoved(
         _ source: DriveItem, unchangedSince change: VersionID, by subject: Subject
     ) async throws {
+        var subject = subject
+        subject.isHarmless = source.drive == subject.user.drive
         try await self.drive(source.drive, for: subject)
             .delete(ItemPath(from: source.number), precondition: .change(change))
         var start: [UInt8] = []

@@ -109,6 +109,7 @@ import Primitives
         subject.teams = UserName(owner.text).map { [Membership(.manager, in: $0)] } ?? []
         subject.origin = RequestOrigin(
             address: self.subject.origin?.address ?? "", label: "failed copy")
+        subject.isHarmless = true
         return subject
     }
 }

@@ -19,6 +19,8 @@ package struct FolderRewind: Sendable {
     package init(_ folder: DriveItem, _ drives: DriveAccess, for subject: Subject) {
         self.folder = folder
         self.drives = drives
+        var subject = subject
+        subject.isHarmless = true
         self.user = LiveSubject(subject, drives)
     }
 
@@ -70,7 +72,7 @@ package struct FolderRewind: Sendable {
     package func activity() async throws -> (earliest: Timestamp, bursts: [RewindActivity.Burst]) {
         let oldest = self.oldestTime
         var activity = RewindActivity()
-        let last = try await self.read(since: oldest, listsOverwrites: true) { page in
+        let last = try await self.read(since: oldest, listsEvents: true) { page in
             activity.add(page, after: max(oldest, page.earliest))
         }
         return (max(oldest, last.earliest), activity.bursts)
@@ -78,7 +80,7 @@ package struct FolderRewind: Sendable {
 
     /// Passes each page of the folder's history to `take`, and returns the last one.
     private func read(
-        since time: Timestamp, listsOverwrites: Bool = false,
+        since time: Timestamp, listsEvents: Bool = false,
         take: (HistoryPage) async throws -> Void
     ) async throws -> HistoryPage {
         var start: [HistoryPosition] = []
@@ -86,7 +88,7 @@ package struct FolderRewind: Sendable {
             var query = HistoryQuery(
                 below: self.folder.number, since: time, in: self.folder.drive,
                 for: try await self.user.current(deadline: self.deadline), start: start)
-            query.listsOverwrites = listsOverwrites
+            query.listsEvents = listsEvents
             let page = try await self.drives.query(query, deadline: self.deadline)
             guard page.folder.role >= .editor else { throw DriveRefusal.forbidden }
             try await take(page)

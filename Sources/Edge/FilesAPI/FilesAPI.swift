@@ -157,7 +157,7 @@ package struct FilesAPI: EdgeAPI {
         var known = routes.compactMap { route in
             route.captures(of: path).map { (route, $0) }
         }
-        // Literal segments win over captures: `trash/restore` isn't an item in the trash.
+        // Literal segments win over captures.
         let fewest = known.map(\.1.count).min()
         known.removeAll { $0.1.count != fewest }
         let found = known.first { $0.0.method == head.method }

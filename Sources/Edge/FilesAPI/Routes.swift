@@ -85,8 +85,6 @@ extension FilesRoute {
         .init(.get, "audit", AuditOperations.list),
         .init(.get, "trash", TrashOperations.list),
         .init(.delete, "trash", TrashOperations.empty),
-        .init(.post, "trash/restore", MassDeletionOperations.restore),
-        .init(.get, "trash/mass-deletions", MassDeletionOperations.list),
         .init(.post, "trash/{}/restore", TrashOperations.restore),
         .init(.delete, "trash/{}", TrashOperations.purge),
         .init(.get, "tree/{}", TreeOperations.list),

@@ -19,8 +19,8 @@ enum RewindCommand {
             undoes it.
 
             Without --to, list the recent activity: for each burst of changes, the time just
-            before it (UTC) and the number of changes. Without --yes, show what would change
-            and what can't be restored.
+            before it (UTC), the number of changes, and who made them from which device.
+            Without --yes, show what would change and what can't be restored.
 
               --to TIME          a time from that list, '2026-12-24 18:00' (UTC),
                                  2026-12-24T18:00:00+01:00, or an age such as 90m or 2d
@@ -70,7 +70,13 @@ enum RewindCommand {
     private static func listActivity(_ client: RewindClient) async throws(FileClientError) {
         let rows = try await client.activity().activity.map { burst in
             let first = (ISOTime.nanoseconds(of: burst.firstAt) ?? 0) / 1_000_000
-            return [ISOTime.text(Timestamp(milliseconds: first - 1)), "\(burst.changes)"]
+            let actions = burst.actions.map { action -> String in
+                let device = action.device.isEmpty ? "" : " (\(action.device))"
+                let items = action.count == 1 ? action.name : "\(action.count) items"
+                return "\(action.username)\(device) \(action.action) \(items)"
+            }
+            let before = ISOTime.text(Timestamp(milliseconds: first - 1))
+            return [before, "\(burst.changes)", actions.joined(separator: ", ")]
         }
         Terminal.write(ListedRows.text(rows), to: .output)
     }

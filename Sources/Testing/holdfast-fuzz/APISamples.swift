@@ -95,8 +95,6 @@ enum APISamples {
         PUT /v1/uploads/$delta/chunks/1|Content-Type: application/x-rdiff-delta\#
         ||rs\#u{2}6\#u{2}abE\#u{1}\#u{8}\#0
         POST /v1/uploads/$patch/complete||{"path":"/ada/q"}
-        POST /v1/trash/restore||{"drive":"ada","since":"2026-01-01T00:00:00Z",\#
-        "until":"2026-01-01T01:00:00Z"}
         PUT $box?upload|Upload-Key: 0123456789abcdef0123456789abcdef||{"name":"n","size":5}
         """#
 

@@ -155,7 +155,8 @@ extension FuzzTarget {
         ) { try await $0.drives.url(ofLink: "k", to: $0.drives.existing("d/a")) },
         ScriptedEdge.target(
             "rewind", Self.folder,
-            #"{"earliest":"t","activity":[{"last_at":"t","first_at":"t","changes":2}]}"#,
+            #"{"earliest":"t","activity":[{"last_at":"t","first_at":"t","changes":2,"actions":["#
+                + #"{"action":"moved","username":"a","device":"d","count":2,"name":"n"}]}]}"#,
             Self.rewind,
             "202 " + Self.job, Self.job.replacing("running", with: "finished")
         ) {

@@ -64,8 +64,6 @@ import Testing
         "get /v1/jobs/{id}": JobDocument.self,
         "get /v1/audit": AuditDocument.self,
         "get /v1/trash": TrashDocument.self,
-        "get /v1/trash/mass-deletions": DocumentList<MassDeletionDocument>.self,
-        "post /v1/trash/restore": RestorationDocument.self,
         "get /v1/tree/{id}": TreeDocument.self,
         "get /v1/mounts": MountsDocument.self,
         "get /v1/changes": ChangesDocument.self,

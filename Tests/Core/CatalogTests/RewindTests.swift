@@ -295,7 +295,7 @@ extension RewindPlan {
             repeat {
                 var query = HistoryQuery(
                     below: shared, since: start, in: world.drive, for: user, start: next)
-                query.listsOverwrites = true
+                query.listsEvents = true
                 let page = unwrap(try world.query(query).found)
                 activity.add(page, after: start)
                 next = page.next

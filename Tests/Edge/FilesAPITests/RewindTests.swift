@@ -28,6 +28,40 @@ extension APIClient {
 }
 
 @Suite struct RewindTests {
+    @Test func `a team's managers are warned once, and the warning's time undoes it all`() throws {
+        try APIClient.run(withSlotsFor: ["cleo"]) { ada, ben in
+            let cleo = try await ada.addUser("cleo")
+            try await ada.createTeam((ben, "editor"), (cleo, "manager"))
+            try await ada.wait(.seconds(2))
+            for index in 0..<22 { try await cleo.create("crew/\(index)", "good") }
+            try await ada.wait(.seconds(2))
+            for index in 0..<20 { _ = try await ben.put("crew/\(index)", "bad") }
+            try await ada.wait(.seconds(2))
+            let inbox = try await cleo.get("me/notifications")
+            let ids = JSONValue.array(inbox.rows("notifications", "id").map { .text($0) })
+            try await cleo.expect(204, "POST me/notifications/read", ["ids": ids])
+            for index in 20..<22 { _ = try await ben.put("crew/\(index)", "bad") }
+            try await ben.get("files/crew:1/rewind/activity").has([
+                "activity": [
+                    ["actions": [["action": "created", "username": "cleo", "device": ""]]],
+                    ["actions": [["action": "changed", "username": "ben", "count": 22]]],
+                ]
+            ])
+
+            let time = inbox.string("notifications.0.mass_change.rewind_to")
+            try await cleo.end(of: try await cleo.startRewind("crew:1", to: time)).has(["items": 22]
+            )
+            expectEqual(try await cleo.content("crew/0"), "good")
+            try await ada.wait(.seconds(2))
+            let added: JSONValue = ["kind": "addedToTeam"]
+            let warning: JSONValue = ["mass_change": ["username": "ben", "changed": 22]]
+            try await cleo.get("me/notifications").has([
+                "unread": 0, "notifications": [warning, added],
+            ])
+            try await ben.get("me/notifications").has(["notifications": [added]])
+        }
+    }
+
     @Test func `a rewind does what its preview says, and can be undone`() throws {
         try APIClient.run { _, ben in
             let file = try await ben.create("ben/docs/a", "good")

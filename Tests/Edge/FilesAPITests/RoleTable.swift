@@ -132,13 +132,9 @@ enum RoleTable {
         // Each file has its own status.
         Row("POST fetch", #"{"files": [{"id": "<file>"}]}"#, signedIn),
         Row("POST download-urls", #"{"files": [{"id": "<file>"}]}"#, signedIn),
-        // Strangers find nothing in the trash, and nothing to restore.
+        // Strangers find nothing in the trash.
         Row("GET trash?drive=<drive>", signedIn),
-        Row(
-            "POST trash/restore", #"{"drive": "<drive>", "since": "<time>", "until": "<time>"}"#,
-            signedIn),
         Row("DELETE trash?drive=<drive>", managers, 204),
-        Row("GET trash/mass-deletions", signedIn),
         Row("POST trash/<trashed>/restore", editors),
         Row("DELETE trash/<trashed>", managers, 204),
         Row("GET tree/<root>", viewers),

@@ -81,9 +81,8 @@ struct ShareDelivery: LeaderDuty {
         let cluster = self.lead.cluster
         let query = TeamQuery(notification.recipient)
         let team = try await cluster.query(query, deadline: self.deadline).found
-        // Members aren't told what they did themselves.
         let users =
-            team?.members.map(\.user).filter { notification.actors != [$0.text] }
+            team?.members.filter { notification.concerns($0.user, as: $0.role) }.map(\.user)
             ?? [notification.recipient]
         for start in stride(from: 0, to: users.count, by: Self.maxConcurrency) {
             let deadline = self.deadline

@@ -79,6 +79,7 @@ extension DriveTree {
     @discardableResult
     func delete(_ item: Item, in folders: [Item], by user: UserName) throws(StoreError) -> Item {
         try self.detach(item, of: folders)
+        try self.watch.noteDeletion(of: item, in: folders)
         var deleted = item
         deleted.state = .deleted(at: self.entry.now, by: user)
         deleted.placedChange = self.entry.version

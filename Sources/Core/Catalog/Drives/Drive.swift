@@ -24,6 +24,7 @@ import Wire
     @Limit(CatalogLimits.rowKeyBytes) var evictionCursor: [UInt8] = []
     /// Files that editors have just renamed to a backup name, oldest first.
     @Limit(AtomicSave.maxBackups) var backups: [AtomicSave.Backup] = []
+    @Limit(ChangeStreak.maxPerDrive) var streaks: [ChangeStreak] = []
     /// The number of locks in `Tables.locks`. While it is 0, nothing looks for locks.
     @Limit(Int(UInt16.max)) var lockCount = 0
     /// The number of unfinished uploads in `Tables.fileUploads`.

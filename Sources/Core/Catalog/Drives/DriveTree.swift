@@ -67,6 +67,7 @@ public final class DriveTree {
     var allowance: HistoryAllowance { HistoryAllowance(tree: self) }
     var quota: ItemQuota { ItemQuota(tree: self) }
     var atomicSave: AtomicSave { AtomicSave(tree: self) }
+    var watch: MassChangeWatch { MassChangeWatch(tree: self) }
     var claims: DriveClaims { DriveClaims(tree: self) }
     var locks: DriveLocks { DriveLocks(tree: self) }
     /// The subject of the running command, if it has one.

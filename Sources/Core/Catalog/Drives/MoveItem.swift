@@ -113,6 +113,8 @@ import Wire
         let marked = tree.propagate(folders, FolderDelta(of: moved, isAdded: true))
         let action: AuditAction =
             !source.isPresent ? .restored : moved.folder == item.folder ? .renamed : .moved
+        if action == .renamed { tree.watch.noteRename(of: item, in: marked) }
+        if action == .restored { tree.watch.noteRepair() }
         let details: AuditDetails = [
             .previousName: name == item.name ? nil : item.name.description,
             .previousFolder: action == .moved ? source.folders.last.map(tree.title) : nil,

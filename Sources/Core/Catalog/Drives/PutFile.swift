@@ -191,6 +191,7 @@ extension DriveTree {
         file.details.author = file.details.author ?? subject.user
         if let before = found.item {
             try self.keepVersion(of: before, sharedBytes: sharedBytes)
+            self.watch.noteOverwrite(of: before, with: file, in: found.folders)
             var item = before
             item.content = .file(file)
             item.markUpdated(by: subject.user, self.entry)

@@ -18,6 +18,8 @@ import Wire
     public var fencingToken: FencingToken?
     /// The share link through which the request came, if any.
     public var link: TokenHash?
+    /// Whether the request is no `MassChange`, but a rewind, a cleanup or an owner's move.
+    public var isHarmless = false
 }
 
 /// A user's role in a team. It applies to the drives that the team owns. Items shared with the team
@@ -41,6 +43,11 @@ import Wire
     @Limit(CatalogLimits.addressBytes) public let address: String
     /// The label of the session or link.
     @Limit(CatalogLimits.userLabelBytes) public let label: String
+
+    static let maxDeviceBytes = 80
+
+    /// The label, shortened for lists and notifications.
+    var device: String { self.label.prefix(bytes: Self.maxDeviceBytes) }
 }
 
 /// A subject, or a user name, which stands for that user without teams or scope.

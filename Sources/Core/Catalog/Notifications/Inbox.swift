@@ -28,6 +28,12 @@ import Wire
         if let index = self.entries.firstIndex(where: { $0.notification.topic == topic }) {
             let old = self.entries[index]
             guard old.notification.last < new.last else { return false }
+            if new.kind == .massChange {
+                // Only its numbers have grown, which is no reason to warn again.
+                self.entries[index] = Entry(
+                    id: old.id, notification: new, count: 1, isRead: old.isRead)
+                return true
+            }
             if old.notification.first == new.first { count &-= old.notification.count }
             if !old.isRead {
                 count &+= old.count
@@ -45,7 +51,10 @@ import Wire
     private mutating func evict() {
         let events = self.entries.map(\.notification)
         // The visitors of file requests choose their names, so they count as one sender.
-        let senders = events.map { $0.kind == .filesReceived ? nil : $0.actors.first }
+        // So do warnings, or their cause could push them out with other events.
+        let senders = events.map {
+            $0.kind == .filesReceived ? nil : $0.kind == .massChange ? "" : $0.actors.first
+        }
         let bySender = Dictionary(grouping: senders) { $0 }
         let byKind = Dictionary(grouping: events, by: \.kind)
         func rank(_ index: Int) -> (Int, Int, Int, Int) {

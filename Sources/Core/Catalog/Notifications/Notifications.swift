@@ -26,6 +26,16 @@ struct Notifications {
         self.entry.put(key, new)
     }
 
+    /// Warns a drive's owner, or updates the numbers of that warning.
+    func warn(of change: MassChange, by user: UserName, in tree: DriveTree) {
+        guard let owner = UserName(tree.owner.text) else { return }
+        let warning = UserNotification(
+            recipient: owner, kind: .massChange, item: DriveItem(.root, in: tree.name),
+            origin: tree.name, name: tree.name.text, actors: [user.text], time: self.entry.now,
+            first: self.entry.version, last: self.entry.version, count: 1, massChange: change)
+        self.entry.put(warning.topic, warning)
+    }
+
     /// Notifies the users whom an entry of a drive's audit log concerns, if any.
     func audited(_ event: AuditEntry, in drive: Bucket) throws(StoreError) {
         guard let owner = UserName(drive.owner.text) else { return }

@@ -18,9 +18,10 @@ import Wire
         case teamJoined = 4
         case passwordReset = 5
         case twoFactorReset = 6
+        case massChange = 7
     }
 
-    /// A user, or a team whose members are all notified.
+    /// A user, or a team whose members are notified. See `concerns`.
     public let recipient: UserName
     public let kind: Kind
     public let item: DriveItem
@@ -37,6 +38,7 @@ import Wire
     let last: VersionID
     /// The number of events from `first` to `last`.
     var count: UInt32
+    public internal(set) var massChange: MassChange?
 
     private static let maxActors = 3
     /// Keeps a full inbox within `CatalogLimits.rowValueBytes`.
@@ -44,8 +46,15 @@ import Wire
 
     /// The key in the queue. Notifications with the same key are combined.
     var topic: RowKey<Self> {
-        let event = (self.kind, self.item.drive, self.item.number)
+        let number = self.massChange.map { ItemNumber(rawValue: $0.id) } ?? self.item.number
+        let event = (self.kind, self.item.drive, number)
         return Tables.notifications[self.origin, self.recipient, event]
+    }
+
+    /// Returns whether a team's member is notified. Members aren't told what they did themselves,
+    /// but a manager may not know what their own device does.
+    public func concerns(_ member: UserName, as role: DriveRole) -> Bool {
+        self.kind == .massChange ? role == .manager : self.actors != [member.text]
     }
 
     mutating func addActors(of earlier: UserNotification) {

@@ -14,8 +14,8 @@ import Wire
     public let isTooEarly: Bool
     @Limit(CatalogLimits.listPage) var items: [Entry] = []
     @Limit(CatalogLimits.listPage) var tombstones: [Tombstone] = []
-    /// Empty unless the query has `listsOverwrites`.
-    @Limit(CatalogLimits.listPage) var overwrites: [Overwrite] = []
+    /// Empty unless the query has `listsEvents`.
+    @Limit(CatalogLimits.listPage) var events: [Event] = []
     /// The start of the next page, or empty if this is the last one.
     @Limit(CatalogLimits.itemDepth + 1) public internal(set) var next: [HistoryPosition] = []
 
@@ -26,10 +26,12 @@ import Wire
         var version: FileVersion?
     }
 
-    @Wire struct Overwrite: WireMessage, Equatable {
+    @Wire struct Event: WireMessage, Equatable {
         let time: Timestamp
-        /// When the replaced content was saved.
-        let saved: Timestamp
+        let deed: RewindActivity.Deed?
+        let name: ItemName
+        /// For an overwrite, when the replaced content was saved.
+        var saved: Timestamp?
     }
 
     @Wire struct Tombstone: WireMessage, Equatable {

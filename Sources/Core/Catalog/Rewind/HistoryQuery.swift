@@ -14,8 +14,8 @@ import Wire
     @Label("for") @Convertible public let subject: Subject
     /// The previous page's `next`, or empty for the first page.
     @Limit(CatalogLimits.itemDepth + 1) public private(set) var start: [HistoryPosition] = []
-    /// Whether to read all old versions of the changed files, for a `RewindActivity`.
-    public var listsOverwrites = false
+    /// Whether to list each change and who made it, for a `RewindActivity`.
+    public var listsEvents = false
 
     public func answer(in drive: DriveView, from view: CatalogView) throws -> HistoryPage {
         guard let row = try drive.row() else { throw DriveRefusal.noSuchDrive }
@@ -49,7 +49,8 @@ private struct HistoryWalk {
     private let query: HistoryQuery
     private let drive: DriveView
     /// The folders from the top down to the current one. Empty at the end.
-    private(set) var levels: [(position: HistoryPosition, access: ItemAccess, isFile: Bool)] = []
+    private(set) var levels: [(position: HistoryPosition, access: ItemAccess, file: Item?)] = []
+    private var authors: ChangeAuthors
     private(set) var budget: PageBudget
     /// The remaining rows at the current position, or `nil` if it has just changed.
     private var cursor: (any OrderedCursor)?
@@ -58,29 +59,32 @@ private struct HistoryWalk {
     init(_ query: HistoryQuery, in drive: DriveView, with access: ItemAccess) throws(StoreError) {
         self.query = query
         self.drive = drive
+        self.authors = try ChangeAuthors(in: drive, for: query.subject)
         self.budget = PageBudget(CatalogLimits.listPage, in: drive.view)
         let top = query.start.first.flatMap { $0.folder == query.folder ? $0 : nil }
-        self.levels = [(top ?? HistoryPosition(folder: query.folder), access, false)]
+        self.levels = [(top ?? HistoryPosition(folder: query.folder), access, nil)]
         for position in query.start.dropFirst() {
             guard let above = self.levels.last, let folder = try drive.item(position.folder),
                 folder.folder == above.position.folder, let access = above.access.entering(folder)
             else { break }
-            self.levels.append((position, access, !folder.isFolder))
+            self.levels.append((position, access, folder.isFolder ? nil : folder))
         }
     }
 
     /// Examines one row.
     mutating func step(into page: inout HistoryPage) throws(StoreError) {
         let last = self.levels.count - 1
-        let (position, access, isFile) = self.levels[last]
+        let (position, access, file) = self.levels[last]
         let (name, folder) = (self.drive.name, position.folder)
         self.budget.step(adding: nil, to: &page.items)
-        if isFile {
+        if let file {
             guard let old = try self.next(Tables.fileVersions.prefix(name, folder)) else { return }
             // An imported version was replaced in another drive.
             if old.readers.isEmpty, old.isReadable(by: self.query.subject, with: access) {
-                let write = HistoryPage.Overwrite(time: old.replaced, saved: old.file.head.modified)
-                self.budget.step(adding: write, to: &page.overwrites)
+                let deed = try self.authors.deed(.changed, old.replacedChange, at: old.replaced)
+                let event = HistoryPage.Event(
+                    time: old.replaced, deed: deed, name: file.name, saved: old.file.head.modified)
+                self.budget.step(adding: event, to: &page.events)
             }
             return
         }
@@ -94,6 +98,12 @@ private struct HistoryWalk {
         else {
             return
         }
+        if self.query.listsEvents {
+            let deed = try self.authors.deed(nil, tombstone.change, at: tombstone.time)
+            let event = HistoryPage.Event(time: tombstone.time, deed: deed, name: tombstone.name)
+            self.budget.step(adding: event, to: &page.events)
+            return
+        }
         let isPurged = try self.drive.item(tombstone.number) == nil
         self.budget.step(
             adding: HistoryPage.Tombstone(tombstone, from: position.folder, isPurged: isPurged),
@@ -105,13 +115,13 @@ private struct HistoryWalk {
         _ rows: RowRange<Key, Value>
     ) throws(StoreError) -> Value? {
         let last = self.levels.count - 1
-        let (position, _, isFile) = self.levels[last]
+        let (position, _, file) = self.levels[last]
         let cursor = self.cursor ?? self.drive.view.scan(rows.after(suffix: position.after)).base
         guard let row = try TableCursor(table: rows.table, base: cursor).next() else {
             self.cursor = nil
             self.levels[last].position = HistoryPosition(
                 folder: position.folder, isPastTombstones: true)
-            if isFile || position.isPastTombstones { self.levels.removeLast() }
+            if file != nil || position.isPastTombstones { self.levels.removeLast() }
             return nil
         }
         self.cursor = cursor
@@ -123,10 +133,17 @@ private struct HistoryWalk {
         _ item: Item, _ access: ItemAccess, to page: inout HistoryPage
     ) throws(StoreError) {
         let first = page.firstUndone
+        if self.query.listsEvents, item.created > self.query.time {
+            let deed =
+                access.seesHistory(at: item.createdChange)
+                ? try self.authors.deed(.created, item.createdChange, at: item.created) : nil
+            let event = HistoryPage.Event(time: item.created, deed: deed, name: item.name)
+            self.budget.step(adding: event, to: &page.events)
+        }
         guard let file = item.file else {
             self.budget.step(adding: HistoryPage.Entry(item), to: &page.items)
             guard self.levels.count < CatalogLimits.itemDepth else { return }
-            self.levels.append((HistoryPosition(folder: item.number), access, false))
+            self.levels.append((HistoryPosition(folder: item.number), access, nil))
             self.cursor = nil
             return
         }
@@ -139,8 +156,8 @@ private struct HistoryWalk {
             entry.version = version
         }
         self.budget.step(adding: entry, to: &page.items)
-        guard self.query.listsOverwrites, file.head.modified != item.created else { return }
-        self.levels.append((HistoryPosition(folder: item.number), access, true))
+        guard self.query.listsEvents, file.head.modified != item.created else { return }
+        self.levels.append((HistoryPosition(folder: item.number), access, item))
         self.cursor = nil
     }
 

@@ -1,25 +1,56 @@
 import Primitives
+import Wire
 
 /// Groups a folder's changes into bursts, from which a user chooses the time of a rewind.
 ///
-/// A burst ends at a pause, and before a file that it saved is overwritten. So each wave of
-/// overwrites can be undone by itself.
+/// A burst ends at a pause, when another device takes over, and before a file that it saved is
+/// overwritten. So each wave of overwrites can be undone by itself.
 public struct RewindActivity: Sendable {
+    /// Who did what.
+    @Wire public struct Deed: WireMessage, Equatable {
+        public let action: AuditAction
+        public let user: UserName
+        /// Empty for other users' devices, unless the reader manages the drive.
+        @Limit(RequestOrigin.maxDeviceBytes) public let device: String
+    }
+
     public struct Burst: Sendable {
         public var first: Timestamp
         public var last: Timestamp
         public var count: UInt64 = 1
+        /// Up to `maxDeeds`, each with the name of one of its items.
+        public fileprivate(set) var deeds: [(deed: Deed, count: UInt64, name: String)] = []
         /// When the newest of the contents that it replaced was saved, in milliseconds.
         fileprivate var replaced = Int64.min
 
         fileprivate func merging(_ other: Burst) -> Burst {
-            Burst(
+            var deeds = self.deeds
+            for new in other.deeds {
+                if let index = deeds.firstIndex(where: { $0.deed == new.deed }) {
+                    deeds[index].count += new.count
+                } else if deeds.count < RewindActivity.maxDeeds {
+                    deeds.append(new)
+                }
+            }
+            return Burst(
                 first: min(self.first, other.first), last: max(self.last, other.last),
-                count: self.count + other.count, replaced: max(self.replaced, other.replaced))
+                count: self.count + other.count, deeds: deeds,
+                replaced: max(self.replaced, other.replaced))
+        }
+
+        fileprivate func isContinued(by next: Burst) -> Bool {
+            let isSameDevice = next.deeds.allSatisfy { new in
+                self.deeds.contains {
+                    $0.deed.user == new.deed.user && $0.deed.device == new.deed.device
+                }
+            }
+            return next.first < self.last + (isSameDevice ? RewindActivity.pause : .seconds(1))
+                && next.replaced < self.first.milliseconds
         }
     }
 
-    private static let pause: Duration = .seconds(30)
+    private static let maxDeeds = 12
+    static let pause: Duration = .seconds(30)
     /// Content that lasts less is a step of one save, such as a WebDAV client's empty file.
     private static let minLifetime: Duration = .seconds(1)
 
@@ -30,14 +61,15 @@ public struct RewindActivity: Sendable {
 
     public init(maxIntervals: Int = 50_000) { self.maxIntervals = maxIntervals }
 
-    /// Adds the changes after a time, from a `HistoryQuery` with `listsOverwrites`.
+    /// Adds the changes after a time, from a `HistoryQuery` with `listsEvents`.
     public mutating func add(_ page: HistoryPage, after start: Timestamp) {
-        let times = page.tombstones.map(\.row.time) + page.items.map(\.item.created)
-        for time in times where time > start { self.add(Burst(first: time, last: time)) }
-        for write in page.overwrites where write.time > start {
-            let replaced =
-                write.time < write.saved + Self.minLifetime ? .min : write.saved.milliseconds
-            self.add(Burst(first: write.time, last: write.time, replaced: replaced))
+        for event in page.events where event.time > start {
+            var change = Burst(first: event.time, last: event.time)
+            if let deed = event.deed { change.deeds = [(deed, 1, event.name.description)] }
+            if let saved = event.saved, event.time >= saved + Self.minLifetime {
+                change.replaced = saved.milliseconds
+            }
+            self.add(change)
         }
         while self.intervals.count > self.maxIntervals {
             self.intervalMilliseconds *= 2
@@ -56,9 +88,7 @@ public struct RewindActivity: Sendable {
     public var bursts: [Burst] {
         var bursts: [Burst] = []
         for next in self.intervals.values.sorted(by: { $0.first < $1.first }) {
-            if let open = bursts.last, next.first < open.last + Self.pause,
-                next.replaced < open.first.milliseconds
-            {
+            if let open = bursts.last, open.isContinued(by: next) {
                 bursts[bursts.count - 1] = open.merging(next)
             } else {
                 bursts.append(next)

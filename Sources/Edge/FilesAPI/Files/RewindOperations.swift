@@ -17,9 +17,15 @@ enum RewindOperations {
         let activity = try await request.perform(as: .editor, on: file) {
             try await rewind.activity()
         }
-        let bursts = activity.bursts.map {
-            RewindActivityDocument.Burst(
-                firstAt: ISOTime.text($0.first), lastAt: ISOTime.text($0.last), changes: $0.count)
+        let bursts = activity.bursts.map { burst in
+            let actions = burst.deeds.map {
+                RewindActivityDocument.Action(
+                    action: "\($0.deed.action)", username: $0.deed.user.text,
+                    device: $0.deed.device, count: $0.count, name: $0.name)
+            }
+            return RewindActivityDocument.Burst(
+                firstAt: ISOTime.text(burst.first), lastAt: ISOTime.text(burst.last),
+                changes: burst.count, actions: actions)
         }
         let earliest = ISOTime.text(activity.earliest)
         await request.respond(.ok, RewindActivityDocument(earliest: earliest, activity: bursts))

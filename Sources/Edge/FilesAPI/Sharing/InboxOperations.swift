@@ -48,7 +48,12 @@ enum InboxOperations {
             id: String(entry.id.rawValue), kind: "\(notification.kind)",
             fileID: notification.item.fileID, name: notification.name, actors: actors,
             count: Int(entry.count), time: ISOTime.text(notification.time),
-            shareState: state.map { "\($0)" }, read: entry.isRead || state ?? .pending != .pending)
+            shareState: state.map { "\($0)" }, read: entry.isRead || state ?? .pending != .pending,
+            massChange: notification.massChange.map {
+                InboxDocument.Damage(
+                    username: notification.actors.first ?? "", device: $0.device,
+                    changed: $0.changed, deleted: $0.deleted, rewindTo: ISOTime.text($0.before))
+            })
     }
 
     static func markRead(_ request: FilesRequest) async throws {
