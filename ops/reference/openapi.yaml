@@ -421,6 +421,7 @@ paths:
         directory is turned off, only the caller's teams match that way, and others only by their whole name or address.
       parameters:
         - {name: q, in: query, schema: {type: string, maxLength: 256}}
+        - {name: exact, in: query, schema: {type: boolean}, description: Return only the exact match}
       responses:
         "200":
           description: The exact match, if any, and up to ten others, which may be five seconds out of date
@@ -520,18 +521,20 @@ paths:
             application/json: {schema: {$ref: "#/components/schemas/Team"}}
         default: {$ref: "#/components/responses/Problem"}
     patch:
-      summary: Change a team's display name. Team managers and administrators only
+      summary: Change a team's settings. Team managers and administrators only
       requestBody:
         required: true
         content:
           application/json:
             schema:
               type: object
-              required: [display_name]
               properties:
                 display_name: {type: string, maxLength: 256}
+                member_links:
+                  type: boolean
+                  description: Whether the team's editors may create links. While it is off, theirs don't work
       responses:
-        "204": {description: The display name is changed}
+        "204": {description: The settings are changed}
         default: {$ref: "#/components/responses/Problem"}
     delete:
       summary: Permanently remove a team. Administrators only. Sensitive
@@ -1391,7 +1394,7 @@ paths:
     parameters:
       - {$ref: "#/components/parameters/id"}
     get:
-      summary: List the links to a file or folder. Managers only
+      summary: List the links to a file or folder. With `member_links`, editors get their own. Otherwise managers only
       responses:
         "200":
           description: The links, without their URLs
@@ -1415,7 +1418,6 @@ paths:
               type: object
               properties:
                 label: {type: string, maxLength: 256, nullable: true}
-                title: {type: string, maxLength: 256, nullable: true}
                 lifetime_seconds: {type: integer, minimum: 1, maximum: 315360000, nullable: true}
                 password: {type: string, maxLength: 1024, nullable: true}
                 role: {$ref: "#/components/schemas/LinkRole"}
@@ -1448,7 +1450,6 @@ paths:
               description: Omitted members are unchanged. Null removes a limit or the password
               properties:
                 label: {type: string, maxLength: 256, nullable: true}
-                title: {type: string, maxLength: 256, nullable: true}
                 lifetime_seconds:
                   type: integer
                   minimum: 1
@@ -1599,7 +1600,7 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/shares/by-me:
     get:
-      summary: List what the user shares from their drive
+      summary: List what the user shares from their drive, and their links in team drives
       responses:
         "200":
           description: The grants and links, except those on deleted items
@@ -2526,11 +2527,10 @@ components:
         path: {type: string}
     LinkSettings:
       type: object
-      required: [id, label, title, created_by, created_at, expires_at, password, role, downloads, max_downloads, public_cache_seconds]
+      required: [id, label, created_by, created_at, expires_at, password, role, downloads, max_downloads, public_cache_seconds]
       properties:
         id: {type: string}
-        label: {type: string, description: Visible only to managers}
-        title: {type: string, description: "The heading that the visitors of a file request see, or empty"}
+        label: {type: string, description: Visitors see it only as the heading of a file request}
         created_by: {type: string}
         created_at: {type: string, format: date-time}
         expires_at: {type: string, format: date-time, nullable: true}
@@ -2728,8 +2728,10 @@ components:
       type: object
       required:
         [name, id, role, quota_bytes, file_bytes, version_bytes, trash_bytes, upload_bytes, bucket_bytes, files,
-         folders, change]
+         folders, change, owner, member_links]
       properties:
+        owner: {type: string}
+        member_links: {type: boolean, description: Whether the editors of the owning team may create links}
         name: {type: string}
         id: {type: string, description: The ID of the drive's root folder}
         role: {$ref: "#/components/schemas/Role"}

@@ -16,6 +16,8 @@ import Primitives
     public let name: String
     public let id: String
     public let role: String
+    public let owner: String
+    public let memberLinks: Bool
     public let quotaBytes: UInt64?
     public let fileBytes: UInt64
     public let versionBytes: UInt64

@@ -32,7 +32,6 @@ import Primitives
 @Memberwise public struct ShareLinkSettingsDocument: APIDocument {
     public let id: String
     public let label: String
-    public let title: String
     public let createdBy: String
     public let createdAt: String
     public let expiresAt: String?

@@ -9,7 +9,6 @@ extension DriveAccess {
     /// The parameters of a link to create.
     package struct NewShareLink: Sendable {
         package var label = ""
-        package var title = ""
         /// The link's lifetime, or `nil` if it never expires.
         package var lifetimeSeconds: UInt32?
         /// The link's password, or `nil` if it needs none.
@@ -38,6 +37,8 @@ extension DriveAccess {
     package struct OpenedShareLink: Sendable {
         package let link: ShareLink
         package let subject: Subject
+        /// The creator's display name, or else their username.
+        package let creatorName: String
     }
 
     /// Resolves a link's token. Returns `nil` if the link is unknown or no longer valid.
@@ -62,7 +63,7 @@ extension DriveAccess {
             return nil
         }
         guard !self.hasExpired(link),
-            case .active(var subject) = try await self.state(of: link, deadline: deadline)
+            case .active(var subject, let name) = try await self.state(of: link, deadline: deadline)
         else { return nil }
         subject.scope = link.subject.scope
         subject.link = link.token
@@ -70,13 +71,13 @@ extension DriveAccess {
             address: address,
             label: link.label.isEmpty
                 ? "link" : "link: \(link.label)".prefix(bytes: CatalogLimits.userLabelBytes))
-        return OpenedShareLink(link: link, subject: subject)
+        return OpenedShareLink(link: link, subject: subject, creatorName: name)
     }
 
     /// Whether a link is active, or why it isn't.
     package enum ShareLinkState: Equatable, Sendable {
         /// The link works. `creator` has the creator's full permissions.
-        case active(creator: Subject)
+        case active(creator: Subject, name: String)
         case expired
         /// The link has reached its download limit.
         case usedUp
@@ -85,7 +86,7 @@ extension DriveAccess {
         case creatorRemoved
         /// The link works again when its creator is enabled.
         case creatorDisabled
-        /// The creator is no longer a manager of the item.
+        /// The creator may no longer create links to the item.
         case creatorLostRole
     }
 
@@ -112,8 +113,15 @@ extension DriveAccess {
                 ItemPath(from: link.item.number), in: link.item.drive, for: subject,
                 deadline: deadline
             ).located
-            guard located.role >= .manager else { return .creatorLostRole }
-            return located.isPresent ? .active(creator: subject) : .itemDeleted
+            if located.role < .manager {
+                // The drive refuses this unless the creator's team lets them have links.
+                let path = ItemPath(from: link.item.number)
+                _ = try await self.query(
+                    ShareLinksQuery(to: path, in: link.item.drive, for: subject), deadline: deadline
+                )
+            }
+            let name = creator.displayName.isEmpty ? link.creator.text : creator.displayName
+            return located.isPresent ? .active(creator: subject, name: name) : .itemDeleted
         } catch is DriveRefusal {
             return .creatorLostRole
         }

@@ -16,7 +16,7 @@ extension DriveHandle {
         try await self.all(AllShareLinksQuery(in: self.name, for: self.subject))
     }
 
-    /// Returns the links to an item, with their states. The subject must be a manager.
+    /// Returns those of an item's links that the subject controls, with their states.
     package func links(to path: ItemPath) async throws -> [DriveAccess.ListedShareLink] {
         let deadline = self.deadline()
         let links = try await self.access.query(
@@ -92,7 +92,6 @@ extension DriveHandle {
             token, to: path, in: self.name, by: self.subject,
             label: link.label, lifetimeSeconds: link.lifetimeSeconds, password: record)
         create.options = link.options
-        create.title = link.title
         create.encryptedSecret = AES256GCM.seal(
             Array(secret.text.utf8), key: Self.key(of: token, in: drive), nonce: Self.secretNonce)
         _ = try await self.change(create)
@@ -101,8 +100,8 @@ extension DriveHandle {
 
     /// Decrypts the secrets of links, and records that in the drive's audit log first.
     ///
-    /// - Parameter links: Links of this drive that its group has just listed for the subject, which
-    ///   it does only for managers, each with its item. At most `auditEntriesPerCommand`.
+    /// - Parameter links: Links of this drive that its group has just listed for the subject, each
+    ///   with its item. At most `auditEntriesPerCommand`.
     package func revealSecrets(
         of links: [(link: ShareLink, item: Item)]
     ) async throws -> [TokenHash: String] {

@@ -19,7 +19,7 @@ extension FilesRoute {
         .init(.get, "teams", for: .users, TeamOperations.list),
         .init(.post, "teams", for: .administrators, TeamOperations.create),
         .init(.get, "teams/{}", for: .users, TeamOperations.get),
-        .init(.patch, "teams/{}", for: .users, TeamOperations.rename),
+        .init(.patch, "teams/{}", for: .users, TeamOperations.change),
         .init(.delete, "teams/{}", for: .administrators, TeamOperations.remove),
         .init(.put, "teams/{}/members/{}", for: .users, TeamOperations.setMember),
         .init(.delete, "teams/{}/members/{}", for: .users, TeamOperations.removeMember),

@@ -8,6 +8,7 @@ struct ShareLinkVisit: DriveRequest {
     let drives: DriveAccess
     let link: ShareLink
     let subject: Subject
+    let creatorName: String
 
     /// The drive that the link leads into.
     var drive: DriveHandle { get throws { try self.drive(self.link.item.drive) } }

@@ -32,7 +32,8 @@ extension WebUI {
         }
         let link = found.link
         let opened = ShareLinkVisit(
-            exchange: exchange, drives: self.drives, link: link, subject: found.subject)
+            exchange: exchange, drives: self.drives, link: link, subject: found.subject,
+            creatorName: found.creatorName)
         guard try await self.checkPassword(of: link, request, exchange) else { return }
         exchange.identify(
             visitorOf: link.creator.text, link: Hex.encode(link.token.sha256.prefix(6)))
@@ -40,7 +41,7 @@ extension WebUI {
         switch (exchange.head.method, link.options.role) {
         case (.get, .uploader), (.head, .uploader):
             try await self.checkAcceptsUploads(opened)
-            await Self.respond(Self.uploadPage(of: link).fileRequest(at: request.root), exchange)
+            await Self.respond(Self.uploadPage(of: opened).fileRequest(at: request.root), exchange)
         case (.get, _), (.head, _): try await self.open(opened, request, exchange)
         case (.post, .uploader), (.post, .editor):
             try await self.checkAcceptsUploads(opened)
@@ -166,7 +167,7 @@ extension WebUI {
         let url = urls.last ?? request.root
         var page = ShareLinkPage(
             title: Self.name(of: item, in: link.item.drive),
-            origin: "Shared by \(link.creator.text)",
+            origin: "Shared by \(opened.creatorName)",
             folders: try await self.folders(above: request.names ?? [], urls, opened),
             cacheOrigin: self.cacheOrigin(for: link, exchange))
         guard item.isFolder else {

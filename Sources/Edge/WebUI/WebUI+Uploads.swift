@@ -15,10 +15,10 @@ extension WebUI {
     /// Bounds the response to an upload, which lists every file.
     private static let maxFilesPerForm = 10_000
 
-    static func uploadPage(of link: ShareLink) -> ShareLinkPage {
+    static func uploadPage(of opened: ShareLinkVisit) -> ShareLinkPage {
         ShareLinkPage(
-            title: link.title.isEmpty ? "Upload files" : link.title,
-            origin: "Requested by \(link.creator.text)")
+            title: opened.link.label.isEmpty ? "Upload files" : opened.link.label,
+            origin: "Requested by \(opened.creatorName)")
     }
 
     /// Throws `linkNotFound` if the link can no longer be used to upload.
@@ -54,7 +54,7 @@ extension WebUI {
             } catch { throw Self.refusalForVisitor(error) }
             names.append(name)
         }
-        await Self.respond(Self.uploadPage(of: opened.link).received(names, at: root), exchange)
+        await Self.respond(Self.uploadPage(of: opened).received(names, at: root), exchange)
     }
 
     private static func nextName(in files: FormFiles) async throws -> String? {

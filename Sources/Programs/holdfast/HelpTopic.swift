@@ -80,11 +80,10 @@ struct HelpTopic: Sendable {
 
               --expires TIME        after 1h, 2w or the day 2027-01-31 (default: none)
               --password-file FILE  require the password in the first line of FILE
-              --label TEXT          a description to show in the list
+              --label TEXT          its name; with --upload, visitors see it as the heading
               --downloads N         limit the number of downloads, 1 to 1000
               --public-cache TIME   let browsers and proxies keep downloads, or off
               --upload              let visitors upload to the folder without seeing it
-              --title TEXT          the heading of the upload page
 
             If HOLDFAST_KEY is set, all commands use that access key instead of the session.
             A key can access its owner's buckets and drive, and any drive on which the owner

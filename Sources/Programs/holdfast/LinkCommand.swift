@@ -11,7 +11,7 @@ enum LinkCommand {
 
             Create a signed URL that anyone can use, until it expires or is revoked.
             For links to a drive, see holdfast help drives. To request files, use
-            holdfast link FOLDER --upload [--title TEXT].
+            holdfast link FOLDER --upload [--label TEXT].
 
             \(Self.verbs.summaries)
 

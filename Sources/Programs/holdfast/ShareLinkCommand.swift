@@ -7,11 +7,11 @@ import Settings
 struct ShareLinkCommand {
     /// The options that links to buckets don't have.
     static let ownOptions = [
-        "password-file", "label", "title", "copy", "revoke", "change", "downloads", "public-cache",
+        "password-file", "label", "copy", "revoke", "change", "downloads", "public-cache",
     ]
     static let ownFlags = ["upload"]
     private static let termOptions = [
-        "expires", "password-file", "label", "title", "upload", "downloads", "public-cache",
+        "expires", "password-file", "label", "upload", "downloads", "public-cache",
     ]
 
     private enum Action {
@@ -118,7 +118,6 @@ struct ShareLinkCommand {
         wanted.password = try await ClientCommand.firstLine(
             ofFile: "password-file", options, environment)
         wanted.label = options.value("label")
-        wanted.title = options.value("title")
         wanted.collectsFiles = options.flag("upload")
         guard !wanted.collectsFiles || wanted.maxDownloads == nil else {
             throw CommandError.usage("options '--upload' and '--downloads' cannot be used together")

@@ -63,6 +63,16 @@ enum TeamCommand {
             try await call.drives().renameTeam(call.operands[0], to: call.operands[1])
             try OutputLine.report("changed the display name of \(call.operands[0])")
         },
+        Verb("links", "TEAM on|off", help: "let editors create links; off suspends their links") {
+            call in
+            let team = call.operands[0]
+            guard let isOn = ["on": true, "off": false][call.operands[1]] else {
+                throw CommandError.usage("expected on or off, not '\(call.operands[1])'")
+            }
+            try await call.drives().allowMemberLinks(isOn, inTeam: team)
+            try OutputLine.report(
+                "\(isOn ? "editors and" : "only") managers of \(team) can create links")
+        },
         Verb("drive", "TEAM NAME [--quota SIZE]", help: "create an additional drive for the team") {
             call in
             let (team, name) = (call.operands[0], call.operands[1])

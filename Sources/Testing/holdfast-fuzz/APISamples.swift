@@ -17,7 +17,7 @@ enum APISamples {
         gone=id PUT /v1/content/ada/e/a?parents=true||a
         DELETE /v1/files/$gone
         DELETE /dav/ada/e
-        link=id page=path POST /v1/files/$dir/links||{"role":"editor","title":"t",\#
+        link=id page=path POST /v1/files/$dir/links||{"role":"editor","label":"t",\#
         "lifetime_seconds":900}
         box=path POST /v1/files/$dir/links||{"role":"uploader"}
         locked=path POST /v1/files/$dir/links||{"password":"open sesame"}

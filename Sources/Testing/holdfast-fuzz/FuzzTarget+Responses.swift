@@ -30,7 +30,8 @@ extension FuzzTarget {
         {"type":"/errors/no-such-file","title":"t","status":404,"detail":"x","request_id":"r"}
         """
     private static let drive = """
-        {"name":"d","id":"d:1","role":"editor","quota_bytes":null,"file_bytes":1,"version_bytes":0,\
+        {"name":"d","id":"d:1","owner":"d","member_links":false,\
+        "role":"editor","quota_bytes":null,"file_bytes":1,"version_bytes":0,\
         "trash_bytes":0,"upload_bytes":"2","bucket_bytes":0,"files":1,"folders":0,"change":"3"}
         """
     private static let account = """
@@ -60,7 +61,7 @@ extension FuzzTarget {
         "next_cursor":null}
         """
     private static let linkList = """
-        {"links":[{"id":"k","label":"","title":"","created_by":"ada","created_at":"t",\
+        {"links":[{"id":"k","label":"","created_by":"ada","created_at":"t",\
         "expires_at":null,"password":false,"role":"viewer","max_downloads":2,"status":"active",\
         "downloads":1,"public_cache_seconds":null,"detail":null}]}
         """

@@ -122,6 +122,7 @@ enum DriveSamples {
             AnyCommand(SetTwoFactor(nil, of: ada)),
             AnyCommand(CreateTeam(team, wrappedKey: [1, 2], quotaBytes: 5)),
             AnyCommand(RenameTeam(team, to: "Design & Co")),
+            AnyCommand(AllowMemberLinks(true, in: team.drive, of: team)),
             AnyCommand(ClaimEmail(EmailTests.address, for: ada, replacing: nil)),
             AnyCommand(EmailTests.change(EmailTests.address.text, confirms: true)),
             AnyCommand(ChangeAccountPolicy(hasDirectory: false, requiresTwoFactor: nil)),

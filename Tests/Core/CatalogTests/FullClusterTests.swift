@@ -7,7 +7,8 @@ import Testing
     private static let accessCommands: Set = [
         "CreateUserSession", "TouchUserSession", "OpenCommandStream", "SetMounts", "CountDownload",
         "SetGrant", "RecordShare", "ConfirmNotice", "AnswerShare", "ChangeShareLink",
-        "SetMembership", "SetTeamMember", "ChangeUser", "SetPassword", "InviteUser",
+        "SetMembership", "SetTeamMember", "AllowMemberLinks", "ChangeUser", "SetPassword",
+        "InviteUser",
         "AcceptInvitation", "SetTwoFactor", "SetAccessKeyState", "RaiseURLEpoch",
         "TransferDrive", "ApproveLogin", "ClaimUserSession", "SetEdgePorts", "SetNodeAddress",
         "RecordNotification", "ConfirmNotification", "MarkNotificationsRead",

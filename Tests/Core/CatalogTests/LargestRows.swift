@@ -123,7 +123,7 @@ struct LargestRows {
         var link = CreateShareLink(
             token, to: file, in: self.drive, by: self.writer, label: Self.label,
             lifetimeSeconds: 60, password: UsersTests.password)
-        (link.title, link.encryptedSecret) = (Self.label, Self.bytes(128))
+        link.encryptedSecret = Self.bytes(128)
         link.options.publicCacheSeconds = .max
         link.options.maxDownloads = UInt32(CatalogLimits.downloadsPerLink)
         try self.world.change(link)

@@ -71,6 +71,8 @@ import Testing
                 expectEqual(try await Self.find(text, by: ben), ["anna.schmidt"])
             }
             expectEqual(try await Self.find("film", by: ben), ["board", "crew"])
+            expectEqual(try await Self.find("film&exact=true", by: ben), [])
+            expectEqual(try await Self.find("crew&exact=true", by: ben), ["crew"])
             expectEqual(try await Self.find("secret@example.org", by: ben), [])
 
             try await ada.expect(204, "PATCH policy", ["directory": false])

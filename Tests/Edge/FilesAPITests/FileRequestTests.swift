@@ -11,13 +11,13 @@ import Testing
 
     @Test func `a file request shows its title, which can be changed`() throws {
         try ShareLinkTests.run { ben, plans, visitor, _ in
-            let link = try await ben.link(plans, ["role": "uploader", "title": "<b>Offers"])
+            let link = try await ben.link(plans, ["role": "uploader", "label": "<b>Offers"])
             let path = link.string("path")
             expectTrue(
                 try await ShareLinkTests.page(path, visitor).contains("<h1>&lt;b&gt;Offers</h1>"))
             let line = "PATCH files/\(plans)/links/\(link.string("id"))"
-            try await ben.expect(200, line, ["label": "x"]).has(["title": "<b>Offers"])
-            try await ben.expect(200, line, ["title": .null]).has(["title": ""])
+            try await ben.expect(200, line, ["lifetime_seconds": 900]).has(["label": "<b>Offers"])
+            try await ben.expect(200, line, ["label": .null]).has(["label": ""])
             expectTrue(
                 try await ShareLinkTests.page(path, visitor).contains("<h1>Upload files</h1>"))
         }

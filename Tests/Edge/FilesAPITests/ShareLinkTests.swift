@@ -35,6 +35,7 @@ import Testing
             let url = link.string("url")
             let folder = try await visitor.expect(200, "GET \(url)", headers: Self.browser)
             expectTrue(folder.text.contains("a.txt") && !folder.text.contains("secret"))
+            expectTrue(!folder.text.contains("for eve"))
             expectTrue(
                 folder.requiredHeader("content-security-policy").contains("script-src 'self'"))
             let file = try await Self.page("\(url)/a.txt", visitor)
@@ -251,7 +252,7 @@ import Testing
                 "path")
             let page = try await visitor.get(path).text
             expectTrue(page.contains(#"type="file""#))
-            expectEqual(["Offers", "a.txt", "plans"].filter { page.contains($0) }, [])
+            expectEqual(["Offers", "a.txt", "plans"].filter { page.contains($0) }, ["Offers"])
             for place in ["/a.txt", "/a.txt?download", "/none", "?archive"] {
                 expectEqual(try await visitor.get(path + place).text, page, place)
             }

@@ -42,6 +42,45 @@ import Testing
         }
     }
 
+    @Test func `an editor's links work only while the team allows them`() throws {
+        try Self.run("editor") { ada, ben, cleo in
+            let (links, on): (String, JSONValue) = ("files/crew:1/links", ["member_links": true])
+            try await cleo.expect(403, "POST \(links)", [:])
+            try await cleo.expect(403, "PATCH teams/crew", on)
+            try await ben.expect(204, "PATCH teams/crew", on)
+            try await cleo.expect(200, "PATCH me", ["display_name": "Cleo <Ray>"])
+            let own = try await cleo.link("crew:1", ["role": "uploader"])
+            let (visitor, page) = (cleo.anonymous, "GET \(own.string("path"))")
+            expectTrue(try await visitor.expect(200, page).text.contains("Cleo &lt;Ray"))
+
+            let other = try await ben.link("crew:1", [:]).string("id")
+            for list in [links, "shares/by-me"] {
+                expectEqual(try await cleo.get(list).rows("links", "created_by"), ["cleo"])
+            }
+            try await cleo.expect(404, "POST \(links)/\(other)/reveal")
+            try await cleo.expect(404, "DELETE \(links)/\(other)")
+            try await cleo.expect(200, "PATCH \(links)/\(own.string("id"))", ["label": "Logs"])
+            let grant: JSONValue = ["username": "ada", "role": "editor"]
+            try await cleo.expect(403, "POST files/crew:1/grants", grant)
+            // An editor from outside the team is no member.
+            _ = try await ben.call("POST", "/v1/files/crew:1/grants", grant)
+            try await ada.expect(403, "POST \(links)", [:])
+            try await ada.expect(201, "POST teams/crew/drives", ["name": "crew-plans"])
+            try await cleo.expect(201, "POST files/crew-plans:1/links", [:])
+
+            try await ada.expect(204, "PATCH teams/crew", ["member_links": false])
+            try await visitor.expect(404, page)
+            try await cleo.expect(403, "POST files/crew-plans:1/links", [:])
+            try await ben.expect(204, "PATCH teams/crew", on)
+            try await visitor.expect(200, page)
+            try await ben.expect(204, "PUT teams/crew/members/cleo", ["role": "viewer"])
+            try await visitor.expect(404, page)
+            try await ben.expect(204, "DELETE teams/crew/members/cleo")
+            try await visitor.expect(404, page)
+            try await ben.expect(204, "DELETE \(links)/\(own.string("id"))")
+        }
+    }
+
     @Test func `members see only each other's names and roles, and outsiders see nothing`() throws {
         try Self.run("viewer") { ada, ben, cleo in
             try await ben.expect(

@@ -121,7 +121,7 @@ def test_search_names_a_shared_item_whose_path_is_an_id(ada, bob):
 
 
 def test_link_help_shows_how_to_request_files(ada):
-    assert "--upload [--title TEXT]" in ada.run("link", "--help")
+    assert "--upload [--label TEXT]" in ada.run("link", "--help")
 
 
 def test_whoami_shows_the_user_and_a_quota_that_was_given_with_a_unit(new_shell):

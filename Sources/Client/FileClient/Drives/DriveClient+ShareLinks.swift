@@ -8,8 +8,6 @@ package struct ShareLinkSettings: Sendable {
     package var expiresInSeconds: Int64?
     package var password: String?
     package var label: String?
-    /// The heading that the visitors of a file request see.
-    package var title: String?
     /// Whether the link is a file request: visitors can upload to the folder, but not see it.
     package var collectsFiles = false
     /// The download limit, or `nil` if there is none.
@@ -27,7 +25,7 @@ package struct ShareLinkSettings: Sendable {
         let members: [JSONValue.Member] = [
             .init("lifetime_seconds", self.expiresInSeconds.map { Int($0) }.json),
             .init("password", self.password.json), .init("label", self.label.json),
-            .init("title", self.title.json), .init("max_downloads", self.maxDownloads.json),
+            .init("max_downloads", self.maxDownloads.json),
             .init("role", self.collectsFiles ? .text(ShareRole.uploader.rawValue) : .null),
         ]
         let caching = self.publicCacheSeconds.map {

@@ -28,6 +28,12 @@ extension DriveClient {
             .patch, ["teams", name], ["display_name": .text(displayName)], about: "team \(name)")
     }
 
+    /// Sets whether a team's editors may create share links.
+    package func allowMemberLinks(_ isOn: Bool, inTeam team: String) async throws(FileClientError) {
+        _ = try await self.send(
+            .patch, ["teams", team], ["member_links": isOn ? true : false], about: "team \(team)")
+    }
+
     /// Creates an additional drive for a team.
     package func createDrive(
         _ name: String, ofTeam team: String, quotaBytes: UInt64?

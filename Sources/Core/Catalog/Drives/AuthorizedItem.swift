@@ -6,6 +6,11 @@ struct AuthorizedItem {
     let access: ItemAccess
 
     var located: LocatedItem { LocatedItem(self.item, in: self.path.folders, for: self.access) }
+
+    /// Returns whether a subject that passed `requireLinking` may see and change a link.
+    func controls(_ link: ShareLink) -> Bool {
+        self.access.role == .manager || link.creator == self.subject.user
+    }
 }
 
 extension DriveView {
@@ -33,6 +38,19 @@ extension DriveView {
                 || trash == .visible && found.isVisible(with: access)
         else { throw DriveRefusal.noSuchItem }
         return AuthorizedItem(item: item, path: found, subject: subject, access: access)
+    }
+
+    /// Like `require`, for those who may have links to the item: its managers, and the editors of
+    /// the owning team if that allows it. A scope below manager never allows links.
+    func requireLinking(
+        _ path: ItemPath, for subject: Subject, trash: Trash = .excluded
+    ) throws -> AuthorizedItem {
+        let owner = try self.owner()
+        let isMember =
+            subject.teams.contains { $0.team.owner == owner && $0.role == .editor }
+            && (subject.scope?.role ?? .manager) == .manager
+        let mayLink = try isMember && self.row()?.allowsMemberLinks == true
+        return try self.require(path, for: subject, as: mayLink ? .editor : .manager, trash: trash)
     }
 
     /// Authorizes the subject to act with `role` on the last of `items`, which start at the root.

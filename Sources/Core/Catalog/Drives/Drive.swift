@@ -38,6 +38,8 @@ import Wire
     /// The weight of grants, links, unfinished uploads and small parts.
     public internal(set) var auxiliaryItems: UInt64 = 0
     public internal(set) var thumbnailBytes: UInt64 = 0
+    /// Whether the editors of the owning team may have share links.
+    public internal(set) var allowsMemberLinks = false
     var changes = RationedBudget()
     var audited = RationedBudget()
     var auxiliaryShares = AuxiliaryShares()

@@ -13,7 +13,9 @@ import Wire
         guard let row = try drive.row() else { throw DriveRefusal.noSuchDrive }
         let root = try drive.require(ItemPath(), for: self.subject)
         let buckets = try view.bucketCharges(of: self.drive)
-        return DriveUsage(row: row, root: root.item, role: root.access.role, buckets: buckets)
+        return DriveUsage(
+            row: row, root: root.item, role: root.access.role, buckets: buckets,
+            owner: root.located.owner)
     }
 }
 
@@ -23,6 +25,7 @@ import Wire
     public let root: Item
     public let role: DriveRole
     public let buckets: BucketCharges
+    public let owner: OwnerID
 
     /// The unused quota, or `nil` if it is unlimited.
     public var freeBytes: UInt64? { self.row.freeBytes(beside: self.root) }

@@ -8,7 +8,7 @@ import Wire
 
     @Label("_") public let token: TokenHash
     @Label("in") public let drive: BucketName
-    /// The acting user, who must be a manager of the item.
+    /// The acting user, who must be a manager of the item or the link's creator.
     @Label("by") @Convertible public let subject: Subject
     @Label("_") public let changes: ShareLinkChanges
 
@@ -18,8 +18,9 @@ import Wire
         guard var link = try entry.view.get(key),
             link.item.drive == self.drive
         else { throw DriveRefusal.noSuchItem }
-        let target = try tree.view.require(
-            ItemPath(from: link.item.number), for: self.subject, as: .manager, trash: .included)
+        let target = try tree.view.requireLinking(
+            ItemPath(from: link.item.number), for: self.subject, trash: .included)
+        guard target.controls(link) else { throw DriveRefusal.forbidden }
         guard target.item.isFolder || self.changes.role != .uploader else {
             throw DriveRefusal.wrongKind
         }
@@ -45,7 +46,6 @@ import Wire
     public var lifetimeSeconds: NewSetting<UInt32>?
     public var password: NewSetting<PasswordRecord>?
     public var maxDownloads: NewSetting<UInt32>?
-    @Limit(CatalogLimits.userLabelBytes) public var title: String?
     public var publicCacheSeconds: NewSetting<UInt32>?
 }
 
@@ -92,7 +92,6 @@ extension NewSetting: WireMessage where Value: EncodableSetting {
 extension ShareLink {
     fileprivate mutating func change(_ changes: ShareLinkChanges, now: Timestamp) {
         if let label = changes.label { self.label = label }
-        if let title = changes.title { self.title = title }
         if let role = changes.role { self.options.role = role }
         if let lifetime = changes.lifetimeSeconds {
             self.expires = lifetime.value.map { now + .seconds(Int64($0)) }

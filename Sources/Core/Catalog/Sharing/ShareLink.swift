@@ -14,7 +14,7 @@ import Wire
     public let token: TokenHash
     public let item: DriveItem
     public let creator: UserName
-    /// A name that the creator chose for the link.
+    /// The name of the link. Visitors see it only as the heading of a file request.
     @Limit(CatalogLimits.userLabelBytes) public internal(set) var label: String
     public let created: Timestamp
     /// When the link expires, or `nil` if it never does.
@@ -27,8 +27,6 @@ import Wire
     public internal(set) var downloads: [CountedDownload] = []
     /// The link's secret, encrypted under the drive's key.
     @Limit(Self.maxSecretBytes) public internal(set) var encryptedSecret: [UInt8] = []
-    /// The heading of a file request, or empty. Unlike the label, visitors see it.
-    @Limit(CatalogLimits.userLabelBytes) public internal(set) var title = ""
     /// What visitors have used of the drive's `ItemQuota`.
     public internal(set) var addedItems: UInt64 = 0
     public internal(set) var changes = RowBudget()
@@ -89,7 +87,7 @@ extension ShareLink {
     @Label("_") public let token: TokenHash
     @Label("to") public let path: ItemPath
     @Label("in") public let drive: BucketName
-    /// The link's creator, who must be a manager of the item.
+    /// The link's creator. See `DriveView.requireLinking`.
     @Label("by") @Convertible public let subject: Subject
     @Limit(CatalogLimits.userLabelBytes) public private(set) var label: String = ""
     /// The link's lifetime, or `nil` if it never expires.
@@ -98,12 +96,10 @@ extension ShareLink {
     public var options = ShareLinkOptions()
     /// See `ShareLink.encryptedSecret`.
     @Limit(ShareLink.maxSecretBytes) public var encryptedSecret: [UInt8] = []
-    /// See `ShareLink.title`.
-    @Limit(CatalogLimits.userLabelBytes) public var title = ""
 
     public func apply(to tree: DriveTree) throws -> DriveOutcome {
         let entry = tree.entry
-        let target = try tree.view.require(self.path, for: self.subject, as: .manager)
+        let target = try tree.view.requireLinking(self.path, for: self.subject)
         guard target.item.isFolder || self.options.role != .uploader else {
             throw DriveRefusal.wrongKind
         }
@@ -119,7 +115,6 @@ extension ShareLink {
             password: self.password)
         link.options = self.options
         link.encryptedSecret = self.encryptedSecret
-        link.title = self.title
         link.payer = tree.quota.payer
         try entry.quotas.addUsage(0, items: 1, paidBy: link.payer, to: self.drive)
         try entry.set(Tables.links[self.drive.slot, self.token.sha256], to: link)
@@ -169,6 +164,7 @@ extension ShareLink {
     ) throws(StoreError) -> Bool {
         if link.creator == self.subject.user, self.subject.scope == nil { return true }
         let access = try entry.view.drive(self.drive).access(of: self.subject, to: items)
-        return access?.role == .manager
+        let isOwn = link.creator == self.subject.user && self.subject.scope?.role == .manager
+        return access?.role == .manager || isOwn && access != nil
     }
 }

@@ -28,12 +28,13 @@ import Wire
 
     @Label("to") public let path: ItemPath
     @Label("in") public let drive: BucketName
-    /// The requesting user, who must be a manager of the item.
+    /// The requesting user, who gets only their own links unless they manage the item.
     @Label("for") @Convertible public let subject: Subject
 
     public func answer(in drive: DriveView, from view: CatalogView) throws -> [ShareLink] {
-        let target = try drive.require(self.path, for: self.subject, as: .manager, trash: .included)
-        return try view.links(to: DriveItem(target.item.number, in: self.drive))
+        let target = try drive.requireLinking(self.path, for: self.subject, trash: .included)
+        return try view.links(to: DriveItem(target.item.number, in: self.drive)).filter(
+            target.controls)
     }
 }
 
@@ -42,18 +43,20 @@ import Wire
     public static let rules = QueryRules(tag: 89, mayAnswerFromMemory: false)
 
     @Label("in") public let drive: BucketName
-    /// The requesting user, who must be a manager of the root.
+    /// The requesting user, who gets only their own links unless they manage the root.
     @Label("for") @Convertible public let subject: Subject
     public var after: KeySuffix?
 
     public func answer(
         in drive: DriveView, from view: CatalogView
     ) throws -> Page<ShareLink, KeySuffix> {
-        _ = try drive.require(ItemPath(), for: self.subject, as: .manager)
+        let root = try drive.requireLinking(ItemPath(), for: self.subject)
         let budget = PageBudget(CatalogLimits.listPage, in: view)
         return try budget.page(at: Tables.linksByItem.prefix(self.drive), after: self.after?.bytes)
         {
-            (row) throws(StoreError) in try view.link(indexedAs: row.key, in: self.drive)
+            (row) throws(StoreError) in
+            let link = try view.link(indexedAs: row.key, in: self.drive)
+            return root.controls(link) ? link : nil
         }
     }
 }

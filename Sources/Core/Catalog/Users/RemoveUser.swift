@@ -51,6 +51,7 @@ extension OpenEntry {
             return
         }
         guard let bucket = try self.anyBucket(drive), bucket.owner != newOwner.owner else { return }
+        try self.tree(of: drive)?.drive.allowsMemberLinks = false
         self.setBucket(drive, bucket.with(owner: newOwner.owner))
         self.delete(Tables.bucketsByOwner[bucket.owner, drive])
         self.put(Tables.bucketsByOwner[newOwner.owner, drive])

@@ -56,6 +56,25 @@ extension Accounts {
         else { throw AccountError.noSuchTeam(name) }
     }
 
+    /// Sets whether a team's editors may have share links, in each of its drives.
+    ///
+    /// - Returns: The drives.
+    package func allowMemberLinks(_ isOn: Bool, in team: UserName) async throws -> [BucketName] {
+        // The first command authorizes the caller, before anything reveals that the team exists.
+        _ = try await self.submit(AllowMemberLinks(isOn, in: team.drive, of: team))
+        _ = try await self.team(team)
+        let drives = try await self.drives(of: team)
+        for drive in drives where drive != team.drive {
+            _ = try await self.submit(AllowMemberLinks(isOn, in: drive, of: team))
+        }
+        return drives
+    }
+
+    /// Returns the setting of the team's first drive.
+    private func allowsMemberLinks(in team: UserName) async throws -> Bool {
+        try await self.find(DriveQuery(team.drive, for: team))?.row.allowsMemberLinks ?? false
+    }
+
     /// Creates an additional drive for a team.
     ///
     /// - Throws: `.noSuchTeam`, or `.driveNameTaken` if the name isn't available.
@@ -74,6 +93,9 @@ extension Accounts {
             case .limitReached: throw AccountError.masterKeyRotating
             case .wrongMasterKey: return false
             }
+        }
+        if try await self.allowsMemberLinks(in: team) {
+            _ = try await self.submit(AllowMemberLinks(true, in: drive, of: team))
         }
     }
 

@@ -110,6 +110,8 @@ struct AuditDescription {
         case .buckets: "Changed the permission to create buckets"
         case .directoryOn: "Turned on the directory"
         case .directoryOff: "Turned off the directory"
+        case .memberLinksOn: "Allowed members to create links"
+        case .memberLinksOff: "Turned off the links of members"
         case .twoFactorRequired: "Required two-factor authentication"
         case .twoFactorOptional: "Made two-factor authentication optional"
         }

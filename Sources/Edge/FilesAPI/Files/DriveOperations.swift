@@ -81,6 +81,7 @@ enum DriveOperations {
     static func describe(_ use: DriveUsage, _ drive: BucketName) -> DriveDocument {
         DriveDocument(
             name: drive.text, id: FileDocument.id(.root, in: drive), role: "\(use.role)",
+            owner: use.owner.text, memberLinks: use.row.allowsMemberLinks,
             quotaBytes: use.row.quotaBytes, fileBytes: use.root.bytes,
             versionBytes: use.row.versionBytes, trashBytes: use.row.trashBytes,
             uploadBytes: use.uploadBytes, bucketBytes: use.buckets.totalBytes,

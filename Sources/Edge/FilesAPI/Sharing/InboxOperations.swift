@@ -20,15 +20,10 @@ enum InboxOperations {
         let entries = inbox.entries.filter {
             $0.notification.kind != .shared || states[$0.notification.item] != nil
         }
-        let users = entries.map(\.notification).filter { $0.kind != .filesReceived }
-            .flatMap(\.actors).compactMap { UserName($0) }
-        let names = await request.accounts.displayNames(of: Set(users))
         let documents = entries.map { entry in
             let notification = entry.notification
             return self.describe(
-                entry, state: notification.kind == .shared ? states[notification.item] : nil,
-                // Anybody can give a user's name as the sender's.
-                names: notification.kind == .filesReceived ? [:] : names)
+                entry, state: notification.kind == .shared ? states[notification.item] : nil)
         }
         let unread = documents.count { !$0.read }
         await request.respond(.ok, InboxDocument(notifications: documents, unread: unread))
@@ -37,16 +32,12 @@ enum InboxOperations {
     /// - Parameter state: The state of the share, if the entry announces one. Once the user has
     ///   answered it, on any device, the entry counts as read.
     private static func describe(
-        _ entry: Inbox.Entry, state: ShareState?, names: [UserName: String]
+        _ entry: Inbox.Entry, state: ShareState?
     ) -> InboxDocument.Entry {
         let notification = entry.notification
-        let actors = notification.actors.map { actor in
-            let name = UserName(actor).flatMap { names[$0] } ?? ""
-            return name.isEmpty ? actor : "\(name) (\(actor))"
-        }
         return InboxDocument.Entry(
             id: String(entry.id.rawValue), kind: "\(notification.kind)",
-            fileID: notification.item.fileID, name: notification.name, actors: actors,
+            fileID: notification.item.fileID, name: notification.name, actors: notification.actors,
             count: Int(entry.count), time: ISOTime.text(notification.time),
             shareState: state.map { "\($0)" }, read: entry.isRead || state ?? .pending != .pending,
             massChange: notification.massChange.map {

@@ -10,15 +10,32 @@ import Primitives
 enum ShareLinkOperations {
     private static let maxLifetimeSeconds: UInt64 = 10 * 365 * 86_400
     private static let settings = [
-        "label", "title", "password", "lifetime_seconds", "role", "max_downloads",
+        "label", "password", "lifetime_seconds", "role", "max_downloads",
         "public_cache_seconds",
     ]
 
     static func list(_ request: FilesRequest) async throws {
-        let file = try request.file
-        try await GrantOperations.checkManager(of: file, request)
-        let links = try await request.drive(file.drive).links(to: file.path)
+        let links = try await self.links(request, to: try request.file)
         await request.respond(.ok, DocumentList(links.map(self.describe)))
+    }
+
+    private static func links(
+        _ request: FilesRequest, to file: FileReference
+    ) async throws -> [DriveAccess.ListedShareLink] {
+        try await self.reading(file, request) {
+            try await request.drive(file.drive).links(to: file.path)
+        }
+    }
+
+    /// Runs a query for links. Throws 403 if the user can see the item, but may not link to it.
+    private static func reading<Value>(
+        _ file: FileReference, _ request: FilesRequest, query: () async throws -> Value
+    ) async throws -> Value {
+        let role = try await request.find(file).role
+        do { return try await query() } catch {
+            guard error is DriveRefusal, role < .manager else { throw error }
+            throw Refusal.needs(.manager, has: role)
+        }
     }
 
     /// The maximum number of links that `listNested` describes. It counts all of them.
@@ -53,7 +70,7 @@ enum ShareLinkOperations {
     /// Returns a link's settings, without its status.
     static func describe(_ link: ShareLink) -> ShareLinkSettingsDocument {
         ShareLinkSettingsDocument(
-            id: link.token.id, label: link.label, title: link.title, createdBy: link.creator.text,
+            id: link.token.id, label: link.label, createdBy: link.creator.text,
             createdAt: ISOTime.text(link.created), expiresAt: link.expires.map(ISOTime.text),
             password: link.password != nil, role: "\(link.options.role)",
             downloads: Int(link.downloads.count),
@@ -73,7 +90,7 @@ enum ShareLinkOperations {
         case .creatorRemoved: ("creator-removed", "the account of \(link.creator) was removed")
         case .creatorDisabled: ("creator-disabled", "the account of \(link.creator) is disabled")
         case .creatorLostRole:
-            ("creator-lost-role", "\(link.creator) is no longer a manager of the item")
+            ("creator-lost-role", "\(link.creator) may no longer create links to the item")
         }
     }
 
@@ -84,7 +101,6 @@ enum ShareLinkOperations {
         try document.allow(only: Self.settings)
         var link = DriveAccess.NewShareLink()
         link.label = try self.text("label", document) ?? ""
-        link.title = try self.text("title", document) ?? ""
         link.password = try self.password(document)
         link.lifetimeSeconds = try self.lifetimeSeconds(document)
         link.options.role = try self.role(document) ?? link.options.role
@@ -120,7 +136,6 @@ enum ShareLinkOperations {
         try document.allow(only: Self.settings)
         var changes = ShareLinkChanges()
         if document.has("label") { changes.label = try self.text("label", document) ?? "" }
-        if document.has("title") { changes.title = try self.text("title", document) ?? "" }
         changes.role = try self.role(document)
         if document.has("lifetime_seconds") {
             changes.lifetimeSeconds = NewSetting(try self.lifetimeSeconds(document))
@@ -149,8 +164,7 @@ enum ShareLinkOperations {
     private static func find(
         _ request: FilesRequest, of file: FileReference
     ) async throws -> DriveAccess.ListedShareLink {
-        try await GrantOperations.checkManager(of: file, request)
-        let links = try await request.drive(file.drive).links(to: file.path)
+        let links = try await self.links(request, to: file)
         guard let link = links.first(where: { $0.link.token.id == request.captures[1] }) else {
             throw self.noSuchLink
         }
@@ -163,9 +177,8 @@ enum ShareLinkOperations {
     static func delete(_ request: FilesRequest) async throws {
         let file = try request.file
         let subject = try request.subject
-        try await GrantOperations.checkManager(of: file, request)
         let query = ShareLinksQuery(to: file.path, in: file.drive, for: subject)
-        let links = try await request.query(query)
+        let links = try await self.reading(file, request) { try await request.query(query) }
         guard let link = links.first(where: { $0.token.id == request.captures[1] }) else {
             throw self.noSuchLink
         }

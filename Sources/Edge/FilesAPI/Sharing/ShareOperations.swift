@@ -55,21 +55,18 @@ enum ShareOperations {
         await request.respond(.noContent)
     }
 
-    /// Lists the grants and links in the user's drives, except those on deleted items.
+    /// Lists the grants and links in the user's drives, and the user's own links in other drives
+    /// that they have as a whole. Deleted items are left out.
     static func byMe(_ request: FilesRequest) async throws {
         let subject = try request.subject
-        // Drives that were transferred to the user appear among their shares.
-        let others = try await request.userDrives.shares().map(\.notice.item).filter {
-            $0.number == .root
-        }
         var grants: [GrantDocument] = []
         var links: [FileShareLinkDocument] = []
-        for drive in [subject.user.drive] + others.map(\.drive) {
+        for drive in try await DriveOperations.drives(request) {
             do {
+                links += try await self.links(into: drive, request, subject)
                 let given = try await request.drive(drive).grants(on: nil)
                 grants += given.filter { self.isShared($0.located, by: subject) }
                     .map { GrantOperations.describe($0, in: drive) }
-                links += try await self.links(into: drive, request, subject)
             } catch {
                 // Skip drives that belong to other users.
                 guard error is DriveRefusal, drive != subject.user.drive else {
@@ -90,7 +87,9 @@ enum ShareOperations {
         let links = try await request.drive(drive).allLinks()
         let items = try await request.userDrives.locatedItems(of: links.map(\.item))
         return links.compactMap { link in
-            guard let located = items[link.item], self.isShared(located, by: subject) else {
+            guard let located = items[link.item],
+                link.creator == subject.user || self.isShared(located, by: subject)
+            else {
                 return nil
             }
             return FileShareLinkDocument(

@@ -13,6 +13,8 @@ enum AccountChange: String {
     case buckets
     case directoryOn = "directory-on"
     case directoryOff = "directory-off"
+    case memberLinksOn = "member-links-on"
+    case memberLinksOff = "member-links-off"
     case twoFactorRequired = "two-factor-required"
     case twoFactorOptional = "two-factor-optional"
 

@@ -15,7 +15,8 @@ enum DirectoryOperations {
         guard text.utf8.count <= CatalogLimits.userLabelBytes else {
             throw Refusal.invalid("q", "q can have at most \(CatalogLimits.userLabelBytes) bytes")
         }
-        let found = try await request.users.directory.search(text, by: caller)
+        let found = try await request.users.directory.search(
+            text, by: caller, isExact: try request.flag("exact"))
         let results = ((found.exact.map { [$0] } ?? []) + found.others).map { entry in
             DirectoryEntryDocument(
                 kind: entry.isTeam ? "team" : "user", name: entry.name.text,

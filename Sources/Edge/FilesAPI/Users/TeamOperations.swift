@@ -78,12 +78,21 @@ enum TeamOperations {
         await request.respond(.created, NameDocument(name: name.text))
     }
 
-    /// Changes the team's display name.
-    static func rename(_ request: FilesRequest) async throws {
-        let name = try self.name(request)
-        guard let title = try UserOperations.label("display_name", try await request.document())
-        else { throw Refusal.invalid("display_name", "display_name is missing") }
-        try await request.accounts.renameTeam(name, to: title)
+    /// Changes the team's display name, or whether its members may create links.
+    static func change(_ request: FilesRequest) async throws {
+        let (name, document) = (try self.name(request), try await request.document())
+        let title = try UserOperations.label("display_name", document)
+        let memberLinks = try document.choice("member_links")
+        guard title != nil || memberLinks != nil else {
+            throw Refusal.invalid("display_name", "display_name or member_links is required")
+        }
+        if let title { try await request.accounts.renameTeam(name, to: title) }
+        if let isOn = memberLinks {
+            let text = AccountChange.text([isOn ? .memberLinksOn : .memberLinksOff], of: name.text)
+            for drive in try await request.accounts.allowMemberLinks(isOn, in: name) {
+                request.audit(.userChanged, name: text, in: drive)
+            }
+        }
         await request.respond(.noContent)
     }
 

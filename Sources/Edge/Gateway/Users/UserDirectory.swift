@@ -116,13 +116,14 @@ package final class UserDirectory: Sendable {
     /// that begins with each word of the text. Without the directory, the latter are only the
     /// caller's own teams.
     package func search(
-        _ text: String, by caller: SignedInUser
+        _ text: String, by caller: SignedInUser, isExact: Bool = false
     ) async throws -> (exact: Entry?, others: [Entry]) {
         let policy = try await self.policy(deadline: self.deadline)
         let seesAll =
             policy.hasDirectory || caller.actsAsAdministrator(at: self.cluster.clock.time)
         var exact = try await self.entry(text, deadline: self.deadline)
         if !seesAll, EmailAddress(text) == nil { exact?.email = "" }
+        if isExact { return (exact, []) }
         let words = Self.words(of: text).prefix(Self.maxWords)
         let teams = Set(caller.user.teams.map(\.team))
         var others: [Entry] = []
