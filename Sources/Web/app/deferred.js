@@ -27,9 +27,9 @@ export {PhotosView} from "./views/photos.js";
 
 export {NotificationsView} from "./views/notifications.js";
 
-export {copyInternalLink, copyLink, showShareDialog} from "./sharing/share.js";
+export {copyInternalLink, copyLink, showFileRequest, showShareDialog} from "./sharing/share.js";
 
-export {SharedByMeView} from "./views/shared-by-me.js";
+export {FileRequestsView, SharedByMeView} from "./views/shared-by-me.js";
 
 export {SharedWithMeView} from "./views/shared-with-me.js";
 

@@ -209,6 +209,8 @@ def test_members_see_their_team_and_use_its_drives_by_role(admin, ada, bob, crew
     bob.stderr(DENIED, "put", bob.write("source", "x"), f"{crew}/b")
     assert "administrators" in bob.stderr(DENIED, "team", "create", unique("team"))
     admin.stderr(USAGE, "team", "add", crew)
+    assert "editors" in ada.run("team", "links", crew, "on")
+    bob.stderr(DENIED, "team", "links", crew, "off")
 
 
 @pytest.mark.long

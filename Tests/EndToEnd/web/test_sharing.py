@@ -10,6 +10,8 @@ from playwright.sync_api import expect
 from support.cluster import unique, wait_for
 from web.visitor import PHONE, text_file, write_files
 
+VIEW_LINK = "Anyone with the link can view"
+
 
 @pytest.fixture
 def friend(cluster):
@@ -36,9 +38,9 @@ def test_a_recipient_sees_renames_and_role_changes_without_reloading(ada, user, 
     friend.send("PATCH", "me", {"display_name": "Bob Hopper"})
     ada.open_sharing("trip")
     ada.share(friend.name, "Can view")
-    role = ada.field(f"Role for {friend.name}")
-    expect(role).to_have_value("viewer")
-    expect(ada.text(f"Bob Hopper ({friend.name})")).to_be_visible()
+    role = ada.role(friend.name)
+    expect(role).to_have_text("Can view")
+    expect(ada.page.locator(".people p").last).to_have_text(f"Bob Hopper{friend.name}")
     ada.expect_accessible()
 
     bob = sign_in(friend)
@@ -53,8 +55,9 @@ def test_a_recipient_sees_renames_and_role_changes_without_reloading(ada, user, 
     expect(bob.button("Download")).to_be_visible()
     expect(bob.button("Delete")).to_be_hidden()
 
-    role.select_option("Can edit")
-    expect(ada.text(f"{friend.name}: can edit")).to_be_visible()
+    ada.pick(role, "Can edit")
+    expect(role).to_have_text("Can edit")
+    expect(role).to_be_focused()
     ada.key("Escape")
     expect(bob.button("Delete")).to_be_visible()
     bob.press("Clear selection")
@@ -92,8 +95,8 @@ def test_an_open_folder_disappears_when_it_is_unshared(ada, user, trip, friend, 
     expect(ada.link("trip")).to_be_visible()
     ada.expect_accessible()
     ada.menu_item("trip", "Share").click()
-    ada.press(f"Stop sharing with {friend.name}")
-    expect(ada.field(f"Role for {friend.name}")).to_be_hidden()
+    ada.pick(ada.role(friend.name), "Remove")
+    expect(ada.role(friend.name)).to_be_hidden()
     expect(bob.text("Folder not found")).to_be_visible()
     ada.key("Escape")
     expect(ada.link("trip")).to_be_hidden()
@@ -107,10 +110,10 @@ def test_a_team_member_uploads_to_a_folder_that_is_shared_for_upload_only(ada, f
     bob.open("Shared")
     ada.open_sharing("trip")
     ada.share(team, "Can upload only")
-    expect(ada.field(f"Role for {team}")).to_have_value("uploader")
+    expect(ada.role(team)).to_have_text("Can upload only")
     bob.choose(bob.menu_item("trip", "Upload files"), text_file("from bob.txt"))
     expect(bob.text("1 file uploaded")).to_be_visible()
-    ada.press(f"Stop sharing with {team}")
+    ada.pick(ada.role(team), "Remove")
     ada.key("Escape")
     ada.open("trip")
     expect(ada.link("from bob.txt")).to_be_visible()
@@ -130,9 +133,13 @@ def test_a_team_member_moves_a_file_to_the_team_drive(friend, team, sign_in):
 
 
 def test_a_file_request_accepts_files_and_explains_why_a_folder_fails(ada, visit, tmp_path):
-    ada.open_sharing("trip")
-    visitor = visit(ada.create_link("for photos", role="uploader", title="Your photos"))
-    ada.key("Escape")
+    ada.menu_item("trip", "Request files").click()
+    ada.field("Title").fill("Your photos")
+    visitor = visit(ada.create_link())
+    ada.press("Done")
+    ada.open("File requests")
+    expect(ada.page.get_by_role("row").filter(has=ada.link("trip"))).to_contain_text("Your photos")
+    ada.expect_accessible()
     expect(visitor.heading("Your photos")).to_be_visible()
     visitor.field("Your name").fill("Eve Ng")
     visitor.expect_accessible()
@@ -174,7 +181,7 @@ def test_a_file_request_resumes_a_large_file_after_a_reload(user, trip, visit, t
 
 def test_a_link_previews_text_markdown_and_images_without_an_account(ada, visit):
     ada.open_sharing("trip")
-    visitor = visit(ada.create_link("public"))
+    visitor = visit(ada.create_link())
     visitor.expect_accessible()
     visitor.open("plan.txt")
     expect(visitor.text("one two", exact=True)).to_be_visible()
@@ -213,23 +220,21 @@ def test_a_link_lists_1001_files_with_and_without_scripts(user, visit, browser):
 
 
 @pytest.mark.long
-def test_editing_a_link_changes_its_label_expiry_date_and_password(ada, visit):
+def test_editing_a_link_changes_its_expiry_date_and_password(ada, visit):
     ada.open_sharing("trip")
-    visitor = visit(ada.create_link("public"))
-    ada.press("Edit “public”")
-    ada.field("Label").fill("protected")
-    tomorrow = str(datetime.date.today() + datetime.timedelta(days=1))
-    ada.field("Expiry date").fill(tomorrow)
-    ada.field("Password").fill("open sesame")
-    ada.expect_accessible()
+    visitor = visit(ada.create_link())
     # A clock that is behind has the effect of a slow request. Neither may push the expiry into the next day.
     ada.page.evaluate("() => { const now = Date.now; Date.now = () => now() - 60_000; }")
-    ada.press("Save")
-    expect(ada.text("protected", exact=True)).to_be_visible()
-    expect(ada.button("Edit “protected”")).to_be_focused()
-    ada.press("Edit “protected”")
-    expect(ada.field("Expiry date")).to_have_value(tomorrow)
-    ada.press("Cancel")
+    tomorrow = str(datetime.date.today() + datetime.timedelta(days=1))
+    ada.field("Let the link expire").check()
+    ada.field("Expiration").fill(tomorrow)
+    ada.field("Require a password").check()
+    ada.field("Password").fill("open sesame")
+    ada.expect_accessible()
+    ada.press("Done")
+    expect(ada.page.get_by_role("dialog")).to_be_hidden()
+    ada.menu_item("trip", "Share").click()
+    expect(ada.field("Expiration")).to_have_value(tomorrow)
     visitor.page.reload()
     expect(visitor.page.get_by_label("Password")).to_be_visible()
 
@@ -237,10 +242,12 @@ def test_editing_a_link_changes_its_label_expiry_date_and_password(ada, visit):
 @pytest.mark.long
 def test_a_link_enforces_its_password_its_download_limit_and_its_deletion(ada, visit):
     ada.open_sharing("trip")
-    url = ada.create_link("for eve", password="open sesame", max_downloads=1)
-    ada.press("Copy link “for eve”")
-    expect(ada.page.get_by_role("textbox", name="Link URL")).to_have_value(url)
-    ada.press("Done")
+    url = ada.create_link()
+    ada.field("Require a password").check()
+    ada.field("Password").fill("open sesame")
+    ada.field("Limit downloads").check()
+    ada.field("Download limit").fill("1")
+    assert ada.copy_link() == url
     eve = visit(url, device=PHONE, allow=["status of 403", "status of 404"])
     eve.expect_accessible()
     for password, result in (("wrong", eve.text("Incorrect password")), ("open sesame", eve.link("plan.txt"))):
@@ -257,14 +264,11 @@ def test_a_link_enforces_its_password_its_download_limit_and_its_deletion(ada, v
     eve.page.goto(eve.page.url.partition("?")[0])
     expect(eve.text("has reached its download limit")).to_be_visible()
 
-    ada.press("Edit “for eve”")
-    ada.field("Password").fill("another")
-    ada.field("Remove password").check()
-    expect(ada.field("Password")).to_have_value("")
-    ada.press("Delete “for eve”")
-    ada.press("Delete link")
-    expect(ada.text("for eve", exact=True)).to_be_hidden()
-    expect(ada.field("Label")).to_be_hidden()
+    ada.field("Require a password").uncheck()
+    expect(ada.text("Password required")).to_be_hidden()
+    ada.pick(ada.button(VIEW_LINK), "Remove link")
+    ada.press("Remove link")
+    expect(ada.button("Create link")).to_be_focused()
     eve.page.reload()
     expect(eve.text("This link has expired, was deleted")).to_be_visible()
 
@@ -277,47 +281,88 @@ def test_shared_by_me_counts_links_and_can_delete_one(ada, user, trip):
     row = ada.page.get_by_role("row").filter(has=ada.link("trip"))
     expect(row.get_by_role("gridcell", name="2 links", exact=True)).to_be_visible()
     ada.menu_item("trip", "Share").click()
-    ada.press("Delete “first”")
-    ada.press("Delete link")
-    expect(ada.text("first", exact=True)).to_be_hidden()
+    ada.page.get_by_role("button", name="Edit “").click()
+    ada.pick(ada.page.get_by_role("dialog", name="Link to").get_by_role("button", name=VIEW_LINK), "Remove link")
+    ada.press("Remove link")
+    expect(ada.text("Other links")).to_be_hidden()
     ada.key("Escape")
     expect(row.get_by_role("gridcell", name="1 link", exact=True)).to_be_visible()
 
 
-def test_the_url_of_a_new_link_is_in_view_on_a_small_screen(ada, trip):
+def test_a_new_link_is_in_view_on_a_small_screen(ada, trip):
     ada.open_sharing("trip")
     ada.page.set_viewport_size({"width": 360, "height": 560})
     ada.press("Create link")
-    ada.press("Create")
-    expect(ada.button("Edit “Untitled link”")).to_be_visible()
-    expect(ada.page.get_by_role("textbox", name="Link URL")).to_be_in_viewport(ratio=1)
+    expect(ada.button("Copy link")).to_be_in_viewport(ratio=1)
 
 
 def test_public_caching_survives_an_edit_and_is_named_before_deleting(ada, user, trip):
     user.send("POST", f"{trip}/links", {"label": "public", "public_cache_seconds": 120}, status=201)
     ada.open_sharing("trip")
     for choice, seconds in (None, 120), ("Off", None), ("1 hour", 3_600):
-        ada.press("Edit “public”")
+        ada.pick(ada.button(VIEW_LINK), "Public caching")
         if choice:
-            ada.page.get_by_label("Public caching").select_option(label=choice)
+            ada.page.get_by_label("Browsers and proxies").select_option(label=choice)
         ada.press("Save")
-        expect(ada.button("Create link")).to_be_visible()
+        expect(ada.button("Save")).to_be_hidden()
         assert user.send("GET", f"{trip}/links")["links"][0]["public_cache_seconds"] == seconds
-    ada.press("Delete “public”")
+    ada.pick(ada.button(VIEW_LINK), "Remove link")
     expect(ada.text("cached copies may be available for 1 hour")).to_be_visible()
 
 
 def test_no_link_can_be_copied_while_its_settings_are_unsaved(ada, user, trip):
     ada.open_sharing("trip")
-    ada.create_link("public")
-    for opener in ("Create link", "Edit “public”"):
-        ada.press(opener)
-        ada.field("Password").fill("open sesame")
-        expect(ada.page.get_by_role("button", name="Copy link", disabled=False)).to_have_count(0)
-        ada.expect_accessible()
-        ada.press("Cancel")
-    expect(ada.button("Copy link “public”")).to_be_enabled()
-    assert [link["label"] for link in user.send("GET", f"{trip}/links")["links"]] == ["public"]
+    expect(ada.text("No link", exact=True)).to_be_visible()
+    assert user.send("GET", f"{trip}/links")["links"] == []
+    ada.press("Create link")
+    ada.field("Require a password").check()
+    ada.press("Copy link")
+    expect(ada.field("Password")).to_be_focused()
+    ada.allow.append("status of 403")
+    ada.page.route("**/links/*", lambda route: route.fulfill(status=403))
+    ada.field("Password").fill("open sesame")
+    for name in ("Copy link", "Done"):
+        ada.press(name)
+        expect(ada.text("Not saved.")).to_be_visible()
+    expect(ada.text("No password")).to_be_visible()
+    ada.expect_accessible()
+    assert not any(request.url.endswith("/reveal") for request in ada.requests)
+    ada.page.unroute("**/links/*")
+    ada.copy_link()
+    assert [link["password"] for link in user.send("GET", f"{trip}/links")["links"]] == [True]
+
+
+def test_a_manager_lets_the_members_of_a_named_team_create_links(cluster, user, friend, sign_in):
+    team = unique("sales")
+    admin = cluster.add_user("--administrator", prefix="admin")
+    admin.send("POST", "teams", {"name": team, "display_name": "Sales Team"}, status=201)
+    for member, role in (user, "manager"), (friend, "editor"):
+        admin.send("PUT", f"teams/{team}/members/{member.name}", {"role": role}, status=None)
+        member.send("PATCH", "me", {"display_name": f"Twin {team}"})
+    ada = sign_in(user)
+    ada.open("Sales Team")
+    expect(ada.heading("Sales Team")).to_be_visible()
+    ada.press("Share folder")
+    ada.pick(ada.role(team), "Members and links")
+    members = ada.page.get_by_role("dialog", name="Sales Team", exact=True)
+    expect(members.locator(".people small")).to_have_text(sorted([user.name, friend.name]))
+    members.get_by_role("switch").check()
+    expect(members).to_contain_text("All changes saved")
+    ada.expect_accessible()
+
+    bob = sign_in(friend, allow=["status of 404"])
+    bob.open("Sales Team")
+    bob.page.reload()
+    expect(bob.heading("Sales Team")).to_be_visible()
+    bob.press("Share folder")
+    url = bob.create_link()
+    expect(bob.field("Add people or teams")).to_be_hidden()
+    bob.page.goto(url)
+    expect(bob.text(f"Twin {team}")).to_be_visible()
+    members.get_by_role("switch").uncheck()
+    expect(members).to_contain_text("All changes saved")
+    bob.page.reload()
+    expect(bob.text("This link has expired, was deleted")).to_be_visible()
 
 
 @pytest.mark.parametrize("terms", [{"role": "uploader"}, {"label": "eve", "password": "open sesame"}])
@@ -332,25 +377,25 @@ def test_a_grant_has_the_role_and_expiry_that_the_dialog_shows(ada, user, trip, 
     terms = {"username": friend.name, "role": "viewer", "expires_at": "2100-01-01T12:00:00Z"}
     user.send("POST", f"{trip}/grants", terms, status=None)
     ada.open_sharing("trip")
-    role = ada.field(f"Role for {friend.name}")
-    expect(role).to_have_value("viewer")
+    role = ada.role(friend.name)
+    expect(role).to_have_text("Can view")
     user.send("DELETE", f"{trip}/grants/{friend.name}", status=None)
     held = []
     ada.page.route("**/grants", lambda route: held.append(route), times=1)
-    role.select_option("manager")
-    role.select_option("editor")
+    ada.pick(role, "Can edit and share")
+    ada.pick(role, "Can edit")
     ada.expect_accessible()
     # Playwright runs route handlers only during its own calls.
     wait_for("the first change is held", lambda: ada.page.wait_for_timeout(0) or held)[0].continue_()
-    for title in ("can edit and share", "can edit"):
-        expect(ada.text(f"{friend.name}: {title}", exact=True)).to_be_visible()
+    expect(ada.text("All changes saved")).to_be_visible()
     (grant,) = user.send("GET", f"{trip}/grants")["grants"]
     assert (grant["role"], str(grant.get("expires_at"))[:4]) == ("editor", "2100")
 
     ada.allow.append("status of 403")
     ada.page.route("**/grants", lambda route: route.fulfill(status=403))
-    role.select_option("viewer")
-    expect(role).to_have_value("editor")
+    ada.pick(role, "Can view")
+    expect(ada.text("Not saved.")).to_be_visible()
+    expect(role).to_have_text("Can edit")
 
 
 def test_the_trash_has_all_that_the_user_may_restore(user, friend, team, sign_in):

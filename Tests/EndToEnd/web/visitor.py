@@ -178,27 +178,30 @@ class Visitor:
 
     def share(self, name, role):
         """Shares with a user or team in the open share dialog."""
-        self.field("User or team").fill(name)
+        self.field("Add people or teams").fill(name)
         self.page.get_by_role("combobox", name="Role", exact=True).select_option(role)
         self.press_in_dialog("Share")
 
-    def create_link(self, label, role="viewer", password="", max_downloads="", title=""):
-        """Creates a link in the open share dialog, and returns its URL."""
+    def role(self, name):
+        """The button with the role of a user or team in the open dialog."""
+        return self.page.locator(f'.people [data-name="{name}"]').get_by_role("button")
+
+    def pick(self, control, item):
+        control.click()
+        self.page.get_by_role("menuitem", name=item, exact=True).click()
+
+    def create_link(self):
+        """Creates a link in the open dialog, and returns its URL."""
         self.press("Create link")
-        self.field("Label").fill(label)
-        self.page.get_by_label("Anyone with the link").select_option(role)
-        self.field("Password").fill(password)
-        if title:
-            self.field("Title").fill(title)
-        if max_downloads:
-            self.field("Download limit").fill(str(max_downloads))
+        expect(self.button("Copy link")).to_be_focused()
+        return self.copy_link()
+
+    def copy_link(self):
+        self.context.grant_permissions(["clipboard-read", "clipboard-write"])
+        self.press("Copy link")
+        expect(self.text("Link copied")).to_be_visible()
         expect(self.page.get_by_role("dialog")).not_to_contain_text("undefined")
-        self.press("Create")
-        url = self.page.get_by_role("textbox", name="Link URL").input_value()
-        self.press("Done")
-        expect(self.button("Create link")).to_be_focused()
-        expect(self.text(label, exact=True)).to_be_visible()
-        return url
+        return self.page.evaluate("navigator.clipboard.readText()")
 
     def expect_accessible(self):
         """Checks that the page fits the window and has no serious or critical axe violations."""

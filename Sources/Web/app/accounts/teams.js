@@ -1,12 +1,17 @@
 // Dialogs for administering teams. Each resolves when it is finished or cancelled.
 
 import {drivesOf} from "../api/cluster.js";
-import {createDrive, createTeam, removeMember, removeTeam, renameTeam, setMember, teams} from "../api/teams.js";
+import {drives} from "../api/drive.js";
+import {
+    allowMemberLinks, createDrive, createTeam, removeMember, removeTeam, renameTeam, setMember, teams,
+} from "../api/teams.js";
 import {showFormDialog, openDialog} from "../components/dialog.js";
 import {field, createForm} from "../components/form.js";
 import {RoleList} from "../components/role-list.js";
+import {SavingDialog} from "../components/saving-dialog.js";
 import {toast, showError} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
+import {faceOf, remember} from "../core/people.js";
 import {roles} from "../core/roles.js";
 import {
     bytesOf, describeUsage, newOwnerField, nameHint, nameRules, quotaField, setQuota,
@@ -14,13 +19,13 @@ import {
 
 /** @returns the new team's name, or null */
 export function create() {
+    const id = field("ID", "name", {...nameRules, hint: `For paths and commands. ${nameHint}`});
+    // The default value stops showing once the user has typed their own.
+    const suggest = ({target}) => id.querySelector("input").setAttribute("value",
+        target.value.toLowerCase().normalize("NFKD").replace(/\p{M}/gu, "").match(/[a-z0-9]+/g)?.join("-") ?? "");
     return showFormDialog({
         title: "New team", action: "Create",
-        content: [
-            field("Name", "name", {...nameRules, hint: `${nameHint}. Also names the team’s drive`}),
-            titleField(),
-            quotaField(),
-        ],
+        content: [titleField({oninput: suggest, placeholder: "Sales Team"}), id, quotaField()],
         save: async ({name, title, quota}) => {
             await createTeam({name, display_name: title.trim(), quota_bytes: bytesOf(quota)});
             return name;
@@ -28,40 +33,40 @@ export function create() {
     });
 }
 
-function titleField(value = "") {
-    return field("Display name", "title", {maxlength: 60, value, hint: "Optional, such as Sales & Marketing"});
+function titleField(attributes) {
+    return field("Name", "title", {maxlength: 60, required: true, ...attributes});
 }
 
 export function rename(team) {
     return showFormDialog({
-        title: `Rename ${team.display_name}`, action: "Save", content: titleField(team.display_name),
+        title: `Rename ${team.display_name}`, action: "Save", content: titleField({value: team.display_name}),
         save: ({title}) => renameTeam(team, title.trim()),
     });
 }
 
-export async function changeMembers(team) {
+/** @param asAdministrator false for one of the team's managers */
+export async function changeMembers(team, asAdministrator = false) {
+    const dialog = new SavingDialog();
     const load = async () => {
-        try {
-            const {members} = (await teams()).find(({name}) => name === team.name);
-            list.show(members.map(({username: name, display_name: title, role}) =>
-                ({name, role, title: title || name, detail: title && name})));
-        } catch (error) {
-            showError(error, "Couldn’t load members");
-        }
+        const [known, all] = await Promise.all(
+            [teams({mine: !asAdministrator}), asAdministrator ? drivesOf(team.name) : drives()]);
+        const members = known.find(({name}) => name === team.name)?.members ?? [];
+        remember(members);
+        list.show(members.map(({username: name, role}) => ({name, role})));
+        links.checked = all.some(drive => drive.owner === team.name && drive.member_links);
     };
     const list = new RoleList({
-        label: "User", action: "Add", roles, defaultRole: "editor", teams: false, load,
-        removeLabel: name => `Remove ${name} from the team`,
-        set: (name, role) => setMember(team, name, role),
+        dialog, load, heading: "Members", label: "Add people", action: "Add", roles, defaultRole: "editor",
+        teams: false, set: (name, role) => setMember(team, name, role),
         remove: name => removeMember(team, name),
     });
-    const hint = element("p", {class: "hint"},
-        "Roles apply to the team’s drives and to items shared with the team.");
-    const opened = openDialog(
-        {title: `Members of ${team.display_name}`, kind: "sharing", content: [list.element, hint]});
-    list.focus();
+    const links = element("input", {type: "checkbox", role: "switch", class: "switch",
+        onchange: ({target: {checked}}) => dialog.save(() => allowMemberLinks(team, checked).finally(load))});
     await load();
-    await opened.finished;
+    await dialog.show(team.display_name, faceOf(team.name), [list.element,
+        element("div", {class: "link-card off"}, element("label", {class: "entry"},
+            element("p", {}, "Members who can edit may create links",
+                element("small", {}, "Their links stop working if you turn this off or they leave")), links))]);
 }
 
 /** Lists the team's drives with their usage and quotas, and creates new ones. */
@@ -83,7 +88,7 @@ export async function changeDrives(team) {
         },
     });
     form.classList.add("inline-form");
-    const opened = openDialog({title: `Drives of ${team.name}`, kind: "sharing", content: [list, form]});
+    const opened = openDialog({title: `Drives of ${team.display_name}`, kind: "sharing", content: [list, form]});
     await load().catch(error => showError(error, "Couldn’t load drives"));
     await opened.finished;
 }
@@ -91,14 +96,14 @@ export async function changeDrives(team) {
 /** @param newOwners the users and teams who can receive the files */
 export async function remove(team, newOwners) {
     await showFormDialog({
-        title: `Permanently delete the team ${team.name}?`, action: "Delete", kind: "primary danger",
+        title: `Permanently delete the team ${team.display_name}?`, action: "Delete", kind: "primary danger",
         content: [
             element("p", {}, "Members will lose access to items shared with the team. This can’t be undone."),
             newOwnerField("Transfer files to", newOwners),
         ],
         save: async ({newOwner}) => {
             await removeTeam(team, newOwner);
-            toast(`Deleted the team ${team.name}`);
+            toast(`Deleted the team ${team.display_name}`);
             return true;
         },
     });

@@ -16,6 +16,10 @@ export function renameTeam({name}, title) {
     return send("PATCH", `teams/${name}`, {body: {display_name: title}});
 }
 
+export function allowMemberLinks({name}, isOn) {
+    return send("PATCH", `teams/${name}`, {body: {member_links: isOn}});
+}
+
 export function createDrive({name: team}, name) {
     return send("POST", `teams/${team}/drives`, {body: {name}});
 }

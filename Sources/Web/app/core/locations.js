@@ -15,7 +15,9 @@ export function ownDrivePath() {
 
 /** Caches the name of a shared item, for paths that begin with its ID. */
 export function cacheSharedName(file) {
-    if (!file.path.includes("/")) namesOfShared.set(file.path, file.name);
+    // The root of a drive has the drive's unique name, which must not replace its team's display name.
+    const hasTitle = file.path.includes(":") || "isTeam" in file;
+    if (hasTitle && !file.path.includes("/")) namesOfShared.set(file.path, file.name);
 }
 
 /** The first component of a path. */

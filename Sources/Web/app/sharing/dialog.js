@@ -15,11 +15,17 @@ export function openFileRequest(folder, link = null) {
     return open(folder, deferred => deferred.showFileRequest(folder, link));
 }
 
+/** The dialog appears once it has loaded, and a second click meanwhile must not open another. */
+let isOpen = false;
+
 async function open(file, show) {
+    if (isOpen) return;
+    isOpen = true;
     try {
         await show(await loadDeferred());
     } catch (error) {
         showError(error, `Couldn’t share “${file.name}”`);
     }
+    isOpen = false;
     sharingEvents.dispatchEvent(new Event("change"));
 }

@@ -2,13 +2,14 @@
 
 import {searchDirectory} from "../api/accounts.js";
 import {element, icon, setAttributes} from "../core/dom.js";
+import {displayName, faceOf, identityOf, remember} from "../core/people.js";
 
 const typingPauseMilliseconds = 120;
 let lastNumber = 0;
 
 /**
  * @param options `teams`: whether to offer teams; `exclude(entry)`: whether to leave an entry out of the suggestions
- * @returns `{element, input, resolve, clear}`. `resolve()` returns the directory entry for the field's text, or null
+ * @returns `{element, input, resolve}`. `resolve()` returns the directory entry for the field's text, or null
  */
 export function recipientPicker({label, name = "recipient", teams = true, exclude = () => false}) {
     const id = `recipients-${lastNumber += 1}`;
@@ -20,8 +21,9 @@ export function recipientPicker({label, name = "recipient", teams = true, exclud
         onmousedown: event => event.preventDefault()});
     const input = element("input", {
         name, type: "text", role: "combobox", required: true, maxlength: 256, autocomplete: "off",
-        autocapitalize: "none", spellcheck: "false", placeholder: "Name or email", "aria-autocomplete": "list",
-        "aria-controls": id, "aria-expanded": "false", oninput: suggest, onkeydown: onKey, onblur: close,
+        autocapitalize: "none", spellcheck: "false", placeholder: label, "aria-label": label,
+        "aria-autocomplete": "list", "aria-controls": id, "aria-expanded": "false",
+        oninput: suggest, onkeydown: onKey, onblur: close,
     });
     const find = async (text, signal) =>
         (await searchDirectory(text, signal)).filter(entry => teams || entry.kind === "user");
@@ -43,6 +45,7 @@ export function recipientPicker({label, name = "recipient", teams = true, exclud
 
     function show(found) {
         entries = found;
+        remember(found);
         list.replaceChildren(...entries.map((entry, index) =>
             element("li", {id: `${id}-${index}`, role: "option", onclick: () => choose(entry)}, describe(entry))));
         list.hidden = entries.length === 0;
@@ -51,7 +54,8 @@ export function recipientPicker({label, name = "recipient", teams = true, exclud
         const {left, bottom, width} = input.getBoundingClientRect();
         Object.assign(list.style, {left: `${left}px`, top: `${bottom + 4}px`, width: `${width}px`,
             maxHeight: `${Math.max(innerHeight - bottom - 16, 96)}px`});
-        activate(entries.length > 0 && !entries[0].exact ? 0 : -1);
+        // Enter must not choose between people, who may have the same display name.
+        activate(entries.length === 1 && !entries[0].exact ? 0 : -1);
     }
 
     function activate(index) {
@@ -84,22 +88,17 @@ export function recipientPicker({label, name = "recipient", teams = true, exclud
     }
 
     return {
-        element: element("div", {class: "field"}, element("label", {}, label, input), list),
+        element: element("div", {class: "recipient"}, icon("user-plus"), input, list),
         input,
         async resolve() {
             close();
             return (await find(input.value.trim())).find(entry => entry.exact) ?? null;
         },
-        clear() {
-            input.value = "";
-            close();
-        },
     };
 }
 
 /** Always shows the unique name, because users choose their own display names. */
-function describe({kind, name, display_name: title, email}) {
-    const details = [kind === "team" && "Team", title && title !== name && name, email].filter(Boolean);
-    return [icon(kind === "team" ? "users" : "user"), element("div", {class: "names"},
-        element("span", {}, title || name), element("small", {}, details.join(" · ")))];
+function describe({name}) {
+    return [faceOf(name), element("div", {class: "names"},
+        element("span", {}, displayName(name)), element("small", {}, identityOf(name)))];
 }

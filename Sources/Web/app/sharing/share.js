@@ -1,29 +1,88 @@
-// The share dialog, and copying a link with one click.
+// The dialogs for sharing and for requesting files, and copying a link with one click.
 
-import {edgeURL} from "../api/edges.js";
 import {createLink, linksTo, revealLink} from "../api/sharing.js";
-import {copyField} from "../components/copy-field.js";
-import {openDialog} from "../components/dialog.js";
-import {showError, toast} from "../components/toasts.js";
-import {button, element} from "../core/dom.js";
+import {showFormDialog} from "../components/dialog.js";
+import {field} from "../components/form.js";
+import {SavingDialog} from "../components/saving-dialog.js";
+import {showError} from "../components/toasts.js";
+import {button, element, icon} from "../core/dom.js";
+import {folderName} from "../core/locations.js";
+import {nameOf} from "../core/people.js";
 import {linkToFile} from "../core/route.js";
+import {iconOf} from "../files/file-types.js";
 import {sharingEvents} from "./dialog.js";
-import {LinksSection} from "./links.js";
-import {UsersSection} from "./users.js";
+import {LinkCard, copy, summaryOf, titleOfLink} from "./links.js";
+import {usersSection} from "./users.js";
 
 export async function showShareDialog(file, user) {
-    const users = new UsersSection(file, user);
-    const links = new LinksSection(file);
-    const opened = openDialog({
-        title: `Share “${file.name}”`, kind: "sharing", content: [users.element, links.element],
-        // Only the sections' forms create access: a button here would ignore what has been typed into them.
-        buttons: [
-            button("Copy internal link", () => copyInternalLink(file), {title: "Works only for users with access"}),
+    const dialog = new SavingDialog();
+    const sections = await Promise.all([usersSection(file, user, dialog), linksSection(file, user, dialog)]);
+    await dialog.show(`Share “${titleOf(file)}”`, icon(iconOf(file)), sections);
+}
+
+function titleOf(file) {
+    return file.kind === "folder" ? folderName(file) : file.name;
+}
+
+async function linksSection(file, user, dialog) {
+    const section = element("section");
+    const create = ({currentTarget: control}) => {
+        control.disabled = true;
+        // The link may exist even if the response is lost.
+        dialog.save(() => createLink(file, {}).finally(load)).then(() => { control.disabled = false; });
+    };
+    const edit = async link => {
+        if (await dialog.editor?.flush() ?? true) await showLink(file, link).then(load).catch(showError);
+    };
+    const row = (symbol, title, details, control) => [element("span", {class: "avatar large"}, icon(symbol)),
+        element("p", {}, element("b", {}, title), element("small", {}, details)), control];
+    const listed = link => {
+        const isRequest = link.role === "uploader";
+        const title = link.label || titleOfLink(link);
+        return element("li", {class: "entry"}, row(isRequest ? "request" : "link", title,
+            [isRequest && "File request · ", nameOf(link.created_by), ` · ${summaryOf(link)}`],
+            button("Edit", () => edit(link), {kind: "quiet", "aria-label": `Edit “${title}”`})));
+    };
+
+    async function load() {
+        const links = (await linksTo(file)).sort((one, two) => one.created_at.localeCompare(two.created_at));
+        // Somebody else's link ends when they leave, so the user gets their own.
+        const main = links.find(({role, created_by: creator}) => role !== "uploader" && creator === user.username);
+        const others = links.filter(link => link !== main);
+        dialog.editor = main && new LinkCard(file, main, dialog, load);
+        section.replaceChildren(dialog.editor?.element ?? element("div", {class: "link-card off"},
+            element("div", {class: "entry"}, row("lock", others.length > 0 ? "No view link of your own" : "No link",
+                "A link works without an account", button("Create link", create, {icon: "link"})))));
+        if (others.length > 0) {
+            section.append(element("h3", {}, "Other links"), element("ul", {class: "other-links"}, others.map(listed)));
+        }
+        section.querySelector(".button").focus();
+    }
+
+    await load();
+    return section;
+}
+
+function showLink(file, link) {
+    const dialog = new SavingDialog();
+    const card = dialog.editor = new LinkCard(file, link, dialog, () => card.element.closest("dialog")?.close());
+    return dialog.show(`${link.role === "uploader" ? "File request for" : "Link to"} “${titleOf(file)}”`,
+        icon(iconOf(file)), card.element);
+}
+
+/** @param link null to create a request */
+export async function showFileRequest(folder, link) {
+    const request = link ?? await showFormDialog({
+        title: "Request files", action: "Create link",
+        content: [
+            field("Title", "label", {maxlength: 80, placeholder: "Photos of the wedding", hint: "Senders see this"}),
+            element("p", {class: "hint"},
+                `Anyone with the link can upload to “${titleOf(folder)}”, without seeing what is in it.`),
         ],
+        save: ({label}) => createLink(folder, {role: "uploader", label: label.trim()}),
     });
-    users.focus();
-    await Promise.all([users.load(), links.load()]);
-    await opened.finished;
+    const current = request && (await linksTo(folder)).find(({id}) => id === request.id);
+    if (current) await showLink(folder, current);
 }
 
 /** Lookups in progress by file ID, so that a double click creates only one link. */
@@ -59,23 +118,4 @@ async function viewLink(file) {
     const [known] = links;
     const {path} = await (known ? revealLink(file, known) : createLink(file, {}));
     return {path, note: "Anyone with the link can view"};
-}
-
-/** @param pending a promise of `{path, note}` or null; Safari allows writing to the clipboard only during the click */
-async function copy(pending) {
-    const text = pending.then(({path}) => new Blob([edgeURL(path)], {type: "text/plain"}));
-    // `pending` reports its error below.
-    text.catch(() => {});
-    let isCopied = true;
-    try {
-        await navigator.clipboard.write([new ClipboardItem({"text/plain": text})]);
-    } catch {
-        isCopied = false;
-    }
-    if (!await pending) return;
-    const {path, note} = await pending;
-    if (isCopied) return void toast(`Link copied. ${note}`);
-    const shown = copyField("Link URL", edgeURL(path));
-    openDialog({title: "Copy link", content: [shown, element("p", {class: "hint"}, `${note}.`)]});
-    shown.querySelector("input").focus();
 }

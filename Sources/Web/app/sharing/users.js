@@ -1,98 +1,72 @@
-// The share dialog's section for users and teams and their roles.
+// The share dialog's list of users and teams with their roles.
 
+import {changeMembers} from "../accounts/teams.js";
 import {grant, grantsOn, revoke} from "../api/sharing.js";
 import {teams} from "../api/teams.js";
 import {showFormDialog} from "../components/dialog.js";
 import {field} from "../components/form.js";
 import {RoleList} from "../components/role-list.js";
-import {toast, showError} from "../components/toasts.js";
-import {iconButton} from "../core/dom.js";
+import {choice} from "../components/saving-dialog.js";
+import {showError} from "../components/toasts.js";
 import * as format from "../core/format.js";
 import {folderName} from "../core/locations.js";
-import {rolesFor, titleOfRole} from "../core/roles.js";
+import {displayName, remember} from "../core/people.js";
+import {canShare, rolesFor, titleOfRole} from "../core/roles.js";
 
-export class UsersSection {
-    #file;
-    #user;
-    #list;
-    /** The listed grants on the file itself. */
-    #grants = [];
+export async function usersSection(file, {username: self}, dialog) {
+    let grants = [];
+    const listed = name => grants.find(({username, through}) => username === name && through.id === file.id);
+    const list = new RoleList({
+        dialog, load, heading: "Who has access", label: "Add people or teams", action: "Share", roles: rolesFor(file),
+        note: !canShare(file) && "Only the team’s managers can add people, and see who else has access.",
+        exclude: ({name}) => name === self,
+        // Without the listed date, a grant that has expired or was revoked since would return without an expiry.
+        set: (name, role) => grant(file, name, role, listed(name)?.expires_at ?? undefined),
+        remove: name => revoke(file, name),
+    });
 
-    constructor(file, user) {
-        this.#file = file;
-        this.#user = user;
-        this.#list = new RoleList({
-            label: "User or team", action: "Share", roles: rolesFor(file), exclude: ({name}) => name === user.username,
-            removeLabel: name => `Stop sharing with ${name}`,
-            // Without the listed date, a grant that has expired or was revoked since would return without an expiry.
-            set: (name, role) => grant(file, name, role,
-                this.#grants.find(({username}) => username === name)?.expires_at ?? undefined),
-            remove: async name => {
-                await revoke(file, name);
-                toast(`“${file.name}” is no longer shared with ${name}`);
-            },
-            load: () => this.load(),
-        });
-    }
-
-    get element() {
-        return this.#list.element;
-    }
-
-    focus() {
-        this.#list.focus();
-    }
-
-    async load() {
-        try {
-            const [grants, known] = await Promise.all([grantsOn(this.#file), teams({mine: true})]);
-            this.#grants = grants.filter(({through}) => through.id === this.#file.id);
-            const displayNames = new Map([...grants, ...known, this.#user]
-                .map(({username, name, display_name: displayName}) => [username ?? name, displayName]));
-            const teamNames = known.map(({name}) => name);
-            const owner = {name: this.#file.owner, tag: "Owner"};
-            this.#list.show([owner, ...grants.map(given => this.#describe(given))].map(entry => ({
-                ...entry, title: this.#titleOf(entry.name, displayNames.get(entry.name)),
-                isTeam: teamNames.includes(entry.name),
-            })));
-        } catch (error) {
-            showError(error, "Couldn’t load sharing settings");
-        }
-    }
-
-    #titleOf(name, displayName) {
-        const title = displayName && displayName !== name ? `${displayName} (${name})` : name;
-        return name === this.#user.username ? `${title} (you)` : title;
+    async function load() {
+        const [given, mine] = await Promise.all(
+            [canShare(file) ? grantsOn(file) : [], file.owner === self ? [] : teams({mine: true})]);
+        grants = given;
+        remember([...grants, ...mine]);
+        const team = mine.find(({name}) => name === file.owner);
+        const managesTeam = team?.members.some(({username, role}) => username === self && role === "manager");
+        const entries = [{
+            name: file.owner, details: [team && format.count(team.members.length, "member")],
+            fixed: !managesTeam ? "Owner" : choice("Owner", () => [{text: "Members and links", icon: "users",
+                run: () => changeMembers(team).then(load).catch(showError)}]),
+        }, ...grants.map(describe)];
+        if (!entries.some(({name}) => name === self)) entries.unshift({name: self, fixed: titleOfRole(file.role)});
+        list.show(entries.map(entry => ({...entry, isSelf: entry.name === self})));
     }
 
     /** Inherited roles are changed on the ancestor, and users can't change their own role. */
-    #describe(given) {
-        const {username, role, through, expires_at: expires} = given;
-        const isInherited = through.id !== this.#file.id;
+    function describe({username: name, role, through, expires_at: expires}) {
+        const isInherited = through.id !== file.id;
         return {
-            name: username, role, isFixed: isInherited || username === this.#user.username,
-            detail: [isInherited && `Inherited from “${folderName(through)}”`,
-                expires && `Expires on ${format.day(expires)}`].filter(Boolean).join(" · "),
-            control: iconButton("calendar", `Expiry date for ${username}`, () => this.#setExpiry(username)),
+            name, role, fixed: (isInherited || name === self) && titleOfRole(role),
+            details: [isInherited && `From “${folderName(through)}”`, expires && `Expires ${format.day(expires)}`],
+            more: [{text: "Expiration", icon: "calendar", run: () => setExpiry(name, expires)}],
         };
     }
 
-    async #setExpiry(username) {
-        // The role may have been changed since the list was loaded.
-        const grants = await grantsOn(this.#file).catch(error => showError(error, "Couldn’t load sharing settings"));
-        const given = grants?.find(other => other.username === username && other.through.id === this.#file.id);
-        const isSaved = given && await showFormDialog({
-            title: `Expiry date for ${username}`, action: "Save",
-            content: field("Expiry date", "expires_at", {
-                type: "date", value: given.expires_at ? format.inputDay(new Date(given.expires_at)) : "",
-                min: format.inputDay(new Date()), max: "2200-01-01",
-                hint: `${titleOfRole(given.role)} until the end of this day. Leave empty for no expiry`,
+    function setExpiry(name, expires) {
+        showFormDialog({
+            title: `Access for ${displayName(name)}`, action: "Save",
+            content: field("Expiration date", "day", {
+                type: "date", value: expires ? format.inputDay(new Date(expires)) : "",
+                min: format.inputDay(new Date()), max: "2200-01-01", hint: "Includes this day. Leave empty for never",
             }),
-            save: ({expires_at: day}) =>
-                grant(this.#file, username, given.role, day ? new Date(`${day}T23:59:59`) : null),
+            save: ({day}) => dialog.save(async () => {
+                // The role may have been changed or revoked meanwhile.
+                await load();
+                if (listed(name)) await grant(file, name, listed(name).role, day ? new Date(`${day}T23:59:59`) : null);
+                await load();
+            }),
         });
-        if (!isSaved) return;
-        await this.load();
-        this.focus();
     }
+
+    await load();
+    return list.element;
 }

@@ -1,33 +1,40 @@
-// The items in the user's drive that are shared with others.
+// What the user shares with others, and their file requests.
 
 import {sharedByMe} from "../api/sharing.js";
 import {Grid} from "../components/grid.js";
 import {openMenu} from "../components/menu.js";
 import {tabs} from "../components/tabs.js";
-import {element, icon} from "../core/dom.js";
-import {count} from "../core/format.js";
-import {folderName, locationOf} from "../core/locations.js";
-import {titleOfRole} from "../core/roles.js";
+import {showError} from "../components/toasts.js";
+import {button, element, icon} from "../core/dom.js";
+import * as format from "../core/format.js";
+import {folderName, locationOf, ownDrivePath} from "../core/locations.js";
+import {faceOf, nameOf} from "../core/people.js";
 import {linkToPath} from "../core/route.js";
 import {iconOf} from "../files/file-types.js";
+import {pickFolder} from "../files/folder-picker.js";
 import {sorted} from "../files/sorting.js";
-import {openShareDialog} from "../sharing/dialog.js";
+import {openFileRequest, openShareDialog} from "../sharing/dialog.js";
+import {summaryOf} from "../sharing/links.js";
 import {Poller} from "../sharing/poller.js";
 
-export class SharedByMeView {
-    element;
-    #user;
-    #grid;
-    #poller;
-    #message = element("div", {class: "message"});
+const maxNames = 3;
 
-    constructor({user, notifications}) {
-        this.#user = user;
-        this.#grid = this.#createGrid();
-        this.#poller = new Poller(
-            {notifications, read: sharedByMe, onRead: shared => this.#show(filesOf(shared))});
+/** Lists `rowsOf({grants, links})`. A row's menu has one `action`. */
+class SharesView {
+    element;
+    #poller;
+
+    constructor(notifications, {header, rowsOf, action, empty: [symbol, heading, text], ...options}) {
+        const grid = new Grid({...options, onMenu: ([row], place) => openMenu(
+            [{...action, run: () => action.run(row).then(() => this.open())}], place)});
+        const message = element("div", {class: "message", hidden: true},
+            icon(symbol), element("h2", {}, heading), element("p", {}, text));
+        this.#poller = new Poller({notifications, read: given => sharedByMe(given).then(rowsOf), onRead: rows => {
+            grid.show(sorted(rows, {key: "name", isDescending: false}));
+            message.hidden = rows.length > 0;
+        }});
         this.element = element("div", {class: "view shared-by-me"},
-            element("header", {class: "top"}, tabs("shared-by-me")), this.#grid.element, this.#message);
+            element("header", {class: "top"}, header), grid.element, message);
     }
 
     open() {
@@ -37,51 +44,77 @@ export class SharedByMeView {
     close() {
         this.#poller.stop();
     }
+}
 
-    #show(files) {
-        this.#grid.show(files);
-        this.#message.replaceChildren(...(files.length > 0 ? [] : [icon("share"),
-            element("h2", {}, "You haven’t shared anything yet"),
-            element("p", {}, "Select a file or folder and click “Share”.")]));
-    }
-
-    #createGrid() {
-        return new Grid({
-            label: "Shared by me",
+export class SharedByMeView extends SharesView {
+    constructor({user, notifications}) {
+        super(notifications, {
+            label: "Shared by me", header: tabs("shared-by-me"), rowsOf: filesOf,
+            empty: ["share", "You haven’t shared anything yet", "Select a file or folder and click “Share”."],
             columns: [
-                {key: "name", title: "Name", cell: file => element("div", {class: "names"},
-                    element("a", {href: linkToPath(file.path), tabindex: -1, title: file.path},
-                        folderName(file)),
-                    element("small", {}, describe(file)))},
+                {key: "name", title: "Name", cell: file => names(linkTo(file), describe(file))},
                 {key: "place", title: "Location", cell: file => element("span", {}, locationOf(file))},
-                {key: "users", title: "Shared with", cell: file => element("span",
-                    {title: describe(file)}, describe(file))},
+                {key: "users", title: "Shared with", cell: file => element("span", {class: "person"},
+                    element("span", {class: "faces"}, file.users.slice(0, maxNames).map(name => faceOf(name, "small")),
+                        file.links > 0 && element("span", {class: "avatar small soft"}, icon("link"))),
+                    element("span", {}, describe(file)))},
             ],
-            preview: file => icon(iconOf(file)),
-            onMenu: ([file], place) => openMenu(
-                [{text: "Share", icon: "share", run: () => this.#share(file)}], place),
+            preview: file => icon(file.kind === "folder" ? "type-shared" : iconOf(file)),
+            action: {text: "Share", icon: "share", run: file => openShareDialog(file, user)},
         });
     }
+}
 
-    async #share(file) {
-        await openShareDialog(file, this.#user);
-        await this.#poller.refresh();
+export class FileRequestsView extends SharesView {
+    constructor({notifications}) {
+        const show = (folder, link) => openFileRequest(folder, link).then(() => this.open()).catch(showError);
+        const create = async () => {
+            const folder = await pickFolder({title: "Where should the files go?", action: "Next",
+                start: {path: `${ownDrivePath()}/`}, excluded: []});
+            if (folder) await show(folder);
+        };
+        super(notifications, {
+            label: "File requests",
+            header: [element("h1", {}, "File requests"),
+                element("div", {class: "tools"}, button("Request files", create, {icon: "plus", kind: "primary"}))],
+            rowsOf: ({links}) => links.filter(({role}) => role === "uploader")
+                .map(link => ({...link, name: link.label || folderName(link.file)})),
+            empty: ["request", "Collect files from anyone",
+                "Send a link, and their files arrive in your folder. They need no account, and see nothing of yours."],
+            columns: [
+                {key: "name", title: "Title", cell: link => names(element("button", {class: "choice", tabindex: -1,
+                    onclick: () => show(link.file, link)}, link.name), summaryOf(link))},
+                {key: "place", title: "Folder", cell: ({file}) => element("span", {}, linkTo(file))},
+                {key: "users", title: "Link", cell: link => element("span", {}, summaryOf(link))},
+            ],
+            preview: () => element("span", {class: "avatar soft team"}, icon("request")),
+            action: {text: "Link and settings", icon: "link", run: link => openFileRequest(link.file, link)},
+        });
     }
+}
+
+function names(title, detail) {
+    return element("div", {class: "names"}, title, element("small", {}, detail));
+}
+
+function linkTo(file) {
+    return element("a", {href: linkToPath(file.path), tabindex: -1}, folderName(file));
 }
 
 /** Groups grants and links by file. */
 function filesOf({grants, links}) {
     const files = new Map();
     const entryOf = file => {
-        if (!files.has(file.id)) files.set(file.id, {...file, grants: [], links: []});
+        if (!files.has(file.id)) files.set(file.id, {...file, users: [], links: 0});
         return files.get(file.id);
     };
-    for (const {through, ...grant} of grants) entryOf(through).grants.push(grant);
-    for (const {file, ...link} of links) entryOf(file).links.push(link);
-    return sorted([...files.values()], {key: "name", isDescending: false});
+    for (const {through, username} of grants) entryOf(through).users.push(username);
+    for (const {file} of links) entryOf(file).links += 1;
+    return [...files.values()];
 }
 
-function describe({grants, links}) {
-    const users = grants.map(({username, role}) => `${username} (${titleOfRole(role).toLowerCase()})`);
-    return [...users, ...(links.length > 0 ? [count(links.length, "link")] : [])].join(", ");
+function describe({users, links}) {
+    return [...users.slice(0, maxNames).map(name => nameOf(name)),
+        users.length > maxNames && `${users.length - maxNames} more`, links > 0 && format.count(links, "link"),
+    ].filter(Boolean).flatMap(part => [", ", part]).slice(1);
 }

@@ -6,7 +6,8 @@ import {selectionBar} from "../components/selection-bar.js";
 import {tabs} from "../components/tabs.js";
 import {button, element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
-import {canRead, canShare, titleOfRole} from "../core/roles.js";
+import {fullName, nameOf, personOf} from "../core/people.js";
+import {canLink, canRead, titleOfRole} from "../core/roles.js";
 import {navigate, linkTo, linkToFile, linkToPath} from "../core/route.js";
 import {downloadAttributes} from "../files/downloads.js";
 import {FileActions} from "../files/actions.js";
@@ -100,18 +101,18 @@ export class SharedWithMeView {
             columns: [
                 {key: "name", title: "Name", cell: file => [
                     element("div", {class: "names"}, createLink(file),
-                        element("small", {}, `${file.shared_by} · ${titleOfRole(file.role).toLowerCase()}`)),
+                        element("small", {}, nameOf(...senderOf(file)), ` · ${titleOfRole(file.role)}`)),
                     file.state !== "accepted"
                         && element("span", {class: "tag"}, file.state === "pending" ? "Pending" : "Declined"),
                 ]},
-                {key: "user", title: "Shared by", cell: file => element("span", {}, file.shared_by)},
+                {key: "user", title: "Shared by", cell: file => personOf(...senderOf(file))},
                 {key: "modified", title: "Shared", cell: file => element("span",
                     {title: file.shared_at && format.fullDate(file.shared_at)},
                     file.shared_at ? format.date(file.shared_at) : "")},
                 {key: "size", title: "Size", cell: file => canRead(file) ? format.size(file.size) : ""},
                 {key: "role", title: "Access", cell: file => element("span", {}, titleOfRole(file.role))},
             ],
-            preview: file => icon(iconOf(file)),
+            preview: file => icon(file.kind === "folder" ? "type-shared" : iconOf(file)),
             onSelect: files => this.#showBar(files),
             onMenu: (files, place) => openMenu(this.#menuItems(files), place),
         });
@@ -128,7 +129,7 @@ export class SharedWithMeView {
         const allows = answer => !files.some(({isDrive}) => isDrive) && files.some(({state}) => state !== answer);
         return [
             allows("accepted") && {text: "Accept", icon: "check", run: () => this.#answer(files, "accepted")},
-            files.length === 1 && canShare(files[0])
+            files.length === 1 && canLink(files[0])
                 && {text: "Share", icon: "share", run: () => openShareDialog(files[0], this.#user)},
             files.length === 1 && !canRead(files[0])
                 && {text: "Upload files", icon: "upload", run: () => this.#uploader.choose(files[0])},
@@ -145,6 +146,11 @@ export class SharedWithMeView {
         this.#grid.clearSelection();
         await this.#poller.refresh();
     }
+}
+
+/** Until the user has accepted a share, its sender may be a stranger with a familiar display name. */
+function senderOf({shared_by: name, state}) {
+    return state === "accepted" ? [name] : [name, fullName];
 }
 
 function createLink(file) {

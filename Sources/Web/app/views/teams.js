@@ -6,8 +6,10 @@ import {teams} from "../api/teams.js";
 import {Grid} from "../components/grid.js";
 import {openMenu} from "../components/menu.js";
 import {tabs} from "../components/tabs.js";
+import {showError} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
+import {faceOf, remember} from "../core/people.js";
 
 export class TeamsView {
     element;
@@ -16,19 +18,20 @@ export class TeamsView {
     #users = [];
     #message = element("div", {class: "message"});
 
-    constructor({refresh}) {
-        this.#refresh = refresh;
+    constructor({refresh, received}) {
+        // The navigation lists the teams too.
+        this.#refresh = () => refresh().then(() => received.refresh()).catch(showError);
         this.#grid = new Grid({
             label: "Teams",
             columns: [
                 {key: "name", title: "Name", cell: team => element("div", {class: "names"},
                     element("span", {}, team.display_name), element("small", {}, describe(team)))},
-                {key: "place", title: "Drive", cell: team => element("span", {}, team.name)},
+                {key: "place", title: "ID", cell: team => element("span", {}, team.name)},
                 {key: "users", title: "Members", cell: team => element("span", {title: describe(team)},
                     describe(team))},
                 {key: "modified", title: "Created", cell: team => format.date(team.created_at)},
             ],
-            preview: () => icon("users"),
+            preview: team => faceOf(team.name),
             onMenu: ([team], place) => openMenu(this.#menuItems(team), place),
         });
         const add = button("New team", () => this.#run(actions.create()), {icon: "plus", kind: "primary"});
@@ -40,6 +43,7 @@ export class TeamsView {
     async open() {
         const [known, users] = await Promise.all([teams(), allUsers()]);
         this.#users = users;
+        remember([...known, ...users]);
         this.#grid.show(known.map(team => ({...team, id: team.name})));
         this.#message.replaceChildren(...(known.length > 0 ? [] : [icon("users"),
             element("h2", {}, "No teams yet"),
@@ -55,8 +59,8 @@ export class TeamsView {
 
     #menuItems(team) {
         return [
-            {text: "Members", icon: "user-plus",
-                run: () => this.#run(actions.changeMembers(team))},
+            {text: "Members and links", icon: "user-plus",
+                run: () => this.#run(actions.changeMembers(team, true).catch(showError))},
             {text: "Rename", icon: "rename",
                 run: () => this.#run(actions.rename(team))},
             {text: "Drives and quotas", icon: "space",
