@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import {foldName, splitName, uniqueName} from "../../Sources/Web/app/files/names.js";
+import {foldName, splitName, splitEnding, uniqueName} from "../../Sources/Web/app/files/names.js";
 
 const taken = (...names) => new Set(names.map(foldName));
 
@@ -24,4 +24,10 @@ test("a taken name gets the first free number before its extension", () => {
 test("a numbered name is cut to 255 bytes between characters", () => {
     const name = `${"🦊".repeat(62)}.txt`;
     assert.equal(uniqueName(name, taken(name)), `${"🦊".repeat(61)} (2).txt`);
+});
+
+test("a long name keeps its ending, and is never split within a character", () => {
+    assert.deepEqual(splitEnding("Holiday in Rome 0042.jpg"), ["Holiday in Rome ", "0042.jpg"]);
+    assert.deepEqual(splitEnding("Our family 👨‍👩‍👧.png"), ["Our family 👨‍👩‍👧", ".png"]);
+    for (const name of ["plan.txt", "تقرير الميزانية السنوية"]) assert.deepEqual(splitEnding(name), [name]);
 });

@@ -17,7 +17,13 @@ export {createTextFile, editFile} from "./files/editor.js";
 
 export {ClusterView} from "./views/cluster.js";
 
-export {showDetails} from "./files/details.js";
+export {Details, showDetails} from "./files/details.js";
+
+export {showLocks} from "./files/locks.js";
+
+export {showVersions} from "./files/versions.js";
+
+export {welcomePage} from "./files/welcome.js";
 
 export {FavoritesView, RecentView, SearchView} from "./views/results.js";
 

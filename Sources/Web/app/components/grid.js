@@ -22,6 +22,8 @@ export class Grid {
     #body;
     #headers = new Map();
     #pointer = "mouse";
+    #selectAll = element("button", {type: "button", class: "select-all", role: "checkbox", "aria-label": "Select all",
+        "aria-checked": "false", onclick: () => this.#toggleAll()}, icon("check"));
 
     constructor(options) {
         this.#options = options;
@@ -33,6 +35,7 @@ export class Grid {
             onkeydown: event => this.#handleKey(event),
             oncontextmenu: event => this.#openMenuByKey(event),
         }, this.#createHeader(), this.#body);
+        this.element.classList.toggle("selectable", Boolean(options.onSelect));
         this.#body.addEventListener("pointerdown", event => { this.#pointer = event.pointerType; });
         this.#body.addEventListener("click", event => this.#click(event));
         this.#body.addEventListener("dblclick", event => this.#doubleClick(event));
@@ -55,6 +58,10 @@ export class Grid {
             const order = isDescending ? "descending" : "ascending";
             head.setAttribute("aria-sort", name === key ? order : "none");
         }
+    }
+
+    get areTiles() {
+        return this.element.classList.contains("tiles");
     }
 
     /** Switches between the list and the tile layout. */
@@ -82,8 +89,18 @@ export class Grid {
         this.#renderSelection();
     }
 
-    selectAll() {
-        this.selection.all();
+    /** Selects only this item, or none if it isn't listed. */
+    select(item) {
+        const index = this.#list.items.findIndex(({id}) => id === item.id);
+        if (index < 0) this.selection.clear();
+        else this.selection.only(index);
+        this.#renderSelection();
+    }
+
+    #toggleAll() {
+        if (this.selection.isEmpty) this.selection.all();
+        else this.selection.clear();
+        this.element.focus({preventScroll: true});
         this.#renderSelection();
     }
 
@@ -101,6 +118,7 @@ export class Grid {
             if (column.sorts) this.#headers.set(column.key, head);
             return head;
         });
+        if (this.#options.onSelect) cells[0].prepend(this.#selectAll);
         if (this.#options.onMenu) {
             cells.push(element("div", {role: "columnheader", class: "cell menu-cell"},
                 element("span", {class: "visually-hidden"}, "Actions")));
@@ -111,7 +129,7 @@ export class Grid {
 
     #createRow(item) {
         const [name, ...others] = this.#options.columns;
-        const isTile = this.element.classList.contains("tiles");
+        const isTile = this.areTiles;
         const preview = this.#options.preview(item, isTile ? "medium" : "small");
         const row = element("div", {role: "row", class: "row", id: rowID(item)},
             element("div", {role: "gridcell", class: `cell ${name.key}`},
@@ -131,8 +149,9 @@ export class Grid {
     }
 
     #createSelectButton(item, preview) {
+        if (!this.#options.onSelect) return element("div", {class: "row-icon"}, preview);
         return element("button", {
-            type: "button", class: "select-button", tabindex: -1, "aria-label": `Select ${item.name}`,
+            type: "button", class: "row-icon select-button", tabindex: -1, "aria-label": `Select ${item.name}`,
         }, preview, icon("check"));
     }
 
@@ -142,6 +161,9 @@ export class Grid {
         const isShown = active !== null && this.#list.rowOf(active) !== null;
         if (isShown) this.element.setAttribute("aria-activedescendant", rowID({id: active}));
         else this.element.removeAttribute("aria-activedescendant");
+        const {size} = this.selection.ids;
+        this.#selectAll.setAttribute("aria-checked", size > 0 && (size === this.#list.items.length || "mixed"));
+        this.element.classList.toggle("selecting", size > 0);
         this.#options.onSelect?.(this.selection.items);
     }
 
@@ -250,7 +272,8 @@ export class Grid {
 
     #moveBy(step, event) {
         const last = this.#list.items.length - 1;
-        const index = Math.min(last, Math.max(0, this.selection.activeIndex + step));
+        const {activeIndex} = this.selection;
+        const index = activeIndex < 0 && step < Infinity ? 0 : Math.min(last, Math.max(0, activeIndex + step));
         if (event.shiftKey) this.selection.extendTo(index);
         else this.selection.only(index);
         this.#list.scrollTo(index);

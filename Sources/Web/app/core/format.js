@@ -16,6 +16,10 @@ export function size(bytes) {
     return `${amount < 9.95 ? amount.toFixed(1) : Math.round(amount)} ${sizeUnits[unit]}`;
 }
 
+export function totalSize(files) {
+    return size(files.reduce((sum, file) => sum + Number(file.size), 0));
+}
+
 const clock = dateFormat({timeStyle: "short"});
 const dayOfYear = dateFormat({month: "short", day: "numeric"});
 export const day = dateFormat({dateStyle: "medium"});

@@ -13,8 +13,6 @@ import {download} from "./downloads.js";
 import {pickFolder} from "./folder-picker.js";
 import {waitForJob} from "./jobs.js";
 import {foldName, uniqueName} from "./names.js";
-import {showLocks} from "./locks.js";
-import {showVersions} from "./versions.js";
 
 /** Browsers open six connections per host. Two remain for listings and the change feed. */
 const maxConcurrentRequests = 4;
@@ -204,7 +202,7 @@ export class FileActions {
     }
 
     showLocks(file) {
-        return showLocks(file, this.#feed);
+        return loadDeferred().then(({showLocks}) => showLocks(file, this.#feed), showError);
     }
 
     showRewind(folder) {
@@ -212,7 +210,7 @@ export class FileActions {
     }
 
     showVersions(file) {
-        return showVersions(file, this.#feed);
+        return loadDeferred().then(({showVersions}) => showVersions(file, this.#feed), showError);
     }
 
     /** Downloads files, and folders as zip archives. */

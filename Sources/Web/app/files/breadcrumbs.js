@@ -1,7 +1,7 @@
 // The path from the drive or shared folder to the current folder.
 
 import {element, icon, visible} from "../core/dom.js";
-import {isOwn, titleOfRoot} from "../core/locations.js";
+import {titleOfRoot} from "../core/locations.js";
 import {linkTo} from "../core/route.js";
 import {setTitle} from "../core/title.js";
 
@@ -9,43 +9,40 @@ export class Breadcrumbs {
     element;
     names = [];
     #list = element("ol");
-    #heading = element("h1", {class: "visually-hidden"});
+    #heading = element("h1");
     #dragging;
 
     constructor(dragging) {
         this.#dragging = dragging;
-        this.element = element("nav", {class: "breadcrumbs", "aria-label": "Folder"}, this.#heading, this.#list);
+        this.element = element("nav", {class: "breadcrumbs", "aria-label": "Folder"}, this.#list, this.#heading);
     }
 
     get parentLink() {
         if (this.names.length > 1) return linkTo("files", ...this.names.slice(0, -1));
-        return this.#isOwn ? null : linkTo("shared");
+        return this.#isInShare ? linkTo("shared") : null;
     }
 
-    get #isOwn() {
-        return isOwn(this.names[0]);
+    get #isInShare() {
+        return this.names[0].includes(":");
     }
 
     show(path) {
         this.names = path.split("/");
-        const links = this.names.map((name, index) => this.#createLink(index));
-        if (!this.#isOwn) links.unshift(element("a", {href: linkTo("shared")}, "Shared with me"));
-        this.#list.replaceChildren(...links.map((link, index) =>
-            element("li", {}, index > 0 ? icon("chevron-right") : null, link)));
+        const links = this.names.slice(0, -1).map((name, index) => this.#createLink(index));
+        if (this.#isInShare) links.unshift(element("a", {href: linkTo("shared")}, "Shared with me"));
+        this.#list.replaceChildren(...links.map(link => element("li", {}, link, icon("chevron-right"))));
         const title = this.#titleAt(this.names.length - 1);
-        this.#heading.textContent = visible(title);
+        this.#heading.textContent = this.#heading.title = visible(title);
         setTitle(title);
         // Wait for the next frame, to avoid a forced layout.
-        requestAnimationFrame(() => this.#list.lastElementChild.scrollIntoView({inline: "end", block: "nearest"}));
+        requestAnimationFrame(() => this.#list.scrollTo(this.#list.scrollWidth, 0));
     }
 
     #createLink(index) {
-        const isLast = index === this.names.length - 1;
         const folders = this.names.slice(0, index + 1);
         const title = this.#titleAt(index);
-        const link = element("a",
-            {href: linkTo("files", ...folders), title, "aria-current": isLast ? "page" : null}, title);
-        if (!isLast) this.#dragging.acceptFilesOfDrive(link, folders.join("/"));
+        const link = element("a", {href: linkTo("files", ...folders), title}, title);
+        this.#dragging.acceptFilesOfDrive(link, folders.join("/"));
         return link;
     }
 

@@ -1,95 +1,164 @@
-// The details panel: an item's size, location, access, versions and activity.
+// An item's details: its preview, access, versions, locks, properties and activity.
 
 import {send} from "../api/client.js";
 import * as drive from "../api/drive.js";
 import {grantsOn, linksTo} from "../api/sharing.js";
 import {openDialog} from "../components/dialog.js";
-import {button, element} from "../core/dom.js";
+import {button, element, icon, iconButton} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {folderName, locationOf} from "../core/locations.js";
-import {canRead, canShare, titleOfRole} from "../core/roles.js";
+import {faceOf, nameOf} from "../core/people.js";
+import {canEdit, canLink, canRead, canShare, titleOfRole} from "../core/roles.js";
 import {linkToPath} from "../core/route.js";
+import {authorOf} from "./cells.js";
+import {hasThumbnail, iconOf} from "./file-types.js";
 import {changedAt} from "./sorting.js";
 import {thumbnailOf} from "./thumbnails.js";
+import {restoreVersion} from "./versions.js";
 
 const verbs = {
     created: "Added", changed: "Edited", renamed: "Renamed", moved: "Moved", deleted: "Deleted", restored: "Restored",
 };
+const maxVersions = 3;
 
-/** @param options `share(file)` and `showVersions(file)`, which open those dialogs */
-export function showDetails(listed, {share, showVersions}) {
-    // Listings omit some members.
-    const loading = drive.get(listed.id);
-    const close = () => opened.close(null);
-    const action = (text, run) => button(text, () => {
-        close();
-        run(listed);
-    });
-    const section = (title, load) => {
-        const body = element("div", {"aria-busy": "true"}, element("p", {class: "hint"}, "Loading…"));
-        loading.then(load).catch(error => [element("p", {class: "hint"}, error.message)]).then(content => {
-            body.replaceChildren(...content.filter(Boolean));
-            body.removeAttribute("aria-busy");
-        });
-        return element("section", {}, element("h3", {}, title), body);
-    };
-    const opened = openDialog({title: listed.name, kind: "details", content: [
-        element("div", {class: "tile-preview"}, thumbnailOf(listed, "medium")),
-        section("Properties", file => [properties(file, close)]),
-        section("Access", async file => [await access(file), canShare(file) && action("Manage access", share)]),
-        listed.kind !== "folder" && section("Versions", async file => {
-            const {length} = await drive.versionsOf(file);
-            return length === 0 ? [element("p", {}, "No previous versions")]
-                : [element("p", {}, format.count(length, "previous version")), action("Version history", showVersions)];
-        }),
-        section("Activity", async file => [await activity(file)]),
-    ]});
+/** Shows an item's details in a dialog, which any action closes. */
+export function showDetails(file, options) {
+    const details = new Details([file], options);
+    const {close} = openDialog({title: titleOf(file), kind: "details", content: details.element});
+    details.element.addEventListener("click", ({target}) => target.closest("a, button") && close(null), true);
+    return details.load();
 }
 
-function properties(file, close) {
-    const folder = file.path.split("/").slice(0, -1).join("/");
-    const isFolder = file.kind === "folder";
-    return definitions([
-        ["Size", format.size(file.size)],
-        isFolder ? ["Contains", `${format.count(file.files, "file")}, ${format.count(file.folders, "folder")}`]
-            : ["Type", file.mime_type],
-        ["Location", folder ? element("a", {href: linkToPath(folder), onclick: close}, locationOf(file))
-            : "Shared with me"],
-        ["Modified", `${format.fullDate(changedAt(file))} by ${format.author(file)}`],
-    ]);
+/** Options: `actions`, `share(file)`, and in a panel `close()`. It sends no request before `load`. */
+export class Details {
+    element = element("div", {tabindex: -1});
+    #file;
+    #options;
+    #loads = 0;
+
+    constructor(files, options) {
+        this.#options = options;
+        [this.#file] = files;
+        if (files.length === 1) this.#show(this.#file);
+        else if (files.length === 0) this.element.append(this.#title("info", "Details", "Select a file or folder."));
+        else this.element.append(this.#title("copy", format.items(files), format.totalSize(files)));
+    }
+
+    async load() {
+        const number = this.#loads += 1;
+        const failure = error => element("p", {class: "problem"}, error.message);
+        let file = this.#file;
+        let sections;
+        try {
+            // Listings omit some members.
+            file = {shared: file.shared, ...await drive.get(file.id)};
+            if (!this.element.isConnected) return;
+            sections = await Promise.all([access, versions, locks, properties, activity]
+                .map(load => load(file, this.#options).catch(failure)));
+        } catch (error) {
+            sections = [failure(error)];
+        }
+        if (number === this.#loads) this.#show(file, sections);
+    }
+
+    #show(file, sections = null) {
+        const buttons = () => [...this.element.querySelectorAll("button, a")];
+        const focused = buttons().find(control => control === document.activeElement);
+        this.element.setAttribute("aria-busy", !sections);
+        this.element.replaceChildren(...[
+            this.#options.close && this.#title(iconOf(file), titleOf(file), format.size(file.size)),
+            hasThumbnail(file) && element("div", {class: "tile-preview"}, sections && thumbnailOf(file, "medium")),
+            ...sections ?? []].filter(Boolean));
+        if (focused) (buttons().find(control => control.isEqualNode(focused)) ?? this.element).focus();
+    }
+
+    #title(iconName, title, detail) {
+        return element("div", {class: "entry details-title"}, icon(iconName),
+            element("div", {}, element("h2", {}, title), element("small", {}, detail)),
+            iconButton("close", "Close details", this.#options.close));
+    }
 }
 
 /** Only those who can share an item may see who else has access. */
-async function access(file) {
+async function access(file, {share}) {
     const [grants, links] = canShare(file) ? await Promise.all([grantsOn(file), linksReaching(file)]) : [[], []];
-    return definitions([
-        ["Owner", file.owner], ["You", titleOfRole(file.role)],
-        ...grants.map(grant => [grant.display_name || grant.username,
-            titleOfRole(grant.role) + (grant.through.id === file.id ? "" : `, through “${grant.through.name}”`)]),
-        ...links.map(({through, count}) => ["Links",
-            format.number(count) + (through.id === file.id ? "" : `, through “${folderName(through)}”`)]),
+    const source = ({through}) => through.id !== file.id && `Through “${folderName(through)}”`;
+    const expiry = ({expires_at: time}) => time && `Expires ${format.day(time)}`;
+    return section("Who has access", canLink(file) && action("Manage", "Manage access", () => share(file)), [
+        entry(faceOf(file.owner), nameOf(file.owner), ["Owner"]),
+        !canShare(file) && entry(symbol("user"), "You", [titleOfRole(file.role)]),
+        ...grants.map(grant => entry(faceOf(grant.username), nameOf(grant.username),
+            [titleOfRole(grant.role), source(grant), expiry(grant)])),
+        ...links.map(link => entry(symbol(canRead(link) ? "link" : "request"),
+            `Anyone with the link ${titleOfRole(link.role).toLowerCase()}`,
+            [source(link), link.password && "Password", expiry(link)])),
     ]);
 }
 
-/** Counts the links on an item and on the ancestors that the user manages. An ancestor's file requests don't expose it. */
-async function linksReaching(file, isAncestor = false) {
+/** The active links on an item and on the ancestors that the user manages, whose file requests don't expose it. */
+async function linksReaching(file) {
     const [links, above] = await Promise.all([
         linksTo(file),
         file.path.includes("/") ? drive.get(file.parent_id)
-            .then(parent => canShare(parent) ? linksReaching(parent, true) : []) : [],
+            .then(parent => canShare(parent) ? linksReaching(parent) : []) : [],
     ]);
-    const count = links.filter(link => !isAncestor || (link.status === "active" && canRead(link))).length;
-    return count > 0 ? [{through: file, count}, ...above] : above;
+    const active = links.filter(link => link.status === "active");
+    return [...active.map(link => ({...link, through: file})), ...above.filter(canRead)];
+}
+
+async function versions(file, {actions}) {
+    if (file.kind === "folder") return null;
+    const older = await drive.versionsOf(file);
+    const control = version => version === file ? element("span", {class: "tag"}, "Current")
+        : canEdit(file) && action("Restore", `Restore the version from ${format.exactDate(version.uploaded_at)}`,
+            () => restoreVersion(file, version, actions.feed));
+    return section("Version history",
+        older.length > 0 && action("See all", "See all versions", () => actions.showVersions(file)),
+        [file, ...older].slice(0, maxVersions).map(version => entry(...authorOf(version),
+            [format.date(version.uploaded_at), format.size(version.size)], control(version))));
+}
+
+/** Includes the locks within a folder, which its row doesn't show. */
+async function locks(file, {actions}) {
+    const held = canEdit(file) ? await drive.locksOf(file) : [];
+    return held.length > 0 && section("Locks", action("See all", "See all locks", () => actions.showLocks(file)),
+        [...new Set(held.map(lock => lock.locked_by))].map(name => entry(faceOf(name), nameOf(name), [])));
+}
+
+async function properties(file) {
+    const folder = file.path.split("/").slice(0, -1).join("/");
+    return section("Properties", null, element("dl", {}, [
+        ["Size", format.size(file.size)],
+        file.kind === "folder"
+            && ["Contains", `${format.count(file.files, "file")}, ${format.count(file.folders, "folder")}`],
+        folder && ["Location", element("a", {href: linkToPath(folder)}, locationOf(file))],
+        ["Modified", format.fullDate(changedAt(file))], ["Added", format.fullDate(file.created_at)],
+    ].filter(Boolean).flatMap(([term, value]) => [element("dt", {}, term), element("dd", {}, value)])));
 }
 
 async function activity(file) {
     const {entries} = await send("GET", `files/${file.id}/activity`);
-    const lines = entries.map(({action, username, time}) => [`${verbs[action]} by ${username}`, time]);
-    if (!entries.some(({action}) => action === "created")) lines.push([verbs.created, file.created_at]);
-    return element("ul", {class: "plain-list"}, lines.map(([text, time]) => element("li", {},
-        element("div", {}, text, element("small", {}, format.fullDate(time))))));
+    return entries.length > 0 && section("Activity", null, entries.map(({action: verb, username, time}) =>
+        entry(faceOf(username), [`${verbs[verb]} by `, nameOf(username)], [format.fullDate(time)])));
 }
 
-function definitions(pairs) {
-    return element("dl", {}, pairs.flatMap(([term, value]) => [element("dt", {}, term), element("dd", {}, value)]));
+function titleOf(file) {
+    return /[/:]/.test(file.path) ? file.name : folderName(file);
+}
+
+function section(title, control, content) {
+    return element("section", {}, element("div", {class: "entry"}, element("h3", {}, title), control), content);
+}
+
+function entry(face, text, notes, control = null) {
+    return element("div", {class: "entry"}, face,
+        element("p", {}, text, element("small", {}, notes.filter(Boolean).join(" · "))), control);
+}
+
+function action(text, label, run) {
+    return button(text, run, {kind: "quiet", "aria-label": label});
+}
+
+function symbol(name) {
+    return element("span", {class: "avatar soft"}, icon(name));
 }

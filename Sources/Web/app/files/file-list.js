@@ -1,18 +1,16 @@
 // The sortable, filterable list of a folder's content.
 
+import {firstPageSize} from "../api/queries.js";
 import {Grid} from "../components/grid.js";
-import {openMenu} from "../components/menu.js";
-import {element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
-import {linkToPath} from "../core/route.js";
-import {downloadAttributes} from "./downloads.js";
-import {favoriteMark} from "./favorites.js";
-import {viewerOf} from "./file-types.js";
+import {authorOf, dateCell, isByOthers, nameCell} from "./cells.js";
+import {arePhotos} from "./file-types.js";
 import {changedAt, matching, orders, sorted} from "./sorting.js";
 import {thumbnailOf} from "./thumbnails.js";
 
 const orderKey = "holdfast.order";
-const tilesKey = "holdfast.tiles";
+/** The user's choice of layout is stored separately for folders of photos and for other folders. */
+const tilesKeys = {photos: "holdfast.photo-tiles", other: "holdfast.tiles"};
 
 /** Options: `onSelect`, `onMenu`, `onKey` and `decorate`, as for `Grid`. */
 export class FileList {
@@ -25,22 +23,27 @@ export class FileList {
 
     constructor(options) {
         this.grid = new Grid({
-            ...options, label: "Files", columns, areTiles: this.areTiles,
-            preview: thumbnailOf,
+            ...options, label: "Files", columns, preview: thumbnailOf,
             onSort: key => this.#sortBy(key),
         });
     }
 
-    get areTiles() {
-        return localStorage.getItem(tilesKey) === "true";
+    /** Whether to show who modified each item, even if it was always the user. */
+    set isShared(isShared) {
+        this.grid.element.classList.toggle("is-shared", isShared);
     }
 
-    showTiles(areTiles) {
-        localStorage.setItem(tilesKey, areTiles);
-        this.grid.showTiles(areTiles);
+    /** Empties the list, and picks the layout for another folder's files. Later changes don't switch it. */
+    reset(files) {
+        const key = tilesKeyOf(files);
+        const choice = localStorage.getItem(key);
+        this.#text = "";
+        this.show([]);
+        this.grid.showTiles(choice ? choice === "true" : key === tilesKeys.photos);
     }
 
     show(files) {
+        this.grid.element.classList.toggle("has-authors", files.some(isByOthers));
         this.#files = files;
         this.#refresh();
     }
@@ -52,12 +55,16 @@ export class FileList {
         this.#refresh();
     }
 
-    openSortMenu(place) {
-        openMenu(orders.map(({key, title}) => {
-            const isCurrent = key === this.#order.key;
-            const direction = this.#order.isDescending ? "arrow-down" : "arrow-up";
-            return {text: title, icon: isCurrent ? direction : "none", run: () => this.#sortBy(key)};
-        }), place, "Sort");
+    /** The layouts and the orders. */
+    get menuItems() {
+        const direction = this.#order.isDescending ? "arrow-down" : "arrow-up";
+        const layout = (text, areTiles) => ({text, icon: areTiles === this.grid.areTiles ? "check" : "none", run: () => {
+            localStorage.setItem(tilesKeyOf(this.#files), areTiles);
+            this.grid.showTiles(areTiles);
+        }});
+        return [layout("List", false), layout("Grid", true), null, ...orders.map(({key, title}) => ({
+            text: `Sort by ${title}`, icon: key === this.#order.key ? direction : "none", run: () => this.#sortBy(key),
+        }))];
     }
 
     /** Sizes and dates start descending, and other columns ascending. Sorting again reverses the order. */
@@ -77,31 +84,16 @@ export class FileList {
 }
 
 const columns = [
-    {key: "name", title: "Name", sorts: true, cell: file => [nameCell(file), sharingMarks(file), favoriteMark(file)]},
-    {key: "modified", title: "Modified", sorts: true, cell: file => element("span",
-        {title: format.fullDate(changedAt(file))}, format.date(changedAt(file)))},
+    {key: "name", title: "Name", sorts: true,
+        cell: file => nameCell(file, `${format.date(changedAt(file))} · ${format.size(file.size)}`)},
+    {key: "user", title: "Modified by", sorts: true, cell: file => authorOf(file, "small")},
+    {key: "modified", title: "Modified", sorts: true, cell: file => dateCell(changedAt(file))},
     {key: "size", title: "Size", sorts: true, cell: file => format.size(file.size)},
-    {key: "user", title: "Modified by", sorts: true, cell: file => element("span", {}, format.author(file))},
 ];
 
-/** Links to folders and previewable files open them. Other links download. */
-function nameCell(file) {
-    const opensInApp = file.kind === "folder" || viewerOf(file) !== null;
-    const link = element("a", {
-        ...(opensInApp ? {href: linkToPath(file.path)} : downloadAttributes(file)),
-        tabindex: -1, draggable: "false", title: file.name,
-    }, file.name);
-    return element("div", {class: "names"}, link,
-        file.locked_by
-            ? element("small", {class: "lock"}, `Locked by ${file.locked_by}`)
-            : element("small", {}, `${format.date(changedAt(file))} · ${format.size(file.size)}`));
-}
-
-function sharingMarks({shared, has_links: hasLinks}) {
-    if (!shared && !hasLinks) return null;
-    const title = !hasLinks ? "Shared" : shared ? "Shared with users and by link" : "Shared by link";
-    return element("span", {class: "marks", role: "img", "aria-label": title, title},
-        shared ? icon("users") : null, hasLinks ? icon("link") : null);
+/** Only the first page is known when a folder opens. */
+function tilesKeyOf(files) {
+    return arePhotos(files.slice(0, firstPageSize)) ? tilesKeys.photos : tilesKeys.other;
 }
 
 function readOrder() {

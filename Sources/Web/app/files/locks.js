@@ -5,6 +5,7 @@ import {openDialog} from "../components/dialog.js";
 import {showError} from "../components/toasts.js";
 import {button, element} from "../core/dom.js";
 import * as format from "../core/format.js";
+import {nameOf} from "../core/people.js";
 import {canShare} from "../core/roles.js";
 
 /** Each listed lock may cost a request for its file's name. */
@@ -35,8 +36,8 @@ export async function showLocks(file, feed) {
     };
     const rows = names.map((name, index) => element("li", {},
         element("div", {}, element("strong", {}, name),
-            element("small", {},
-                `Locked by ${locks[index].locked_by} until ${format.exactDate(locks[index].expires_at)}`)),
+            element("small", {}, "Locked by ", nameOf(locks[index].locked_by),
+                ` until ${format.exactDate(locks[index].expires_at)}`)),
         canShare(file) && button("Unlock", () => unlock(locks[index], name), {"aria-label": `Unlock ${name}`})));
     const opened = openDialog({
         title: `Locks on “${file.name}”`, kind: "versions",

@@ -1,36 +1,38 @@
-// The actions that the user's role allows on files, for the toolbar, the menu and keyboard shortcuts.
+// The actions that the user's role allows on files, for the selection bar, menus and keyboard shortcuts.
 
 import {loadDeferred} from "../core/deferred.js";
-import {canEdit, canShare} from "../core/roles.js";
+import {canEdit, canLink} from "../core/roles.js";
+import {openFileRequest} from "../sharing/dialog.js";
 import {favoriteMenuItem} from "./favorites.js";
 
 /**
- * @param options the folder's `role`, `actions`, `rename(file)` and `share(file)`
+ * @param options the folder's `role`, `actions`, `rename(file)`, `share(file)` and `showDetails(file)`
  * @returns menu items, some with a shortcut `key`
  */
-export function menuItems(files, {role, actions, rename, share}) {
+export function menuItems(files, {role, actions, rename, share, showDetails}) {
+    const [file] = files;
     const isOne = files.length === 1;
+    const isFolder = file.kind === "folder";
     const isChangeable = canEdit({role});
+    const isShareable = isOne && canLink({...file, role});
+    const rare = (text, icon, run, key) => ({text, icon, run, key, isMenuOnly: true});
     return [
-        isOne && canShare({role}) && {text: "Share", icon: "share", run: () => share(files[0])},
-        isOne && (canShare({role})
-            ? {text: "Copy link for anyone to view", icon: "link", isMenuOnly: true,
-                run: async () => (await loadDeferred()).copyLink(files[0], share)}
-            : {text: "Copy internal link", icon: "link", isMenuOnly: true,
-                run: async () => (await loadDeferred()).copyInternalLink(files[0])}),
+        isShareable && {text: "Share", icon: "share", run: () => share(file)},
+        isOne && (isShareable
+            ? rare("Copy link for anyone to view", "link", async () => (await loadDeferred()).copyLink(file, share))
+            : rare("Copy internal link", "link", async () => (await loadDeferred()).copyInternalLink(file))),
+        isShareable && isFolder && rare("Request files", "request", () => openFileRequest(file)),
         {text: "Download", icon: "download", run: () => actions.download(files)},
-        isOne && isChangeable && {text: "Rename", icon: "rename", key: "F2", run: () => rename(files[0])},
+        isOne && null,
+        isOne && isChangeable && rare("Rename", "rename", () => rename(file), "F2"),
         isChangeable && {text: "Move", icon: "move", run: () => actions.chooseAndMove(files)},
-        {text: "Copy", icon: "copy", run: () => actions.chooseAndCopy(files)},
+        {text: "Copy", icon: "copy", isMenuOnly: isShareable, run: () => actions.chooseAndCopy(files)},
         favoriteMenuItem(files),
-        isOne && {text: "Details", icon: "info", run: async () => (await loadDeferred()).showDetails(files[0],
-            {share, showVersions: file => actions.showVersions(file)})},
-        isOne && files[0].kind !== "folder" && {text: "Version history", icon: "versions", isMenuOnly: true,
-            run: () => actions.showVersions(files[0])},
-        isOne && isChangeable && files[0].kind === "folder" && {text: "Rewind", icon: "versions", isMenuOnly: true,
-            run: () => actions.showRewind(files[0])},
-        isOne && isChangeable && {text: "Locks", icon: "lock", isMenuOnly: true,
-            run: () => actions.showLocks(files[0])},
+        isOne && null,
+        isOne && rare("Details", "panel", () => showDetails(file)),
+        isOne && !isFolder && rare("Version history", "versions", () => actions.showVersions(file)),
+        isOne && isChangeable && isFolder && rare("Rewind", "rewind", () => actions.showRewind(file)),
+        isOne && isChangeable && Boolean(file.locked_by) && rare("Locks", "lock", () => actions.showLocks(file)),
         isChangeable && null,
         isChangeable && {text: "Delete", icon: "trash", kind: "danger", key: "Delete",
             run: () => actions.remove(files)},

@@ -11,6 +11,11 @@ export function splitName(name) {
     return dot > 0 ? [name.slice(0, dot), name.slice(dot)] : [name, ""];
 }
 
+/** Splits off the ending that stays visible when a long name is cut. It is ASCII, so no character or ligature breaks. */
+export function splitEnding(name) {
+    return name.match(/^(.{8,}?)([!-~][ -~]{2,7})$/)?.slice(1) ?? [name];
+}
+
 const maxNameBytes = 255;
 
 /** Shortens the stem until the name fits into `maxNameBytes`. */

@@ -12,10 +12,10 @@ const keys = {
 };
 
 export const orders = [
-    {key: "name", title: "Name"},
-    {key: "modified", title: "Modified"},
-    {key: "size", title: "Size"},
-    {key: "user", title: "Modified by"},
+    {key: "name", title: "name"},
+    {key: "modified", title: "date"},
+    {key: "size", title: "size"},
+    {key: "user", title: "last editor"},
 ];
 
 /** When sorting by name, folders come first in both directions. Other orders break ties by name. */

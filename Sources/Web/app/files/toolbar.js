@@ -1,100 +1,99 @@
-// The folder's toolbar: search and buttons, or the actions for the selection.
+// The open folder's buttons, and the faces of those who have access to it.
 
-import {send} from "../api/client.js";
+import {grantsOn} from "../api/sharing.js";
 import {openMenu} from "../components/menu.js";
-import {selectionBar} from "../components/selection-bar.js";
-import {button, element, icon, iconButton} from "../core/dom.js";
-import * as format from "../core/format.js";
-import {linkTo, navigate} from "../core/route.js";
+import {button, element} from "../core/dom.js";
+import {isOwn, ownDrivePath} from "../core/locations.js";
+import {displayName, faceOf, loadNames} from "../core/people.js";
+import {canEdit, canLink, canShare} from "../core/roles.js";
+import {openFileRequest} from "../sharing/dialog.js";
+import {favoriteMenuItem} from "./favorites.js";
 
-/**
- * Options: `find(text)`; `leaveSearch()`, called when the focus should move to the list; `openSortMenu(anchor)`;
- * `areTiles` and `showTiles(areTiles)`; `createFolder()`; `createFile(extension)`;
- * `uploadFiles()`; `uploadFolder()`; `download()`;
- * `rewind()`; `clearSelection()`.
- */
+const maxFaces = 3;
+
+/** Options: `actions`, `list`, `details`, `share(folder)`, `upload(options)` and `createFolder()`. */
 export class Toolbar {
-    tools;
-    bar = element("div", {class: "bar"});
+    element;
+    /** Belongs beside the folder's name. */
+    sharing;
     #options;
-    #field;
+    #folder = null;
+    #faces = element("span", {class: "faces", role: "img", hidden: true});
     #editButtons;
+    #shareButtons;
 
     constructor(options) {
-        this.#options = options;
-        this.#field = element("input", {
-            type: "search", placeholder: "Search", "aria-label": "Search files", enterkeyhint: "search",
-            oninput: () => options.find(this.#field.value), onkeydown: event => this.#handleKey(event),
-        });
-        // The server builds its indexes while the user types.
-        this.#field.addEventListener("focus", () => send("GET", "search", {query: {limit: 1}}).catch(() => {}),
-            {once: true});
+        const {list, details, share, upload, createFolder} = this.#options = options;
+        const menuButton = (text, icon, kind, entries) => button(text,
+            event => openMenu(entries(), event.currentTarget, text), {icon, kind, "aria-haspopup": "menu"});
         this.#editButtons = [
-            iconButton("versions", "Rewind this folder", options.rewind),
-            iconButton("folder-plus", "New folder", options.createFolder, {class: "icon-button create"}),
-            button("Upload", event => this.#openAdd(event.currentTarget),
-                {icon: "plus", kind: "primary add", "aria-haspopup": "menu"}),
+            menuButton("Upload", "upload", "primary", () => [
+                {text: "Upload files", icon: "file", run: () => upload()},
+                {text: "Upload folder", icon: "folder", run: () => upload({isFolder: true})},
+            ]),
+            button("New folder", createFolder, {icon: "folder-plus", kind: "desktop"}),
         ];
-        this.tools = element("div", {class: "tools"},
-            element("label", {class: "search"}, icon("search"), this.#field),
-            iconButton("sort", "Sort", event => options.openSortMenu(event.currentTarget),
-                {class: "icon-button sort"}),
-            iconButton("tiles", "Grid view", event => this.#switchTiles(event.currentTarget),
-                {"aria-pressed": String(options.areTiles)}),
-            iconButton("download", "Download this folder", options.download),
-            this.#editButtons);
+        this.#shareButtons = [["Share folder", "desktop"], ["Share", "phone"]].map(([text, kind]) =>
+            button(text, () => share(this.#folder), {icon: "share", kind, "aria-label": "Share folder"}));
+        this.sharing = element("div", {class: "tools"}, this.#faces, this.#shareButtons[0],
+            menuButton("View", "list", "quiet phone", () => list.menuItems));
+        this.element = element("div", {class: "toolbar"}, this.#editButtons, this.#shareButtons[1],
+            menuButton("More", "more", "plain", () => this.#moreItems()), element("span", {class: "spacer desktop"}),
+            menuButton("View", "list", "quiet desktop", () => list.menuItems), details.toggle);
+        this.show(null);
     }
 
-    get text() {
-        return this.#field.value;
+    /** Shows what the user may do with a folder, or nothing for null. */
+    show(folder) {
+        const isOther = folder?.id !== this.#folder?.id;
+        this.#folder = folder;
+        this.element.hidden = this.sharing.hidden = !folder;
+        if (!folder) return;
+        for (const control of this.#editButtons) control.hidden = !canEdit(folder);
+        for (const control of this.#shareButtons) control.hidden = !this.#isShareable;
+        if (isOther) this.#showFaces([]);
     }
 
-    /** Shows or hides the buttons that add to the folder. */
-    setEditable(isAllowed) {
-        for (const control of this.#editButtons) control.hidden = !isAllowed;
+    /** A failure keeps the faces as they are: the details panel and the share dialog report it. */
+    async loadFaces() {
+        const folder = this.#folder;
+        if (!folder || folder.path === ownDrivePath()) return;
+        const grants = canShare(folder) ? await grantsOn(folder).catch(() => null) : [];
+        if (!grants) return;
+        const isPrivate = grants.length === 0 && isOwn(folder.path);
+        const names = isPrivate ? [] : [...new Set([folder.owner, ...grants.map(({username}) => username)])];
+        await loadNames(names);
+        if (this.#folder === folder) this.#showFaces(names);
     }
 
-    focusSearch() {
-        this.#options.clearSelection();
-        this.#field.focus();
-        this.#field.select();
+    #showFaces(names) {
+        this.#faces.hidden = names.length === 0;
+        this.#faces.title = this.#faces.ariaLabel = names.map(name => displayName(name)).join(", ");
+        this.#faces.replaceChildren(...names.slice(0, maxFaces).map(name => faceOf(name)),
+            names.length > maxFaces ? element("span", {class: "avatar soft"}, `+${names.length - maxFaces}`) : "");
+        this.#options.list.isShared = names.length > 0 || !isOwn(this.#folder.path);
     }
 
-    clearSearch() {
-        if (this.#field.value === "") return;
-        this.#field.value = "";
-        this.#options.find("");
+    /** One click must not expose all of the user's files. */
+    get #isShareable() {
+        return canLink(this.#folder) && this.#folder.path !== ownDrivePath();
     }
 
-    /** @param entries menu items */
-    showSelection(files, entries) {
-        const size = files.reduce((sum, file) => sum + Number(file.size), 0);
-        this.bar.replaceChildren(...selectionBar(files, entries,
-            {clear: this.#options.clearSelection, detail: format.size(size)}));
-    }
-
-    #switchTiles(toggle) {
-        const areTiles = toggle.getAttribute("aria-pressed") !== "true";
-        toggle.setAttribute("aria-pressed", areTiles);
-        this.#options.showTiles(areTiles);
-    }
-
-    #openAdd(place) {
-        const {uploadFiles, uploadFolder, createFolder, createFile} = this.#options;
-        openMenu([
-            {text: "Upload files", icon: "file", run: uploadFiles},
-            {text: "Upload folder", icon: "folder", run: uploadFolder},
-            {text: "New folder", icon: "folder-plus", run: createFolder},
-            {text: "New text file", icon: "text", run: () => createFile("txt")},
-            {text: "New Markdown file", icon: "document", run: () => createFile("md")},
-        ], place, "Add");
-    }
-
-    #handleKey(event) {
-        if (!["Escape", "ArrowDown", "Enter"].includes(event.key) || event.isComposing) return;
-        event.preventDefault();
-        if (event.key === "Enter" && this.text.trim() !== "") return navigate(linkTo("search", this.text.trim()));
-        if (event.key === "Escape") this.clearSearch();
-        this.#options.leaveSearch();
+    #moreItems() {
+        const {actions, details, createFolder} = this.#options;
+        const folder = this.#folder;
+        return [
+            ...(canEdit(folder) ? [
+                {text: "New folder", icon: "folder-plus", run: createFolder},
+                {text: "New text file", icon: "text", run: () => actions.createFile(folder, "txt")},
+                {text: "New Markdown file", icon: "document", run: () => actions.createFile(folder, "md")}, null,
+            ] : []),
+            this.#isShareable && {text: "Request files", icon: "request", run: () => openFileRequest(folder)},
+            {text: "Download this folder", icon: "download", run: () => actions.download([folder])},
+            /[/:]/.test(folder.path) && favoriteMenuItem([folder]),
+            {text: "Folder details", icon: "panel", run: () => details.open(folder)},
+            ...(canEdit(folder) ? [null, {text: "Rewind this folder", hint: "Undo all changes since a time you choose",
+                icon: "rewind", run: () => actions.showRewind(folder)}] : []),
+        ].filter(entry => entry !== false);
     }
 }

@@ -6,6 +6,7 @@ import {toast, showError} from "../components/toasts.js";
 import {button, element, iconButton} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {canEdit, canShare} from "../core/roles.js";
+import {authorOf} from "./cells.js";
 import {downloadAttributes} from "./downloads.js";
 import {DriveViewer} from "./drive-viewer.js";
 import {viewerOf} from "./file-types.js";
@@ -19,13 +20,7 @@ export async function showVersions(file, feed) {
         return;
     }
     const restore = async version => {
-        try {
-            feed.publish({kind: "changed", file: await drive.restoreVersion(file, version)});
-            toast(`Restored the version from ${format.exactDate(version.uploaded_at)}`);
-            opened.close(null);
-        } catch (error) {
-            showError(error, "Couldn’t restore this version");
-        }
+        if (await restoreVersion(file, version, feed)) opened.close(null);
     };
     const remove = async version => {
         const what = version ? `the version from ${format.exactDate(version.uploaded_at)}` : "all previous versions";
@@ -43,10 +38,9 @@ export async function showVersions(file, feed) {
         opened.close(null);
         await showVersions(file, feed);
     };
-    const latest = createRow(file.uploaded_at, format.author(file), file.size,
-        element("span", {class: "tag"}, "Current"));
+    const latest = createRow(file, element("span", {class: "tag"}, "Current"));
     const viewer = new DriveViewer({onShow: () => {}, onClose: () => viewer.hide()});
-    const older = versions.map(version => createRow(version.uploaded_at, format.author(version), version.size,
+    const older = versions.map(version => createRow(version,
         openButton(file, version, viewer),
         canEdit(file) && button("Restore", () => restore(version), {icon: "restore",
             "aria-label": `Restore the version from ${format.exactDate(version.uploaded_at)}`}),
@@ -65,6 +59,18 @@ export async function showVersions(file, feed) {
     });
 }
 
+/** @returns whether the version is now the current one */
+export async function restoreVersion(file, version, feed) {
+    try {
+        feed.publish({kind: "changed", file: await drive.restoreVersion(file, version)});
+        toast(`Restored the version from ${format.exactDate(version.uploaded_at)}`);
+        return true;
+    } catch (error) {
+        showError(error, "Couldn’t restore this version");
+        return false;
+    }
+}
+
 /** A button that previews a version, or downloads it if there is no preview. */
 function openButton(file, version, viewer) {
     const older = {...file, size: version.size, version_id: version.version_id, isOlder: true};
@@ -76,9 +82,10 @@ function openButton(file, version, viewer) {
     return button("Open", () => viewer.show(older, [older]), {"aria-label": `Open ${label}`});
 }
 
-function createRow(time, user, size, ...actions) {
-    return element("li", {},
-        element("div", {}, element("strong", {}, format.exactDate(time)),
-            element("small", {}, `${user} · ${format.size(size)}`)),
+function createRow(version, ...actions) {
+    const [face, name] = authorOf(version);
+    return element("li", {}, face,
+        element("div", {}, element("strong", {}, format.exactDate(version.uploaded_at)),
+            element("small", {}, name, ` · ${format.size(version.size)}`)),
         actions);
 }

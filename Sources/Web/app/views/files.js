@@ -4,19 +4,22 @@ import {Problem} from "../api/client.js";
 import * as drive from "../api/drive.js";
 import {showShortcuts} from "../components/keyboard-shortcuts.js";
 import {openMenu} from "../components/menu.js";
-import {toast} from "../components/toasts.js";
+import {selectionBar} from "../components/selection-bar.js";
+import {showError, toast} from "../components/toasts.js";
+import {loadDeferred} from "../core/deferred.js";
 import {button, element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {isOwn, rootOf} from "../core/locations.js";
-import {canEdit, canRead} from "../core/roles.js";
+import {canEdit} from "../core/roles.js";
 import {navigate, linkTo, linkToFile, linkToPath} from "../core/route.js";
 import {FileActions} from "../files/actions.js";
 import {Breadcrumbs} from "../files/breadcrumbs.js";
 import {readFiles, writeFiles} from "../files/clipboard.js";
+import {DetailsPanel} from "../files/details-panel.js";
 import {DragAndDrop} from "../files/drag-and-drop.js";
 import {DriveViewer} from "../files/drive-viewer.js";
 import {FileList} from "../files/file-list.js";
-import {iconOf, viewerOf} from "../files/file-types.js";
+import {viewerOf} from "../files/file-types.js";
 import {FolderFeed} from "../files/folder-feed.js";
 import {Folder} from "../files/folder.js";
 import {menuItems} from "../files/menu-items.js";
@@ -29,8 +32,6 @@ import {filesOfClipboard} from "../uploads/sources.js";
 const renderThrottleMilliseconds = 100;
 /** The delay before reloading the folder after a change elsewhere. It grows with the folder's size. */
 const reloadDelayMilliseconds = {min: 1_500, perFile: 2};
-/** The number of shares that an empty drive offers. */
-const maxStartLinks = 6;
 
 export class FilesView {
     /** This view waits for the feed itself, except for a prefetched folder. */
@@ -43,6 +44,10 @@ export class FilesView {
     #breadcrumbs;
     #toolbar;
     #viewer;
+    #details;
+    #bar = element("div", {class: "bar"});
+    #welcome = null;
+    #searchText = "";
     #message = element("div", {class: "message"});
     /** The number of matches, and a link to search all folders. */
     #searchStatus = element("p", {class: "search-status", role: "status", hidden: true});
@@ -75,15 +80,20 @@ export class FilesView {
             onKey: (event, files) => this.#handleKey(event, files),
             decorate: (row, file) => dragging.decorate(row, file),
         });
-        this.#toolbar = this.#createToolbar();
+        const shared = {actions: this.#actions, share: file => openShareDialog(file, context.user)};
+        this.#details = new DetailsPanel({...shared, grid: this.#list.grid, signal: this.#lifetime.signal,
+            folder: () => this.#folder?.file});
+        this.#toolbar = new Toolbar({...shared, list: this.#list, details: this.#details,
+            upload: options => this.#choose(options), createFolder: () => this.#createFolder()});
         this.#viewer = new DriveViewer({
             user: context.user, actions: this.#actions,
             onShow: file => navigate(linkToFile(file), {replace: true}),
             onClose: () => this.#closeViewer(),
         });
         this.element = element("div", {class: "view files"},
-            element("header", {class: "top"}, this.#breadcrumbs.element, this.#toolbar.tools, this.#toolbar.bar),
-            this.#searchStatus, this.#list.grid.element, this.#message);
+            element("header", {class: "top"}, this.#breadcrumbs.element, this.#toolbar.sharing), this.#toolbar.element,
+            this.#searchStatus, element("div", {class: "pane"}, this.#list.grid.element, this.#message),
+            this.#bar, this.#details.element);
         dragging.acceptFiles(this.element);
         this.#listen();
     }
@@ -154,7 +164,8 @@ export class FilesView {
         this.#folder = null;
         this.#hasFailed = true;
         this.element.classList.remove("loading");
-        this.#toolbar.setEditable(false);
+        this.#toolbar.show(null);
+        this.#welcome?.remove();
         this.#list.show([]);
         if (error.status === 404) {
             this.#showMessage("folder", "Folder not found",
@@ -164,6 +175,18 @@ export class FilesView {
             this.#showMessage("warning", "Couldn’t load this folder", error.message,
                 button("Try again", () => this.#context.refresh(), {kind: "primary"}));
         }
+    }
+
+    /** Filters the folder while the user types in the search box. */
+    find(text) {
+        this.#searchText = text.trim();
+        this.#list.find(text);
+        this.#show();
+    }
+
+    leaveSearch() {
+        this.#list.grid.element.focus();
+        if (this.#list.shown.length > 0) this.#list.grid.reveal(this.#list.shown[0]);
     }
 
     close() {
@@ -199,9 +222,11 @@ export class FilesView {
         this.#hasFailed = false;
         this.element.classList.remove("loading");
         this.#breadcrumbs.show(folder.file.path);
-        this.#toolbar.setEditable(this.#canEdit);
-        grid.clearSelection();
-        this.#toolbar.clearSearch();
+        this.#toolbar.show(folder.file);
+        this.#toolbar.loadFaces();
+        this.#list.reset(folder.files);
+        this.#searchText = "";
+        this.#context.search.clear();
         this.#show();
         if (this.#hasMissedChanges) this.#scheduleReload();
         // After navigating up, highlight the folder that the user came from.
@@ -221,9 +246,10 @@ export class FilesView {
             this.#follow();
             if (this.#folder) this.#scheduleReload();
         }, {signal});
-        sharingEvents.addEventListener("change", () => { if (this.#folder) this.#scheduleReload(); }, {signal});
-        this.#context.received.addEventListener("change", () => {
-            if (this.#folder?.files.length === 0) this.#show();
+        sharingEvents.addEventListener("change", () => {
+            this.#toolbar.loadFaces();
+            this.#details.refresh(0);
+            if (this.#folder) this.#scheduleReload();
         }, {signal});
         document.addEventListener("paste", event => this.#paste(event), {signal});
         document.addEventListener("copy", event => this.#copy(event), {signal});
@@ -232,7 +258,7 @@ export class FilesView {
             const isFind = (event.ctrlKey || event.metaKey) && event.key === "f";
             if (!isFind || document.querySelector("dialog[open]")) return;
             event.preventDefault();
-            this.#toolbar.focusSearch();
+            this.#context.search.focus();
         }, {signal});
     }
 
@@ -245,6 +271,7 @@ export class FilesView {
         }
         const found = this.#folder.apply(changes);
         if (found.isChanged) this.#showSoon();
+        if (found.isChanged && this.#list.grid.selection.isEmpty) this.#details.refresh();
         if (found.isMoved) this.#follow();
         if (reset || found.isChangedElsewhere) this.#scheduleReload();
     }
@@ -291,8 +318,7 @@ export class FilesView {
                 navigate(linkToPath(file.path), {replace: true});
             } else if (file.role !== folder.file.role) {
                 folder.file = file;
-                this.#toolbar.setEditable(this.#canEdit);
-                this.#showSelection(this.#list.grid.selection.items);
+                this.#toolbar.show(file);
                 this.#show();
             }
         } catch (error) {
@@ -327,25 +353,34 @@ export class FilesView {
         const {files, isComplete} = this.#folder;
         this.#list.show(files);
         this.#showSearchStatus();
-        const shares = this.#context.received.shares.filter(share => share.state !== "declined" && canRead(share));
-        if (this.#list.shown.length > 0 || !isComplete) {
+        if (this.#isEmptyDrive) this.#showWelcome().catch(showError);
+        else this.#welcome?.remove();
+        if (this.#list.shown.length > 0 || !isComplete || this.#isEmptyDrive) {
             this.#message.replaceChildren();
         } else if (files.length > 0) {
-            this.#showMessage("search", "No results", `Nothing in this folder matches “${this.#toolbar.text}”.`);
+            this.#showMessage("search", "No results", `Nothing in this folder matches “${this.#searchText}”.`);
         } else if (!this.#canEdit) {
-            this.#showMessage("folder", "This folder is empty", `${this.#folder.file.owner} shared it with you.`);
-        } else if (this.#folder.file.path === this.#context.user.username && shares.length > 0) {
-            this.#showMessage("share", "You have no files of your own yet", "These have been shared with you:",
-                element("div", {class: "start-links"}, shares.slice(0, maxStartLinks).map(share => element("a",
-                    {class: "button", href: linkToFile(share)}, icon(iconOf(share)), element("span", {}, share.name)))));
+            this.#showMessage("folder", "This folder is empty", "Files that others add will appear here.");
         } else {
             this.#showMessage("upload", "This folder is empty", "Drop files here to upload them.",
-                button("Upload files", () => this.#choose(), {kind: "primary"}));
+                button("Upload files", () => this.#choose(), {icon: "upload"}));
         }
     }
 
+    get #isEmptyDrive() {
+        const folder = this.#folder;
+        return folder?.isComplete && folder.file.path === this.#context.user.username && folder.files.length === 0;
+    }
+
+    async #showWelcome() {
+        const {welcomePage} = await loadDeferred();
+        this.#welcome ??= welcomePage(this.#context,
+            {upload: () => this.#choose(), createFolder: () => this.#createFolder(), signal: this.#lifetime.signal});
+        if (this.#isEmptyDrive && !this.#welcome.isConnected) this.#message.after(this.#welcome);
+    }
+
     #showSearchStatus() {
-        const text = this.#toolbar.text.trim();
+        const text = this.#searchText;
         this.#searchStatus.hidden = text === "";
         if (text === "") return;
         this.#searchStatus.replaceChildren(`${format.number(this.#list.shown.length)} in this folder. `,
@@ -357,32 +392,10 @@ export class FilesView {
             element("p", {}, text), action].filter(Boolean));
     }
 
-    #createToolbar() {
-        return new Toolbar({
-            find: text => {
-                this.#list.find(text);
-                this.#show();
-            },
-            leaveSearch: () => {
-                this.#list.grid.element.focus();
-                if (this.#list.shown.length > 0) this.#list.grid.reveal(this.#list.shown[0]);
-            },
-            openSortMenu: place => this.#list.openSortMenu(place),
-            areTiles: this.#list.areTiles,
-            showTiles: areTiles => this.#list.showTiles(areTiles),
-            createFolder: () => this.#createFolder(),
-            createFile: extension => this.#actions.createFile(this.#folder.file, extension),
-            uploadFiles: () => this.#choose(),
-            uploadFolder: () => this.#choose({isFolder: true}),
-            download: () => this.#actions.download([this.#folder.file]),
-            rewind: () => this.#actions.showRewind(this.#folder.file),
-            clearSelection: () => this.#list.grid.clearSelection(),
-        });
-    }
-
     #showSelection(files) {
-        this.element.classList.toggle("has-selection", files.length > 0);
-        this.#toolbar.showSelection(files, files.length > 0 ? this.#menuItems(files) : []);
+        this.#bar.replaceChildren(...selectionBar(files, files.length > 0 ? this.#menuItems(files) : [],
+            {clear: () => this.#list.grid.clearSelection(), detail: format.totalSize(files)}));
+        this.#details.update();
     }
 
     #view(file) {
@@ -404,7 +417,7 @@ export class FilesView {
 
     #menuItems(files) {
         return menuItems(files, {
-            role: this.#folder.file.role, actions: this.#actions,
+            role: this.#folder.file.role, actions: this.#actions, showDetails: file => this.#details.open(file),
             rename: file => this.#rename(file), share: file => openShareDialog(file, this.#context.user),
         });
     }
@@ -420,7 +433,7 @@ export class FilesView {
             showShortcuts();
         } else if (isPlain && event.key.length === 1) {
             // Typing starts a search. The character itself goes into the field.
-            this.#toolbar.focusSearch();
+            this.#context.search.focus();
             return;
         } else {
             return;
@@ -439,9 +452,9 @@ export class FilesView {
 
     async #createFolder() {
         const folder = await this.#actions.createFolder(this.#folder.file);
-        if (!folder) return;
         this.#show();
-        this.#list.grid.reveal(folder);
+        if (folder) this.#list.grid.reveal(folder);
+        return folder;
     }
 
     #choose(options) {

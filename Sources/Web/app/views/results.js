@@ -11,15 +11,15 @@ import * as format from "../core/format.js";
 import {locationOf, titleOfRoot} from "../core/locations.js";
 import {canEdit} from "../core/roles.js";
 import {navigate, linkTo, linkToPath} from "../core/route.js";
-import {downloadAttributes} from "../files/downloads.js";
 import {FileActions} from "../files/actions.js";
-import {favoriteEvents, favoriteMark, loadFavorites} from "../files/favorites.js";
-import {viewerOf} from "../files/file-types.js";
+import {authorOf, dateCell, isByOthers, nameCell} from "../files/cells.js";
+import {DetailsPanel} from "../files/details-panel.js";
+import {favoriteEvents, loadFavorites} from "../files/favorites.js";
 import {menuItems} from "../files/menu-items.js";
 import {editName} from "../files/rename.js";
 import {changedAt} from "../files/sorting.js";
 import {thumbnailOf} from "../files/thumbnails.js";
-import {openShareDialog} from "../sharing/dialog.js";
+import {openShareDialog, sharingEvents} from "../sharing/dialog.js";
 
 /** "Show more" multiplies it by ten. */
 const initialResultLimit = 200;
@@ -55,6 +55,7 @@ class ResultsView {
     status = element("p", {class: "search-status", role: "status"});
     #actions;
     #user;
+    #details;
     #bar = element("div", {class: "bar"});
     #message = element("div", {class: "message"});
     #lifetime = new AbortController();
@@ -76,21 +77,25 @@ class ResultsView {
         this.grid = new Grid({
             label: "Files",
             columns: [
-                {key: "name", title: "Name", cell: file => [nameCell(file, dateOf(file)), favoriteMark(file)]},
+                {key: "name", title: "Name",
+                    cell: file => nameCell(file, `${locationOf(file)} · ${format.date(dateOf(file))}`)},
                 {key: "place", title: "Location",
                     cell: file => element("a", {href: linkToFolderOf(file), tabindex: -1}, locationOf(file))},
-                {key: "modified", title: "Modified", cell: file => element("span",
-                    {title: format.fullDate(dateOf(file))}, format.date(dateOf(file)))},
+                {key: "user", title: "Modified by", cell: file => authorOf(file, "small")},
+                {key: "modified", title: "Modified", cell: file => dateCell(dateOf(file))},
                 {key: "size", title: "Size", cell: file => format.size(file.size)},
-                {key: "user", title: "Modified by", cell: file => element("span", {}, format.author(file))},
             ],
             preview: thumbnailOf,
             onSelect: files => this.#showBar(files),
             onMenu: (files, place) => openMenu(this.#menuItems(files), place),
             onKey: (event, files) => this.#handleKey(event, files),
         });
+        this.#details = new DetailsPanel(
+            {grid: this.grid, actions: this.#actions, signal, share: file => openShareDialog(file, user)});
+        sharingEvents.addEventListener("change", () => this.#details.refresh(0), {signal});
         this.element = element("div", {class: "view results"},
-            element("header", {class: "top"}, head, this.#bar), this.status, this.grid.element, this.#message);
+            element("header", {class: "top"}, head, element("div", {class: "tools"}, this.#details.toggle)), this.status,
+            element("div", {class: "pane"}, this.grid.element, this.#message), this.#bar, this.#details.element);
     }
 
     close() {
@@ -128,6 +133,7 @@ class ResultsView {
 
     /** @param summary the content of the status line */
     show({files, unavailable = [], indexing = []}, {icon: iconName, title, text}, ...summary) {
+        this.grid.element.classList.toggle("has-authors", files.some(isByOthers));
         this.grid.show(files);
         const names = drives => drives.map(drive => `“${titleOfRoot(drive)}”`).join(", ");
         const missing = unavailable.filter(drive => !indexing.includes(drive));
@@ -139,7 +145,7 @@ class ResultsView {
     }
 
     #showBar(files) {
-        this.element.classList.toggle("has-selection", files.length > 0);
+        this.#details.update();
         this.#bar.replaceChildren(...selectionBar(files, files.length > 0 ? this.#menuItems(files) : [],
             {clear: () => this.grid.clearSelection()}));
     }
@@ -155,7 +161,7 @@ class ResultsView {
         const entries = menuItems(files, {
             role: files.every(canEdit) ? files[0].role : "viewer", actions: this.#actions,
             rename: file => editName(this.grid.rowOf(file), file, name => this.#actions.rename(file, name)),
-            share: file => openShareDialog(file, this.#user),
+            share: file => openShareDialog(file, this.#user), showDetails: file => this.#details.open(file),
         });
         if (files.length > 1) return entries;
         const show = () => navigate(linkToFolderOf(files[0]));
@@ -170,18 +176,18 @@ export class RecentView extends ResultsView {
 
     open() {
         return this.search({type: "file", order: "updated"}, initialResultLimit, results => this.show(results,
-            {icon: "versions", title: "No recent files", text: "Files that you or others add or edit appear here."}));
+            {icon: "clock", title: "No recent files", text: "Files that you or others add or edit appear here."}));
     }
 }
 
 export class FavoritesView extends ResultsView {
     constructor(context) {
-        super(context, element("h1", {}, "Favorites"));
+        super(context, element("h1", {}, "Starred"));
     }
 
     open() {
         return this.load(async signal => this.show(await loadFavorites({signal}),
-            {icon: "star", title: "No favorites", text: "Choose “Add to favorites” in the menu of a file or folder."}));
+            {icon: "star", title: "Nothing starred yet", text: "Choose “Star” in the menu of a file or folder."}));
     }
 }
 
@@ -287,12 +293,4 @@ async function findFiles(query, limit, signal, onBusy) {
 /** The user can't see the folder of an item that is shared by itself. */
 function linkToFolderOf({path}) {
     return path.includes("/") ? linkToPath(path.slice(0, path.lastIndexOf("/"))) : linkTo("shared");
-}
-
-function nameCell(file, date) {
-    const opensInApp = file.kind === "folder" || viewerOf(file) !== null;
-    return element("div", {class: "names"}, element("a", {
-        ...(opensInApp ? {href: linkToPath(file.path)} : downloadAttributes(file)),
-        tabindex: -1, draggable: "false", title: file.name,
-    }, file.name), element("small", {}, `${locationOf(file)} · ${format.date(date)}`));
 }

@@ -1,0 +1,50 @@
+// The cells that all lists of files share.
+
+import {element, icon} from "../core/dom.js";
+import * as format from "../core/format.js";
+import {ownDrivePath} from "../core/locations.js";
+import {faceOf, nameOf} from "../core/people.js";
+import {linkToPath} from "../core/route.js";
+import {downloadAttributes} from "./downloads.js";
+import {favoriteMark} from "./favorites.js";
+import {viewerOf} from "./file-types.js";
+import {splitEnding} from "./names.js";
+
+/**
+ * Links to folders and previewable files open them. Other links download.
+ *
+ * @param summary replaces the other columns in a narrow list
+ */
+export function nameCell(file, summary) {
+    const opensInApp = file.kind === "folder" || viewerOf(file) !== null;
+    const link = element("a", {
+        ...(opensInApp ? {href: linkToPath(file.path)} : downloadAttributes(file)),
+        tabindex: -1, draggable: "false", title: file.name, "aria-label": file.name,
+    }, splitEnding(file.name).map(part => element("span", {}, part)));
+    return element("div", {class: "names"},
+        element("div", {class: "file-name"}, link, sharingMarks(file), favoriteMark(file)),
+        file.locked_by ? element("small", {class: "lock"}, "Locked by ", nameOf(file.locked_by))
+            : element("small", {}, summary));
+}
+
+export function dateCell(time) {
+    return element("span", {title: format.fullDate(time)}, format.date(time));
+}
+
+/** The face and the name of whoever stored a file or version. A guest can't borrow a user's face. */
+export function authorOf(file, size = "") {
+    return file.sent_by
+        ? [element("span", {class: `avatar soft ${size}`}, icon("user")), element("span", {}, format.author(file))]
+        : [faceOf(file.uploaded_by, size), nameOf(file.uploaded_by)];
+}
+
+export function isByOthers(file) {
+    return Boolean(file.sent_by) || file.uploaded_by !== ownDrivePath();
+}
+
+function sharingMarks({shared, has_links: hasLinks}) {
+    if (!shared && !hasLinks) return null;
+    const title = !hasLinks ? "Shared" : shared ? "Shared with users and by link" : "Shared by link";
+    return element("span", {class: "marks", role: "img", "aria-label": title, title},
+        shared ? icon("users") : null, hasLinks ? icon("link") : null);
+}
