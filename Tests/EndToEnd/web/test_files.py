@@ -7,7 +7,7 @@ import pytest
 from playwright.sync_api import expect
 
 from support.webdav import lock
-from web.visitor import TRIP, write_files
+from web.visitor import PHONE, TRIP, write_files
 
 
 def test_a_dropped_folder_is_uploaded_and_its_names_are_shown_as_text(user, sign_in, tmp_path):
@@ -28,7 +28,7 @@ def test_a_dropped_folder_is_uploaded_and_its_names_are_shown_as_text(user, sign
 
 def test_a_file_can_be_dropped_while_the_list_is_redrawn(user, sign_in, tmp_path):
     ada = sign_in(user)
-    ada.drop(write_files(tmp_path, {"a.txt": b"a"}) / "a.txt", ada.heading("This folder is empty"),
+    ada.drop(write_files(tmp_path, {"a.txt": b"a"}) / "a.txt", ada.heading("Welcome"),
              redraw="""point => {
                  const below = document.elementFromPoint(point.x, point.y);
                  below.replaceWith(below.cloneNode(true));
@@ -38,6 +38,8 @@ def test_a_file_can_be_dropped_while_the_list_is_redrawn(user, sign_in, tmp_path
 
 def test_a_locked_file_shows_its_holder_and_can_be_unlocked(user, ada):
     lock(user, f"{user.name}/trip/plan.txt")
+    ada.menu_item("trip", "Details").click()
+    expect(ada.button("See all locks")).to_be_visible()
     ada.open("trip")
     expect(ada.text(f"Locked by {user.name}")).to_be_visible()
     ada.menu_item("plan.txt", "Locks").click()
@@ -45,6 +47,7 @@ def test_a_locked_file_shows_its_holder_and_can_be_unlocked(user, ada):
     ada.expect_accessible()
     ada.press_in_dialog("Unlock plan.txt")
     expect(ada.text(f"Locked by {user.name}")).to_have_count(0)
+    expect(ada.menu_item("plan.txt", "Locks")).to_have_count(0)
     user.send("PUT", f"content/{user.name}/trip/plan.txt", b"new")
 
 
@@ -76,17 +79,63 @@ def test_rename_delete_and_undo_appear_in_a_browser_at_another_edge(ada, user, s
         expect(visitor.link("The plan.txt")).to_be_visible()
 
 
-@pytest.mark.long
-def test_thumbnails_appear_in_both_layouts_and_the_layout_survives_a_reload(ada):
-    ada.open("trip", "photos")
-    thumbnails = ada.page.locator("img.thumbnail")
-    for is_grid in ("false", "true"):
-        expect(ada.button("Grid view")).to_have_attribute("aria-pressed", is_grid)
+def test_photos_open_as_tiles_until_the_user_chooses_a_list(ada):
+    thumbnails, tiles = ada.page.locator("img.thumbnail"), ada.page.locator(".tile-preview")
+    ada.open("trip")
+    expect(ada.page.get_by_role("row", name="plan.txt").locator(".icon-type-text")).to_be_visible()
+    expect(tiles).to_have_count(0)
+    expect(ada.button("Modified by")).to_be_hidden()
+    ada.open("photos")
+    for count in 2, 0:
         expect(thumbnails).to_have_count(2)
         expect(thumbnails.first).to_have_js_property("naturalWidth", 60)
-        ada.press("Grid view")
+        expect(tiles).to_have_count(count)
         ada.expect_accessible()
-        ada.page.reload()
+        if count:
+            ada.pick("View", "List")
+            ada.page.reload()
+
+
+def test_an_empty_drive_offers_an_upload_a_device_and_a_shared_folder(user, sign_in):
+    ada = sign_in(user, device=PHONE)
+    for name in "Upload files", "Connect":
+        expect(ada.button(name)).to_be_visible()
+    ada.expect_accessible()
+    ada.press("Create shared folder")
+    ada.press("Create")
+    expect(ada.heading("Share “New folder”")).to_be_visible()
+    ada.press_in_dialog("Close")
+    expect(ada.heading("Welcome")).to_be_hidden()
+    ada.menu_item("New folder", "Details").click()
+    expect(ada.page.get_by_role("dialog", name="New folder")).to_contain_text("Who has access")
+
+
+def test_details_follow_the_selection_and_the_changes_of_others(ada, user, cluster):
+    bob = cluster.add_user()
+    plan, notes = (user.send("GET", f"files?path={user.name}/trip/{name}") for name in ("plan.txt", "notes.md"))
+    user.send("POST", f"files/{plan['parent_id']}/grants", {"username": bob.name, "role": "editor"}, status=201)
+    panel = ada.page.get_by_role("complementary", name="Details")
+    ada.open("trip")
+    for name in "Share folder", "Modified by":
+        expect(ada.button(name)).to_be_visible()
+    ada.press("Details")
+    expect(panel).to_contain_text("4 files, 1 folder")
+    ada.page.get_by_role("grid").evaluate("""async grid => {
+        for (let row = 0; row < 3; row += 1) {
+            grid.dispatchEvent(new KeyboardEvent("keydown", {key: "ArrowDown"}));
+            await new Promise(resolve => setTimeout(resolve));
+        }
+    }""")
+    expect(panel).to_contain_text(re.compile(f"plan.txt.*{bob.name}Can edit · Through “trip”"))
+    assert not any(f"{notes['id']}/" in request.url for request in ada.requests)
+    bob.send("PUT", f"content/{plan['parent_id']}/plan.txt", b"three")
+    bob.send("PATCH", f"files/{plan['id']}", {"name": "route.txt"})
+    expect(panel).to_contain_text(re.compile(f"route.txt.*Edited by {bob.name}"))
+    ada.expect_accessible()
+    panel.get_by_role("button", name="Restore").click()
+    expect(ada.page.get_by_role("row", name="route.txt")).to_contain_text("8 B")
+    bob.send("DELETE", f"files/{plan['id']}", status=None)
+    expect(panel.get_by_role("heading", name="trip")).to_be_visible()
 
 
 def test_the_viewer_steps_through_images_and_history_leads_back_through_folders(ada):

@@ -130,6 +130,12 @@ class Visitor:
         self.press(f"Actions for {row}")
         return self.page.get_by_role("menuitem", name=name)
 
+    def pick(self, menu, item):
+        """Chooses an item from a menu of the view's toolbar."""
+        expect(self.page.locator(".view.loading")).to_have_count(0)
+        self.page.locator(".view").get_by_role("button", name=menu, exact=True).click()
+        self.page.get_by_role("menuitem", name=item).click()
+
     def submit_password(self, user):
         self.field("Username or email").fill(user.name)
         self.field("Password").fill(user.password)
