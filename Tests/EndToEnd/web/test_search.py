@@ -32,17 +32,17 @@ def test_enter_searches_shares_too_and_filters_survive_a_reload(ada, user, clust
 def test_a_favorite_is_marked_and_listed_and_has_details(ada, user):
     user.send("PUT", f"content/{user.name}/trip/plan.txt", b"three", status=200)
     ada.open("trip")
-    ada.menu_item("plan.txt", "Add to favorites").click()
-    expect(ada.page.get_by_role("img", name="Favorite")).to_have_count(1)
+    ada.menu_item("plan.txt", "Star").click()
+    expect(ada.page.get_by_role("img", name="Starred")).to_have_count(1)
     ada.go("Starred")
-    expect(ada.heading("Favorites")).to_be_visible()
+    expect(ada.heading("Starred")).to_be_visible()
     ada.menu_item("plan.txt", "Details").click()
-    for text in "5 B", "1 previous version", f"Edited by {user.name}":
-        expect(ada.page.get_by_role("dialog").get_by_text(text)).to_be_visible()
+    for text in "5 B", "Restore", f"Edited by {user.name}":
+        expect(ada.page.get_by_role("complementary", name="Details")).to_contain_text(text)
     ada.expect_accessible()
     ada.key("Escape")
-    ada.menu_item("plan.txt", "Remove from favorites").click()
-    expect(ada.heading("No favorites")).to_be_visible()
+    ada.menu_item("plan.txt", "Unstar").click()
+    expect(ada.heading("Nothing starred yet")).to_be_visible()
 
 
 def test_details_show_a_link_on_an_ancestor_but_not_a_file_request(ada, user):
@@ -51,7 +51,7 @@ def test_details_show_a_link_on_an_ancestor_but_not_a_file_request(ada, user):
         user.send("POST", f"files/{file['parent_id']}/links", {"role": role}, status=201)
     ada.open("trip", "photos")
     ada.menu_item("beach 1.png", "Details").click()
-    expect(ada.text("through")).to_have_text(["1, through “trip”"])
+    expect(ada.text("through")).to_have_text(["Through “trip”"])
 
 
 def test_the_selection_bar_fits_the_window(ada):

@@ -1,6 +1,7 @@
 // What a user's empty drive shows: the ways to get started.
 
 import {showConnectDialog} from "../accounts/connect-device.js";
+import {setupSteps} from "../accounts/setup.js";
 import {steps} from "../components/steps.js";
 import {showError} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
@@ -32,7 +33,7 @@ export function welcomePage(context, {upload, createFolder, signal}) {
                 element("p", {}, "You choose what to share, and with whom."),
                 button("Upload files", upload, {icon: "upload", kind: "primary"})),
             element("div", {class: "art"}, ["pdf", "sheet", "folder", "document"].map(type => icon(`type-${type}`)))),
-        shared,
+        user.administrator && setupSteps(context.cluster), shared,
         element("section", {}, element("h2", {}, "Get started"), steps([
             {icon: "device", colour: 2, title: "Connect a device", text: "Sync your computer or phone.",
                 action: "Connect", run: () => showConnectDialog(user).catch(showError)},
