@@ -443,6 +443,25 @@ paths:
                         email: {type: string, description: May be empty}
                         exact: {type: boolean}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/branding:
+    get:
+      summary: Get the name, color and logo of sign-in and public pages. Administrators only
+      responses:
+        "200":
+          description: The branding
+          content:
+            application/json:
+              schema: {required: [name, color, logo], allOf: [{$ref: "#/components/schemas/Branding"}]}
+        default: {$ref: "#/components/responses/Problem"}
+    put:
+      summary: Replace the branding. Administrators only. Sensitive
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/Branding"}}
+      responses:
+        "204": {description: The branding is replaced. All edges show it within seconds}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/policy:
     get:
       summary: Get the rules for all accounts. Administrators only
@@ -1065,6 +1084,23 @@ paths:
         "200": {description: The file has a thumbnail}
         "304": {description: The cached thumbnail is current}
         default: {description: "An error, without a body"}
+  /v1/files/{id}/pages/{number}:
+    get:
+      summary: Render a page of a PDF
+      description: >
+        The error `no-page` says why a page can't be rendered: the file is encrypted, damaged, or larger than 128 MiB.
+        The request is recorded as a read in the audit log.
+      parameters:
+        - {$ref: "#/components/parameters/id"}
+        - {name: number, in: path, required: true, schema: {type: integer, minimum: 1}}
+        - {name: version_id, in: query, schema: {type: string}, description: Defaults to the current version}
+      responses:
+        "200":
+          description: At most 1800 pixels wide. `Holdfast-Page-Count` has the number of pages
+          content:
+            image/jpeg: {schema: {type: string, format: binary}}
+        "304": {description: The cached page is current}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/files/{id}/sums:
     get:
       summary: Get the hashes of a file's blocks, or the checksums of its pieces
@@ -2574,6 +2610,13 @@ components:
       properties:
         role: {type: string, nullable: true, enum: [uploader, viewer, editor, manager]}
         folder: {type: string, nullable: true, description: "The ID of the only folder that the session can access, or null for all"}
+    Branding:
+      type: object
+      description: What is empty or missing stays Holdfast's own
+      properties:
+        name: {type: string}
+        color: {type: string, description: "As #rrggbb. Pages darken it until white text is legible on it"}
+        logo: {type: string, description: "A PNG image of up to 96 KiB, in Base64"}
     Policy:
       type: object
       properties:

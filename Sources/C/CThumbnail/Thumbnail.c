@@ -39,6 +39,9 @@ enum { size_both = 0, size_down = 2, interpretation_srgb = 22 };
     F(void, concurrency_set, int threads) \
     F(void, operation_block_set, const char *name, int is_blocked) \
     F(int, jpegload_buffer, const void *bytes, size_t count, Image **out, ...) \
+    F(const char *, error_buffer, void) \
+    F(int, pdfload_buffer, const void *bytes, size_t count, Image **out, ...) \
+    F(int, image_get_int, const Image *, const char *name, int *out) \
     F(int, thumbnail_buffer, const void *bytes, size_t count, Image **out, int width, ...) \
     F(int, thumbnail_image, Image *in, Image **out, int width, ...) \
     F(int, icc_transform, Image *in, Image **out, const char *profile, ...) \
@@ -207,6 +210,32 @@ static enum status create_thumbnails(const char *format, int64_t size) {
     return write_thumbnails(image, date_taken(image, tags), allowance);
 }
 
+static enum status render_page(int64_t number) {
+    // Small print stays legible when a phone zooms in.
+    enum { width = 1800, max_height = 5400 };
+    struct bytes file = map_file(STDIN_FILENO);
+    if (file.count == 0) return FAILED;
+    if (!load_library("pdf") || !enter_sandbox(READ_SYSTEM_FILES)) return UNSUPPORTED;
+    Image *image;
+    int count = 0;
+    char text[32] = "encrypted";
+    if (!vips.pdfload_buffer(file.start, file.count, &image, NULL)) {
+        if (vips.image_get_int(image, "n-pages", &count)) return UNREADABLE;
+        snprintf(text, sizeof text, "%d", count);
+    } else if (!strstr(vips.error_buffer(), text)) {
+        return UNREADABLE;
+    }
+    if (!write_record((struct bytes){text, strlen(text)})) return FAILED;
+    if (number < 1 || number > count) return DONE;
+    snprintf(text, sizeof text, "page=%d", (int)number - 1);
+    if (vips.thumbnail_buffer(file.start, file.count, &image, width, "height", max_height,
+                              "option_string", text, NULL))
+        return UNREADABLE;
+    struct bytes encoded = encode(decode(image), false, max_allowance_bytes);
+    if (encoded.count == 0) return UNREADABLE;
+    return write_record(encoded) ? DONE : FAILED;
+}
+
 _Noreturn void holdfast_thumbnail_process(const char *format, int64_t size) {
-    _exit(create_thumbnails(format, size));
+    _exit(strcmp(format, "page") == 0 ? render_page(size) : create_thumbnails(format, size));
 }

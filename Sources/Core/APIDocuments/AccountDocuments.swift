@@ -135,3 +135,10 @@ import Primitives
     public let directory: Bool
     public let requireTwoFactor: Bool
 }
+
+/// The organization's name, its color as `#rrggbb`, and its logo in Base64. Each may be empty.
+@Memberwise public struct BrandingDocument: APIDocument {
+    public let name: String
+    public let color: String
+    public let logo: String
+}

@@ -79,7 +79,7 @@ package final class EdgeNode: Sendable {
         let signedURLs = SignedURLAPI(access: access, authenticator: authenticator, urls: urls)
         let dav = WebDAVAPI(drives: drives, users: users)
         let driveURLs = DriveURLs(urls, users, drives, maxPublicCache: settings.maxPublicCache)
-        let web = WebUI(drives: drives, urls: driveURLs) {
+        let web = WebUI(drives: drives, urls: driveURLs, directory: users.directory) {
             EdgeOrigins(cluster, settings).all(isSecure: $0, asSeenAt: $1)
         }
         // A request goes to the first API that handles it, and otherwise to S3.

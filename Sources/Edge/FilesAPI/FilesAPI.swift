@@ -124,7 +124,10 @@ package struct FilesAPI: EdgeAPI {
             return CrossOriginRule(
                 origins: [request.origin],
                 methods: ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"], requestHeaders: ["*"],
-                exposedHeaders: ["ETag", "Retry-After", Self.cacheNodeHeader], maxAgeSeconds: 600)
+                exposedHeaders: [
+                    "ETag", "Retry-After", Self.cacheNodeHeader, PDFPageResponse.countHeader,
+                ],
+                maxAgeSeconds: 600)
         }
         guard exchange.head.path.starts(with: Self.uploadsPrefix) else { return nil }
         // Chunk URLs are signed, so any origin may use them. The web app does when no edge on its

@@ -10,6 +10,7 @@ struct FileType {
     let icon: String
     /// The kind of preview, or `nil` if the file can only be downloaded.
     var preview: Preview?
+    var isPhoto: Bool { self.preview == .image || self.preview == .thumbnail }
 
     private static let images: Set<Substring> = [
         "png", "jpeg", "gif", "webp", "avif", "svg+xml", "bmp", "vnd.microsoft.icon",
@@ -26,12 +27,13 @@ struct FileType {
     /// Icons by substrings of the media type.
     private static let others: [(words: [String], icon: String)] = [
         (["zip", "x-tar", "compressed", "x-7z", "x-rar", "x-bzip", "x-xz", "zstd"], "archive"),
-        (["spreadsheet", "ms-excel"], "table"),
+        (["spreadsheet", "ms-excel"], "sheet"),
+        (["presentation", "ms-powerpoint"], "slides"),
         (["msword", "officedocument", "opendocument", "rtf", "epub"], "document"),
     ]
 
     private init(_ icon: String, _ preview: Preview? = nil) {
-        self.icon = icon
+        self.icon = "type-\(icon)"
         self.preview = preview
     }
 
@@ -56,7 +58,7 @@ struct FileType {
         case "audio": self.init("audio", .audio)
         case "text": self.init("text", .text)
         case _ where isUnknown && Self.textExtensions.contains(suffix): self.init("text", .text)
-        case _ where type == "application/pdf": self.init("document", .pdf)
+        case _ where type == "application/pdf": self.init("pdf", .pdf)
         case "application" where Self.texts.contains(format): self.init("text", .text)
         case _ where type.hasSuffix("+json") || type.hasSuffix("+xml"): self.init("text", .text)
         default:

@@ -36,9 +36,6 @@ extension ShareLinkPage {
         }
     }
 
-    /// The largest PDF to preview. The browser keeps all of it in memory.
-    private static let maxPDFBytes: UInt64 = 200_000_000
-
     /// Renders one page of a folder. `link.js` reads all pages into the web app's list.
     ///
     /// - Parameters:
@@ -71,16 +68,22 @@ extension ShareLinkPage {
         }
         let list =
             lines.isEmpty
-            ? "<div class=\"message\">\(Self.icon("folder"))<p>This folder is empty.</p></div>"
+            ? "<div class=\"message\">\(Self.icon("type-folder"))<p>This folder is empty.</p></div>"
             : "<ul class=\"files\">\n\(lines.joined(separator: "\n"))\n</ul>"
+        let photo = children.first { $0.mayHaveThumbnail && FileType(of: $0).isPhoto }
+        let cover = photo.flatMap {
+            Self.thumbnailURL(of: $0, at: ShareLinkRequest.url(of: $0.name.utf8, in: url), .large)
+        }
+        let count = page.folder.item.sums.map { ["\($0.files) file\($0.files == 1 ? "" : "s")"] }
         return self.page(
             """
             <div class="listing" data-url="\(url)"\(hasPreviews ? " data-previews" : "")>
             \(list)\(next ?? "")</div>
             \(acceptsUploads ? Self.form(at: url, asksForName: false) : "")
             """,
-            details: [Self.size(page.folder.item.bytes)],
-            action: lines.isEmpty ? "" : Self.button("Download all", "\(url)?archive"))
+            details: (count ?? []) + [Self.size(page.folder.item.bytes)],
+            action: lines.isEmpty ? "" : Self.button("Download all", "\(url)?archive"),
+            cover: hasPreviews ? cover : nil)
     }
 
     /// Renders the page of a file.
@@ -101,13 +104,14 @@ extension ShareLinkPage {
                 } ?? Self.noPreview(of: item)
         case .video: preview = "<video src=\"\(source)\" controls playsinline></video>"
         case .audio: preview = "<audio src=\"\(source)\" controls></audio>"
-        case .pdf where item.bytes <= Self.maxPDFBytes:
-            preview = Self.noPreview(of: item, attributes: " data-pdf=\"\(url)?show\"")
+        case .pdf:
+            let attributes = " data-pdf=\"\(url)\" data-size=\"\(item.bytes)\""
+            preview = Self.noPreview(of: item, attributes: attributes)
         case .markdown, .text:
             preview =
                 text.map { Self.show($0, isMarkdown: view == .markdown) }
                 ?? Self.noPreview(of: item)
-        case .pdf, nil: preview = Self.noPreview(of: item)
+        case nil: preview = Self.noPreview(of: item)
         }
         return self.page(
             "<div class=\"preview\">\(preview)</div>",
@@ -141,7 +145,7 @@ extension ShareLinkPage {
     }
 
     /// Renders the date in UTC. `link.js` converts it to the visitor's time zone.
-    private static func date(_ time: Timestamp) -> String {
+    static func date(_ time: Timestamp) -> String {
         let months = [
             "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec",
         ]

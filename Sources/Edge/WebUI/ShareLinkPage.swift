@@ -1,4 +1,5 @@
 import Formats
+import Gateway
 import Primitives
 
 /// Renders the HTML of a share link, with the web app's styles and icons. The page works without
@@ -11,14 +12,19 @@ struct ShareLinkPage {
     }
 
     let title: String
-    /// The subtitle, such as "Shared by ada".
-    var origin: String?
+    let brand: PageBrand
+    /// The display name of the link's creator.
+    var sender: String?
+    var verb = "Shared"
+    var expires: Timestamp?
     /// The breadcrumbs, starting at the shared item.
     var folders: [Folder] = []
     /// The origin of the visitor's cache node, which `link.js` uses if it passes a probe.
     var cacheOrigin: String?
     /// The absolute URL of an image for previews in chats.
     var image: String?
+
+    private var origin: String? { self.sender.map { "\(self.verb) by \($0)" } }
 
     /// Escapes text for HTML, and replaces bidirectional control characters, which could disguise
     /// an executable as an image.
@@ -52,7 +58,7 @@ struct ShareLinkPage {
     private func document(_ body: String) -> [UInt8] {
         let files = "/ui/\(StaticAssets.version)"
         let preview: [(name: String, value: String?)] = [
-            ("site_name", "Holdfast"), ("title", self.title), ("description", self.origin),
+            ("site_name", self.brand.name), ("title", self.title), ("description", self.origin),
             ("image", self.image),
         ]
         let openGraph = preview.compactMap { name, value in
@@ -69,7 +75,7 @@ struct ShareLinkPage {
             <meta name="robots" content="noindex, nofollow">
             \(openGraph.joined(separator: "\n"))
             <title>\(Self.visible(self.title))</title>
-            <link rel="icon" href="\(files)/favicon.svg" type="image/svg+xml">
+            \(self.brand.links)
             <link rel="stylesheet" href="\(files)/link.css">
             <script type="module" src="\(files)/link.js"></script>
             </head>
@@ -87,7 +93,10 @@ struct ShareLinkPage {
     /// - Parameters:
     ///   - details: HTML fragments for the subtitle.
     ///   - action: The HTML of the primary button.
-    func page(_ content: String, details: [String] = [], action: String = "") -> [UInt8] {
+    ///   - cover: The URL of a photo for the heading.
+    func page(
+        _ content: String, details: [String] = [], action: String = "", cover: String? = nil
+    ) -> [UInt8] {
         let separator = Self.icon("chevron-right")
         let folders = self.folders.map {
             "<li><a href=\"\($0.url)\">\(Self.visible($0.name))</a>\(separator)</li>"
@@ -95,30 +104,43 @@ struct ShareLinkPage {
         let list = "<ol>\(folders.joined())</ol>"
         let path =
             folders.isEmpty ? "" : "<nav class=\"breadcrumbs\" aria-label=\"Folders\">\(list)</nav>"
-        let origin = self.origin.map { [Self.escape($0)] } ?? []
+        let initials = (self.sender ?? "").split(separator: " ").prefix(2).compactMap(\.first)
+        let expiry = self.expires.map { ["Expires \(Self.date($0))"] } ?? []
+        let photo = cover.map { "<img class=\"cover\" src=\"\(Self.escape($0))\" alt=\"\">" }
+        return self.framed(
+            """
+            <main>
+            <div class="title">
+            <div class="words">
+            <p class="sender"><span aria-hidden="true">\(Self.escape(String(initials)))</span>\
+            \(Self.escape(self.origin ?? ""))</p>\(path)
+            <h1>\(Self.visible(self.title))</h1>
+            <p class="facts">\((details + expiry).joined(separator: " · "))</p>
+            \(action)
+            </div>\(photo ?? "")
+            </div>
+            \(content)
+            </main>
+            """)
+    }
+
+    private func framed(_ main: String) -> [UInt8] {
         let cache = self.cacheOrigin.map { " data-cache-node=\"\(Self.escape($0))\"" } ?? ""
         return self.document(
             """
             <div class="link-page"\(cache)>
-            <header class="logo">\(Self.icon("holdfast"))Holdfast</header>
-            <main class="card">
-            <div class="title">
-            <div>\(path)
-            <h1>\(Self.visible(self.title))</h1>
-            <p class="hint">\((origin + details).joined(separator: " · "))</p>
-            </div>
-            \(action)
-            </div>
-            \(content)
-            </main>
+            <header>\(self.brand.heading("b"))<a class="button quiet" href="/ui/">Sign in</a>
+            </header>
+            \(main)
+            <footer>\(Self.icon("holdfast"))Shared with Holdfast</footer>
             </div>
             """)
     }
 
     func message(_ text: String, icon: String = "warning", action: String = "") -> [UInt8] {
-        self.document(
+        self.framed(
             """
-            <main class="message full-page">
+            <main class="message">
             \(Self.icon(icon))
             <h1>\(Self.escape(self.title))</h1>
             <p>\(Self.escape(text))\(text.hasByteSuffix(".") ? "" : ".")</p>\(action)
@@ -131,8 +153,7 @@ struct ShareLinkPage {
             """
             <main class="sign-in">
             <div class="card">
-            \(Self.icon("holdfast"))
-            <h1>Holdfast</h1>
+            \(self.brand.heading("h1"))
             <form method="post">
             <p>This link is password protected. Enter the password to continue.</p>
             <label>Password <input name="password" type="password" required autofocus></label>

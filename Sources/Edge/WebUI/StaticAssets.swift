@@ -1,6 +1,8 @@
+import Catalog
 import Compression
 import Cryptography
 import Formats
+import Gateway
 import HTTPSyntax
 import Primitives
 import WebApp
@@ -48,18 +50,34 @@ enum StaticAssets {
             let bytes =
                 (name.fileExtension == "png" ? Base64.decode(text) : nil)
                 ?? Array((name == "index.html" ? Self.versioningURLs(in: text) : text).utf8)
-            let hash = Hex.encode(SHA256.hash(bytes).prefix(8))
-            guard let plain = Content(bytes, hash: hash) else {
-                brokenInvariant("a hexadecimal hash must be a valid ETag")
-            }
-            let gzip = StreamCompressor.compress(bytes, as: .gzip, level: 9)
-            files[name] = File(
-                type: Self.type(of: name), plain: plain,
-                compressed: gzip.count < bytes.count
-                    ? Content(gzip, hash: hash, coding: .gzip) : nil)
+            files[name] = Self.file(name, bytes, level: 9)
         }
         return files
     }()
+
+    /// Returns `index.html` with the branding, which saves the app a request, or `nil` without any.
+    static func document(with brand: PageBrand) -> File? {
+        guard brand.branding != Branding(), var html = Self.all["index.html"]?.plain.bytes,
+            let end = html.firstRange(of: "</head>".utf8)
+        else { return nil }
+        let tag = """
+            <meta name="brand" content="\(ShareLinkPage.escape(brand.branding.name))" \
+            data-color="\(brand.color ?? "")" data-logo="\(brand.logoPath ?? "")">
+            """
+        html.insert(contentsOf: tag.utf8, at: end.lowerBound)
+        return Self.file("index.html", html, level: 3)
+    }
+
+    private static func file(_ name: String, _ bytes: [UInt8], level: Int) -> File {
+        let hash = Hex.encode(SHA256.hash(bytes).prefix(8))
+        guard let plain = Content(bytes, hash: hash) else {
+            brokenInvariant("a hexadecimal hash must be a valid ETag")
+        }
+        let gzip = StreamCompressor.compress(bytes, as: .gzip, level: level)
+        return File(
+            type: Self.type(of: name), plain: plain,
+            compressed: gzip.count < bytes.count ? Content(gzip, hash: hash, coding: .gzip) : nil)
+    }
 
     private static func versioningURLs(in html: String) -> String {
         ["href", "src"].reduce(html) { html, name in

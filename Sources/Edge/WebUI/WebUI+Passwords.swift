@@ -32,7 +32,7 @@ extension WebUI {
                     )
                 }
             } else {
-                await Self.sendPasswordForm(isWrong: true, exchange)
+                await self.sendPasswordForm(isWrong: true, exchange)
             }
             return false
         }
@@ -43,7 +43,7 @@ extension WebUI {
             return true
         }
         if request.client == .browser || request.client == .robot {
-            await Self.sendPasswordForm(isWrong: false, exchange)
+            await self.sendPasswordForm(isWrong: false, exchange)
             return false
         }
         // A challenge to a page's own request would open the browser's sign-in dialog.
@@ -72,13 +72,13 @@ extension WebUI {
         }
     }
 
-    private static func sendPasswordForm(isWrong: Bool, _ exchange: APIExchange) async {
+    private func sendPasswordForm(isWrong: Bool, _ exchange: APIExchange) async {
         var headers = Self.headers(exchange)
         headers.addChecked("Cache-Control", "no-store")
         headers.addChecked("Content-Type", "text/html; charset=utf-8")
         await exchange.respond(
             isWrong ? .forbidden : .ok, headers,
-            body: ShareLinkPage(title: "Password required").passwordForm(isWrong: isWrong))
+            body: self.page("Password required").passwordForm(isWrong: isWrong))
     }
 
     /// Returns the password of HTTP Basic (RFC 7617), whatever the user name.

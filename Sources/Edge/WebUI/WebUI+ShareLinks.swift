@@ -41,7 +41,7 @@ extension WebUI {
         switch (exchange.head.method, link.options.role) {
         case (.get, .uploader), (.head, .uploader):
             try await self.checkAcceptsUploads(opened)
-            await Self.respond(Self.uploadPage(of: opened).fileRequest(at: request.root), exchange)
+            await Self.respond(self.uploadPage(of: opened).fileRequest(at: request.root), exchange)
         case (.get, _), (.head, _): try await self.open(opened, request, exchange)
         case (.post, .uploader), (.post, .editor):
             try await self.checkAcceptsUploads(opened)
@@ -86,6 +86,11 @@ extension WebUI {
             return await Self.redirect(to: path, exchange)
         }
         guard found.located.isPresent else { throw Self.linkNotFound }
+        if request.action == .thumbnail, link.hasPreviews, let page = request["page"] {
+            return try await PDFPageResponse.serve(
+                page, of: found, in: link.item.drive, for: opened.subject, self.drives, to: exchange
+            )
+        }
         if link.password == nil, link.hasPreviews {
             let item = DriveItem(found.item.number, in: link.item.drive)
             let tag: LeaseTag = found.item.isFolder ? .drive(item.drive) : .file(item)
@@ -165,11 +170,9 @@ extension WebUI {
         }
         let urls = request.urls
         let url = urls.last ?? request.root
-        var page = ShareLinkPage(
-            title: Self.name(of: item, in: link.item.drive),
-            origin: "Shared by \(opened.creatorName)",
-            folders: try await self.folders(above: request.names ?? [], urls, opened),
-            cacheOrigin: self.cacheOrigin(for: link, exchange))
+        var page = await self.page(Self.name(of: item, in: link.item.drive), of: opened)
+        page.folders = try await self.folders(above: request.names ?? [], urls, opened)
+        page.cacheOrigin = self.cacheOrigin(for: link, exchange)
         guard item.isFolder else {
             if link.hasPreviews, link.password == nil {
                 page.image = ShareLinkPage.thumbnailURL(of: item, at: url, .medium).map(

@@ -15,10 +15,11 @@ extension WebUI {
     /// Bounds the response to an upload, which lists every file.
     private static let maxFilesPerForm = 10_000
 
-    static func uploadPage(of opened: ShareLinkVisit) -> ShareLinkPage {
-        ShareLinkPage(
-            title: opened.link.label.isEmpty ? "Upload files" : opened.link.label,
-            origin: "Requested by \(opened.creatorName)")
+    func uploadPage(of opened: ShareLinkVisit) async -> ShareLinkPage {
+        let label = opened.link.label
+        var page = await self.page(label.isEmpty ? "Upload files" : label, of: opened)
+        page.verb = "Requested"
+        return page
     }
 
     /// Throws `linkNotFound` if the link can no longer be used to upload.
@@ -54,7 +55,7 @@ extension WebUI {
             } catch { throw Self.refusalForVisitor(error) }
             names.append(name)
         }
-        await Self.respond(Self.uploadPage(of: opened).received(names, at: root), exchange)
+        await Self.respond(self.uploadPage(of: opened).received(names, at: root), exchange)
     }
 
     private static func nextName(in files: FormFiles) async throws -> String? {

@@ -26,6 +26,7 @@ package struct WebUI: EdgeAPI {
 
     let drives: DriveAccess
     let urls: DriveURLs
+    let directory: UserDirectory
 
     /// Returns the origins of the other edges, as seen by a client that used this scheme and host.
     package typealias OtherEdges =
@@ -34,9 +35,13 @@ package struct WebUI: EdgeAPI {
     private let otherEdges: OtherEdges
 
     /// - Parameter otherEdges: The edges that the web app may fail over to.
-    package init(drives: DriveAccess, urls: DriveURLs, otherEdges: @escaping OtherEdges) {
+    package init(
+        drives: DriveAccess, urls: DriveURLs, directory: UserDirectory,
+        otherEdges: @escaping OtherEdges
+    ) {
         self.drives = drives
         self.urls = urls
+        self.directory = directory
         self.otherEdges = otherEdges
     }
 
@@ -65,14 +70,17 @@ package struct WebUI: EdgeAPI {
         let path = exchange.head.path
         if path.starts(with: Self.linkPrefix) {
             let drives = DriveAccess(self.drives, authorization: exchange.authorization)
-            try await Self(drives: drives, urls: self.urls, otherEdges: self.otherEdges)
-                .respond(toLink: exchange)
+            try await Self(
+                drives: drives, urls: self.urls, directory: self.directory,
+                otherEdges: self.otherEdges
+            )
+            .respond(toLink: exchange)
         } else if path.starts(with: Self.appPrefix) {
             try await self.sendFile(at: path.dropFirst(Self.appPrefix.count), exchange)
         } else if path.elementsEqual("/".utf8) || path.elementsEqual("/ui".utf8) {
             await Self.redirect(to: "/ui/", exchange)
         } else {
-            await Self.sendNotFound(exchange)
+            await self.sendNotFound(exchange)
         }
     }
 
@@ -88,14 +96,16 @@ package struct WebUI: EdgeAPI {
         }
         let others = self.otherEdges(exchange.isSecure, exchange.host)
         if name == "edges.json" { return await Self.send(edges: others, exchange) }
-        guard let file = StaticAssets.all[name] else {
+        if name.hasBytePrefix("brand/") { return try await self.sendBrandFile(name, exchange) }
+        let isDocument = name == "index.html"
+        let branded = isDocument ? StaticAssets.document(with: await self.directory.brand()) : nil
+        guard let file = branded ?? StaticAssets.all[name] else {
             throw Refusal(.noSuchKey, "The web app has no file named \(name)")
         }
         let content =
             exchange.head.accepts(.gzip) ? file.compressed ?? file.plain : file.plain
         // The policy of the document lists the other edges and the client's cache node, and a 304
         // would leave a stale one in effect. So the document gets no ETag.
-        let isDocument = name == "index.html"
         let cacheNode = exchange.nearestCache(in: self.drives.objects.metadata.cluster)
         var headers = Self.headers(
             exchange, isDocument ? Self.policy(connectingTo: others, cacheNode: cacheNode) : nil)
@@ -113,11 +123,35 @@ package struct WebUI: EdgeAPI {
         await exchange.respond(.ok, headers, body: content.bytes)
     }
 
-    private static func sendNotFound(_ exchange: APIExchange) async {
-        var headers = self.headers(exchange)
+    /// Serves the URLs of `PageBrand`. The policy forbids inline styles, so a color needs a file.
+    private func sendBrandFile(_ name: String, _ exchange: APIExchange) async throws {
+        var headers = Self.headers(exchange)
+        let color = String(name.dropFirst("brand/".count).dropLast(".css".count))
+        let isStyle = name.hasByteSuffix(".css") && Hex.decode(color)?.count == 3
+        var (body, isCurrent) = (Array(":root{--brand:#\(color)}".utf8), true)
+        if !isStyle {
+            // The page may come from a cache, or from an edge that knows a newer logo.
+            let brand = await self.directory.brand()
+            (body, isCurrent) = (brand.branding.logo, brand.logoPath == "/ui/\(name)")
+            guard name.hasByteSuffix(".png"), !body.isEmpty else { throw Refusal(.noSuchKey) }
+        }
+        headers.addChecked("Content-Type", isStyle ? "text/css" : "image/png")
+        headers.addChecked("Cache-Control", isCurrent ? "public, max-age=86400" : "no-store")
+        await exchange.respond(.ok, headers, body: body)
+    }
+
+    /// Returns a page with the organization's branding, and the name of a link's creator.
+    func page(_ title: String, of visit: ShareLinkVisit? = nil) async -> ShareLinkPage {
+        ShareLinkPage(
+            title: title, brand: await self.directory.brand(), sender: visit?.creatorName,
+            expires: visit?.link.expires)
+    }
+
+    private func sendNotFound(_ exchange: APIExchange) async {
+        var headers = Self.headers(exchange)
         headers.addChecked("Content-Type", "text/html; charset=utf-8")
         headers.addChecked("Cache-Control", "no-store")
-        let page = ShareLinkPage(title: "Page not found").message(
+        let page = await self.page("Page not found").message(
             "Check the address, or start from your files", icon: "link",
             action: "<a class=\"button primary\" href=\"/ui/\">Open Holdfast</a>")
         await exchange.respond(.notFound, headers, body: page)
@@ -167,9 +201,9 @@ package struct WebUI: EdgeAPI {
                 Array("\(refusal.message)\n".utf8)
             }
         }
+        let page = await self.page(Self.title(of: refusal))
         await exchange.refuse(refusal, contentType: "text/html; charset=utf-8") {
-            ShareLinkPage(title: Self.title(of: refusal)).message(
-                refusal.message, icon: refusal.status == .notFound ? "link" : "warning")
+            page.message(refusal.message, icon: refusal.status == .notFound ? "link" : "warning")
         }
     }
 }

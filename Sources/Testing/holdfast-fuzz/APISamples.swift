@@ -48,6 +48,8 @@ enum APISamples {
         PATCH /v1/me||{"display_name":"A","email":"a@b.cd"}
         PATCH /v1/users/ben||{"administrator":false,"disabled":false,"quota_bytes":8000}
         PATCH /v1/policy||{"directory":true}
+        PUT /v1/branding||{"name":"F","color":"#9c3d1c","logo":"iVBORw0KGgo="}
+        GET /ui/brand/9c3d1c.css
         GET /v1/directory?q=b
         PATCH /v1/teams/crew||{"display_name":"D"}
         PUT /v1/teams/crew/members/ben||{"role":"editor"}
@@ -74,6 +76,7 @@ enum APISamples {
         GET /v1/archive/ada/d?format=zip|Range: bytes=10-200
         PUT /v1/content/ada/z|Content-Encoding: zstd||$zstd
         404 GET /v1/files/$file/thumbnail?size=medium&version_id=$new
+        404 GET /v1/files/$file/pages/1?version_id=$new
         POST /v1/files/$dir/fences/18446744073709551615
         POST /v1/fetch||{"files":[{"id":"$file","version_id":"$new","ranges":[[1,2]]}]}
         POST /v1/download-urls||{"expires_in":60,"network":"10.0.0.0/8","files":[{"id":"$file"}]}

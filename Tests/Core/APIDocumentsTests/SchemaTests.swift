@@ -21,6 +21,7 @@ import Testing
         "post /v1/users": NewUserDocument.self,
         "get /v1/users": DocumentList<ManagedUserDocument>.self,
         "get /v1/directory": DocumentList<DirectoryEntryDocument>.self,
+        "get /v1/branding": BrandingDocument.self,
         "get /v1/policy": PolicyDocument.self,
         "post /v1/users/{name}/invitation": InvitationDocument.self,
         "get /v1/teams": DocumentList<TeamDocument>.self,

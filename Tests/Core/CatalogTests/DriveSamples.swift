@@ -125,6 +125,7 @@ enum DriveSamples {
             AnyCommand(AllowMemberLinks(true, in: team.drive, of: team)),
             AnyCommand(ClaimEmail(EmailTests.address, for: ada, replacing: nil)),
             AnyCommand(EmailTests.change(EmailTests.address.text, confirms: true)),
+            AnyCommand(SetBranding(Branding(name: "Fernhill", color: 0x9c3d1c, logo: [1]))),
             AnyCommand(ChangeAccountPolicy(hasDirectory: false, requiresTwoFactor: nil)),
             AnyCommand(SetTeamMember(ada, as: .manager, in: team)),
             AnyCommand(SetMembership(of: ada, in: team, as: .manager)),
@@ -330,6 +331,7 @@ enum DriveSamples {
         AnyQuery(UserSessionsQuery(of: ada)),
         AnyQuery(LoginApprovalQuery(LoginApprovalTests.login)),
         AnyQuery(EmailClaimQuery(EmailTests.address)), AnyQuery(AccountPolicyQuery()),
+        AnyQuery(BrandingQuery()),
         AnyQuery(
             UploadReceiptQuery(of: path("a").names[0], in: DriveItem(.root, in: drive), for: ada)),
         AnyQuery(DriveQuery(drive, for: ada)),
@@ -427,7 +429,7 @@ enum DriveSamples {
                 AnyQuery(AllShareLinksQuery(in: world.drive, for: ada)),
                 AnyQuery(NestedShareLinksQuery(below: DriveItem(.root, in: world.drive), for: ada)),
                 AnyQuery(TwoFactorQuery(of: ada)), AnyQuery(TeamsQuery()),
-                AnyQuery(AccountPolicyQuery()),
+                AnyQuery(AccountPolicyQuery()), AnyQuery(BrandingQuery()),
                 AnyQuery(JobsQuery(of: ada)), AnyQuery(MountsQuery(of: ada)),
                 AnyQuery(FilesQuery(in: .root, of: world.drive, for: ada)),
                 AnyQuery(

@@ -177,7 +177,7 @@ private final class LargestAnswers {
 @Suite struct LargestAnswerTests {
     /// The queries that list nothing. They look up a fixed number of rows.
     private static let lookups = """
-        AccessKey AccountPolicy Applied Bucket BucketSetting Cluster Configuration
+        AccessKey AccountPolicy Applied Branding Bucket BucketSetting Cluster Configuration
         DeduplicatedChunks Drive ShareLink EmailClaim Enrollment Favorites FileUpload GroupTable
         Inbox Item LoginApproval Manifest MasterKeys Mounts Object RepairLedger Restore
         Session Slot Team Thumbnail TwoFactor Upload UploadPreflight UploadReceipt User UserSession

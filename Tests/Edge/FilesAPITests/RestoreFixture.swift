@@ -35,6 +35,7 @@ struct RestoreFixture: Sendable {
     private mutating func addAccounts(ada: APIClient, ben: APIClient) async throws {
         let (cleo, gone) = (try await ada.addUser("cleo"), try await ada.addUser("gone"))
         try await ada.createTeam((ben, "manager"), (ada, "viewer"))
+        try await ada.expect(204, "PUT branding", ["name": "Fernhill", "logo": "iVBORw0KGgo="])
         try await ada.expect(201, "POST teams/crew/drives", ["name": "crew-plans"])
         try await ada.expect(
             204, "PATCH users/ben",
@@ -146,6 +147,7 @@ struct RestoreFixture: Sendable {
             return response
         }
         let notes = try await ben.id("ben/docs/notes")
+        try await get("branding", ada)
         for target in ["users", "teams", "teams/crew", "shares/with-me", "content/\(notes)"] {
             try await get(target, ada)
         }

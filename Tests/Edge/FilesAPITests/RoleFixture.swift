@@ -99,6 +99,7 @@ final class RoleFixture: Sendable {
         case "version":
             let id = try await manager.put("\(drive)/file", Self.content).string("id")
             return try await manager.get("files/\(id)/versions").string("versions.0.version_id")
+        case "pdf": return try await manager.create(newPath, "%PDF")
         case "image":
             // The simulated thumbnail process accepts any image, and fails at random.
             let id = try await manager.create(newPath, "GIF89a")

@@ -15,4 +15,7 @@
 ///
 /// `format` is "image", "heif", "pdf" or "video", and `size` is the size of the file. If a video is
 /// larger than the input, the input's two halves are its beginning and its end.
+///
+/// With the format "page", it renders page number `size` of a PDF, counting from 1. The records are
+/// the number of pages in decimal, or "encrypted", and then a JPEG image if the page exists.
 _Noreturn void holdfast_thumbnail_process(const char *format, int64_t size);

@@ -65,6 +65,7 @@ public enum CommandTable {
         ChangeUser.self,
         ClaimEmail.self,
         ChangeAccountPolicy.self,
+        SetBranding.self,
         InviteUser.self,
         AcceptInvitation.self,
         SetPassword.self,

@@ -22,6 +22,7 @@ public enum QueryTable {
         UsersQuery.self,
         EmailClaimQuery.self,
         AccountPolicyQuery.self,
+        BrandingQuery.self,
         UserSessionQuery.self,
         UserSessionsQuery.self,
         LoginApprovalQuery.self,

@@ -33,6 +33,7 @@ public enum RowSchema {
         Tables.shareNotices.kind, Tables.links.kind, Tables.linksByItem.kind, Tables.claims.kind,
         Tables.uploadsByBasis.kind,
         // Users.
+        Tables.branding.kind,
         Tables.users.kind, Tables.teams.kind, Tables.accountPolicy.kind, Tables.emailClaims.kind,
         Tables.accessKeys.kind, Tables.twoFactors.kind, Tables.userSessions.kind,
         Tables.sessionsByUser.kind, Tables.loginApprovals.kind, Tables.shares.kind,

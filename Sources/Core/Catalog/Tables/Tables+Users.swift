@@ -6,6 +6,8 @@ extension Tables {
     static let users = Table<ByName<UserName>, User>(0x4e, section: 22)
     static let teams = Table<ByName<UserName>, Team>(0x69, section: 31)
     static let accountPolicy = Table<Slot, AccountPolicy>(0x84, section: 46)
+    /// The one row is in `AccountPolicy.slot`.
+    static let branding = Table<Slot, Branding>(0xb8, section: 51)
     /// The user who last claimed each email address. A claim counts only while that user's row has
     /// the address as its `confirmedEmail`, so it is never deleted, only replaced.
     static let emailClaims = Table<ByName<EmailAddress>, UserName>(0x83, section: 45)

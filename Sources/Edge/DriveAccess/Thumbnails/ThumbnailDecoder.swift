@@ -22,7 +22,7 @@ final class ThumbnailDecoder: Sendable {
     }
 
     /// Larger images and PDFs have no thumbnails.
-    private static let maxFileBytes: UInt64 = 128 << 20
+    static let maxFileBytes: UInt64 = 128 << 20
     /// How much is read at each end of a video. Its first frame and its index are there.
     private static let videoEndBytes: UInt64 = 12 << 20
     private static let outputBytes = 4 << 20
@@ -94,7 +94,7 @@ final class ThumbnailDecoder: Sendable {
         }
     }
 
-    private static func read(
+    static func read(
         _ range: Range<UInt64>, from reader: ObjectReader
     ) async throws -> [UInt8] {
         reader.restrict(to: range)

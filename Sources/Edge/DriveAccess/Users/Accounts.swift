@@ -190,6 +190,10 @@ package struct Accounts: Sendable {
         try await self.cluster.accountPolicy(deadline: self.deadline)
     }
 
+    package func setBranding(_ branding: Branding) async throws {
+        _ = try await self.submit(SetBranding(branding))
+    }
+
     package func changePolicy(_ change: ChangeAccountPolicy) async throws {
         _ = try await self.submit(change)
     }

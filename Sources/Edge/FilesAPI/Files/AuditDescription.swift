@@ -113,6 +113,7 @@ struct AuditDescription {
         case .memberLinksOn: "Allowed members to create links"
         case .memberLinksOff: "Turned off the links of members"
         case .twoFactorRequired: "Required two-factor authentication"
+        case .branding: "Changed the organization's name, logo or color"
         case .twoFactorOptional: "Made two-factor authentication optional"
         }
     }

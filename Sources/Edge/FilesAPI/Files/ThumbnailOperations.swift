@@ -14,6 +14,14 @@ enum ThumbnailOperations {
         try await self.send(try request.file, size ?? .small, version: version, request)
     }
 
+    static func getPage(_ request: FilesRequest) async throws {
+        let version = try request.parameter("version_id").map(VersionOperations.id)
+        let file = try request.file
+        try await PDFPageResponse.serve(
+            request.captures[1], of: request.find(file, version: version, withBytes: true),
+            in: file.drive, for: request.subject, request.drives, to: request.exchange)
+    }
+
     static func size(named name: String, field: String) throws -> ThumbnailSize {
         guard let size = ThumbnailSize(name: name) else {
             throw Refusal.invalid(field, "\(field) must be small, medium or large")

@@ -11,6 +11,7 @@ enum AccountChange: String {
     case profile
     case quota
     case buckets
+    case branding
     case directoryOn = "directory-on"
     case directoryOff = "directory-off"
     case memberLinksOn = "member-links-on"

@@ -5,7 +5,7 @@ import HTTPSyntax
 package enum PublicRequest {
     /// The types of the files below `/ui/` that link pages load. Without its HTML, the web app
     /// can't ask for a password at a cache node.
-    private static let assetSuffixes = [".css", ".js", ".svg"]
+    private static let assetSuffixes = [".css", ".js", ".svg", ".png"]
 
     /// Returns whether a request reads by a signed URL or a share link, or sends a link's password.
     ///

@@ -12,7 +12,7 @@ package struct ReuseKey: Hashable, Sendable {
         SignedURL.policyParameter, SignedURL.signatureParameter, "download")
     /// The parameters of a share link.
     package static let linkParameters =
-        Self.linkActions + Self.names("size", "after", "ticket", "upload", "chunk")
+        Self.linkActions + Self.names("size", "page", "after", "ticket", "upload", "chunk")
     /// Those that get every client the content instead of a page, whatever their values.
     private static let linkActions = Self.names("thumbnail", "download", "archive", "show")
     private static let policyPrefix = Array("\(SignedURL.policyParameter)=".utf8)

@@ -5,7 +5,7 @@ import IORuntime
 import ObjectAccess
 import Primitives
 
-/// Finds users and teams by what someone has typed, and caches the account policy.
+/// Finds users and teams by what someone has typed, and caches the account policy and the branding.
 ///
 /// All methods throw 503 if metadata is unavailable.
 package final class UserDirectory: Sendable {
@@ -59,6 +59,9 @@ package final class UserDirectory: Sendable {
     private let policies = TTLCache<Key, AccountPolicy>(
         lifetime: UserDirectory.lifetime, maxStaleAge: UserDirectory.maxPolicyAge, maxEntries: 1,
         maxNegativeEntries: 0)
+    private let brands = TTLCache<Key, PageBrand>(
+        lifetime: UserDirectory.lifetime, maxStaleAge: UserDirectory.maxPolicyAge, maxEntries: 1,
+        maxNegativeEntries: 0)
     private let entries = TTLCache<Key, [Entry]>(
         lifetime: UserDirectory.lifetime, refreshAge: UserDirectory.lifetime, maxEntries: 1,
         maxNegativeEntries: 0)
@@ -82,6 +85,22 @@ package final class UserDirectory: Sendable {
 
     /// Evicts the policy from this edge's cache after it has changed.
     package func forgetPolicy() { self.policies.forget(.all) }
+
+    /// Returns the branding. Pages don't depend on metadata for it: without an answer, this soon
+    /// returns the last one known, or else Holdfast's own.
+    package func brand() async -> PageBrand {
+        let deadline = self.environment.now + MetadataOutage.timeout
+        let brand: PageBrand?
+        do {
+            brand = try await self.brands.valueOrStale(
+                .all, in: self.environment, deadline: deadline
+            ) { try await self.find(BrandingQuery(), deadline: $0).map(PageBrand.init) }
+        } catch { brand = self.brands.lastValue(.all) }
+        return brand ?? PageBrand(Branding())
+    }
+
+    /// Evicts the branding from this edge's cache after it has changed.
+    package func forgetBrand() { self.brands.forget(.all) }
 
     /// Looks up a username or confirmed email address, ignoring case. Returns `nil` if the text
     /// can be neither.

@@ -67,7 +67,7 @@ struct LoginOperations {
         let isRemote = !flow.isStarted(from: exchange.clientAddress)
         try await self.show(exchange, for: flow.app, isRemote: isRemote) { signIn in
             guard try await self.users.approve(flow.id, with: signIn) else { throw expired }
-            await Self.respond(exchange, LoginPage.done)
+            await self.respond(exchange, LoginPage.done)
         }
     }
 
@@ -110,7 +110,7 @@ struct LoginOperations {
         submit: (UserAuthenticator.SignIn) async throws -> Void
     ) async throws {
         guard exchange.head.method == .post else {
-            return await Self.respond(exchange, LoginPage.form(for: app, isRemote: isRemote))
+            return await self.respond(exchange, LoginPage.form(for: app, isRemote: isRemote))
         }
         let form = try await RequestParameters(exchange)
         var signIn = UserAuthenticator.SignIn(
@@ -125,11 +125,11 @@ struct LoginOperations {
                 exchange.extendHeaders { $0.add("Retry-After", number: wait) }
             }
             let page = LoginPage.form(for: app, isRemote: isRemote, problem: refusal.message)
-            await Self.respond(exchange, page, refusal.status)
+            await self.respond(exchange, page, refusal.status)
         }
     }
 
-    private static func respond(
+    private func respond(
         _ exchange: APIExchange, _ page: String, _ status: Status = .ok
     ) async {
         var headers = exchange.makeHeaders()
@@ -141,13 +141,14 @@ struct LoginOperations {
             "Content-Security-Policy",
             "default-src 'none'; style-src 'self'; img-src 'self'; base-uri 'none'; "
                 + "form-action 'self' \(Self.phoneScheme):; frame-ancestors 'none'")
-        await exchange.respond(status, headers, body: Array(page.utf8))
+        let html = LoginPage.page(page, await self.users.directory.brand())
+        await exchange.respond(status, headers, body: Array(html.utf8))
     }
 }
 
 /// The sign-in page. It is plain HTML, so that it works in the apps' embedded browsers.
 private enum LoginPage {
-    static let done = Self.page("<p role=\"status\">You are signed in. Return to the app.</p>")
+    static let done = "<p role=\"status\">You are signed in. Return to the app.</p>"
 
     private static let remoteWarning = """
         <p class="problem"><strong>This sign-in was started from a different network address than
@@ -157,8 +158,7 @@ private enum LoginPage {
 
     static func form(for app: LoginApp, isRemote: Bool, problem: String? = nil) -> String {
         let alert = problem.map { "<p class=\"problem\" role=\"alert\">\($0.escapedForXML)</p>" }
-        return self.page(
-            """
+        return """
             <form method="post">
             <p><strong>\(app.name)</strong> asks to read, change and share all your
              files. It won't be able to manage your account.</p>
@@ -175,22 +175,21 @@ private enum LoginPage {
             \(alert ?? "")
             <button class="button primary">Sign in</button>
             </form>
-            """)
+            """
     }
 
-    private static func page(_ content: String) -> String {
+    static func page(_ content: String, _ brand: PageBrand) -> String {
         """
         <!doctype html>
         <html lang="en">
         <meta charset="utf-8">
         <meta name="viewport" content="width=device-width, initial-scale=1">
         <title>Sign in</title>
-        <link rel="icon" href="/ui/favicon.svg">
+        \(brand.links)
         <link rel="stylesheet" href="/ui/link.css">
         <main class="sign-in">
         <div class="card">
-        <img src="/ui/favicon.svg" alt="">
-        <h1>Holdfast</h1>
+        \(brand.heading("h1"))
         \(content)
         </div>
         </main>

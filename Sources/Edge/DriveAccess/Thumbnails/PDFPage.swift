@@ -1,0 +1,53 @@
+import Catalog
+import IORuntime
+import ObjectAccess
+import Primitives
+
+/// A page of a PDF as an image, or why there is none. Pages aren't stored, since a small file can
+/// have any number of them.
+package enum PDFPage {
+    case rendered(jpeg: [UInt8], pageCount: UInt32)
+    case noSuchPage, encrypted, unreadable, tooLarge
+    /// This edge lacks libvips or Landlock.
+    case unsupported
+
+    private static let timeout: Duration = .seconds(20)
+    private static let outputBytes = 2 << 20
+
+    /// Renders a page in one of the thumbnail processes, and charges its time to the tenant.
+    ///
+    /// - Parameters:
+    ///   - number: The page, counting from 1.
+    ///   - deadline: How long to wait for a process.
+    package static func render(
+        _ number: UInt32, of file: FoundObject, in drive: BucketName, _ drives: DriveAccess,
+        on loop: any EventLoop, startingBy deadline: Instant
+    ) async throws -> PDFPage {
+        guard file.head.size <= ThumbnailDecoder.maxFileBytes else { return .tooLarge }
+        let slots = drives.thumbnails.slots
+        guard let slot = await slots.take(1, on: loop, by: deadline) else {
+            throw OverloadError(.thumbnails)
+        }
+        let began = loop.now
+        defer { slots.release(slot, charging: Int((loop.now - began) / .milliseconds(1))) }
+        let reader = try await drives.objects.read(
+            file, in: drive, on: loop, deadline: drives.objects.callDeadline)
+        let start = try await ThumbnailDecoder.read(0..<1_024, from: reader)
+        guard start.firstRange(of: "%PDF".utf8) != nil else { return .unreadable }
+        let work = IsolatedWork(
+            ["thumbnail", "page", "\(number)"],
+            on: try await ThumbnailDecoder.read(0..<file.head.size, from: reader),
+            outputLimitBytes: Self.outputBytes)
+        switch await drives.environment.isolate(work, by: loop.now + Self.timeout) {
+        case .done(let records):
+            let text = String(decoding: records.first ?? [], as: UTF8.self)
+            guard let count = UInt32(text) else {
+                return text == "encrypted" ? .encrypted : .unreadable
+            }
+            return records.count == 2 ? .rendered(jpeg: records[1], pageCount: count) : .noSuchPage
+        // A retry would occupy a process for just as long.
+        case .invalidInput, .unavailable: return .unreadable
+        case .unsupported: return .unsupported
+        }
+    }
+}

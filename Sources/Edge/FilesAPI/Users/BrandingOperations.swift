@@ -1,0 +1,45 @@
+import APIDocuments
+import Catalog
+import DriveAccess
+import Formats
+import Gateway
+import HTTPSyntax
+import Primitives
+
+/// The organization's name, color and logo.
+enum BrandingOperations {
+    private static let documentLimitBytes = 2 * Branding.maxLogoBytes
+    private static let pngSignature: [UInt8] = [0x89, 0x50, 0x4e, 0x47, 0x0d, 0x0a, 0x1a, 0x0a]
+
+    static func get(_ request: FilesRequest) async throws {
+        let branding = try await request.drives.query(BrandingQuery(), deadline: request.deadline)
+        let color = branding.color.map { "#\(String($0 | 1 << 24, radix: 16).suffix(6))" }
+        let document = BrandingDocument(
+            name: branding.name, color: color ?? "", logo: Base64.encode(branding.logo))
+        await request.respond(.ok, document)
+    }
+
+    static func set(_ request: FilesRequest) async throws {
+        let document = try await request.document(limitBytes: Self.documentLimitBytes)
+        try document.allow(only: ["name", "color", "logo"])
+        var branding = Branding(name: try UserOperations.label("name", document) ?? "")
+        if let text = try document.text("color"), !text.isEmpty {
+            guard text.first == "#", let rgb = Hex.decode(String(text.dropFirst())), rgb.count == 3
+            else { throw Refusal.invalid("color", "color must have the form #0b6e6a") }
+            branding.color = rgb.reduce(UInt32(0)) { $0 << 8 | UInt32($1) }
+        }
+        if let text = try document.text("logo", limitBytes: .max), !text.isEmpty {
+            // SVG could contain scripts.
+            guard let logo = Base64.decode(text), logo.starts(with: Self.pngSignature),
+                logo.count <= Branding.maxLogoBytes
+            else { throw Refusal.invalid("logo", "logo must be a PNG of up to 96 KiB, in Base64") }
+            branding.logo = logo
+        }
+        try await request.accounts.setBranding(branding)
+        request.users.directory.forgetBrand()
+        request.audit(
+            .userChanged, name: AccountChange.text([.branding], of: "all users"),
+            in: try request.user.drive)
+        await request.respond(.noContent)
+    }
+}

@@ -1,0 +1,60 @@
+import Formats
+import HTTPSyntax
+import SimulatedAPI
+import Testing
+
+@Suite struct PublicPageTests {
+    @Test func `every page has the branding, escaped and dark enough for white text`() throws {
+        try ShareLinkTests.run { ben, plans, visitor, ada in
+            let branding: JSONValue = ["name": "<F>", "color": "#ffffff", "logo": "iVBORw0KGgo="]
+            try await ada.expect(204, "PUT branding", branding)
+            try await ada.get("branding").has(branding)
+            var urls = ["/ui/", "/s/unknown", "/index.php/login/flow"]
+            for options: JSONValue in [[:], ["password": "open sesame"], ["role": "uploader"]] {
+                urls.append(try await ben.link(plans, options).string("url"))
+            }
+            for url in urls {
+                let page = try await visitor.request("GET \(url)", headers: ShareLinkTests.browser)
+                for part in ["&lt;F&gt;", "757575", "/ui/brand/4c4b6a3be1314ab8.png"] {
+                    expectTrue(page.text.contains(part), "\(url) lacks \(part)")
+                }
+            }
+            let logo = try await visitor.get("/ui/brand/4c4b6a3be1314ab8.png")
+            expectEqual(logo.requiredHeader("content-type"), "image/png")
+        }
+    }
+
+    @Test func `branding can't contain a script or a style sheet`() throws {
+        try APIClient.run { ada, _ in
+            try await ada.expect(400, "PUT branding", ["logo": "PHN2Zy8+"])
+            try await ada.expect(400, "PUT branding", ["color": "#0}a{b:"])
+            try await ada.expect(404, "GET /ui/brand/0;a:bc.css")
+        }
+    }
+
+    /// The simulated process returns the file as the image of its page.
+    @Test func `pages of a PDF follow versions, passwords, download limits and revocation`() throws
+    {
+        try ShareLinkTests.run { ben, _, visitor, _ in
+            let id = try await ben.create("ben/a.pdf", "%PDF old")
+            let old = try await ben.get("files/\(id)").string("version_id")
+            try await ben.expect(200, "PUT content/ben/a.pdf", text: "%PDF new")
+            expectEqual(try await ben.get("files/\(id)/pages/1?version_id=\(old)").text, "%PDF old")
+            try await ben.expect(404, "GET files/\(id)/pages/0")
+
+            let query = "?thumbnail&page=1"
+            let locked = try await ben.link(id, ["password": "open sesame"]).string("url")
+            try await visitor.expect(401, "GET \(locked)\(query)")
+            let limited = try await ben.link(id, ["max_downloads": 1]).string("url")
+            try await visitor.expect(404, "GET \(limited)\(query)")
+            let link = try await ben.link(id, [:])
+            let request = "GET \(link.string("url"))\(query)"
+            let page = try await visitor.expect(200, request)
+            expectEqual(page.text, "%PDF new")
+            let etag = page.requiredHeader("etag")
+            try await visitor.expect(304, request, headers: ["If-None-Match": etag])
+            try await ben.expect(204, "DELETE files/\(id)/links/\(link.string("id"))")
+            try await visitor.expect(404, request, headers: ["If-None-Match": etag])
+        }
+    }
+}
