@@ -43,7 +43,7 @@ def test_the_owners_address_works_for_a_recipient_who_must_sign_in_first(cluster
     bob.submit_password(friend)
     expect(bob.link("beach 1.png")).to_be_visible()
     bob.expect_accessible()
-    bob.press("More")
+    bob.page.get_by_role("navigation").get_by_role("button", name="More").click()
     bob.page.get_by_role("menuitem", name="Trash").click()
     expect(bob.heading("Trash is empty")).to_be_visible()
 

@@ -1,8 +1,8 @@
 // A long list that renders only the visible rows.
 
-const overscanRows = 8;
-/** The rows to keep visible below the active one, because toasts may cover the bottom of the list. */
-const rowsBelow = 2;
+const overscanPixels = 400;
+/** The space to keep below the active row, because the selection bar and toasts cover the bottom of the list. */
+const pixelsBelow = 96;
 
 /**
  * Sizes come from CSS custom properties of the body: `--row` is the row height in pixels, and the optional `--tile` is
@@ -75,7 +75,7 @@ export class VirtualList {
 
     scrollTo(index) {
         const top = Math.floor(index / this.columns) * this.rowHeight;
-        const bottom = top + (1 + rowsBelow) * this.rowHeight - this.#viewportHeight;
+        const bottom = top + this.rowHeight + pixelsBelow - this.#viewportHeight;
         const {scrollTop} = this.#scroller;
         if (top < scrollTop) this.#scroller.scrollTop = top;
         else if (bottom > scrollTop) this.#scroller.scrollTop = bottom;
@@ -86,6 +86,7 @@ export class VirtualList {
         const {rowHeight: height, columns} = this;
         this.#body.style.height = `${Math.ceil(this.#items.length / columns) * height}px`;
         const {scrollTop} = this.#scroller;
+        const overscanRows = Math.ceil(overscanPixels / height);
         const first = Math.max(0, Math.floor(scrollTop / height) - overscanRows) * columns;
         const end = (Math.ceil((scrollTop + this.#viewportHeight) / height) + overscanRows) * columns;
         const old = this.#rows;

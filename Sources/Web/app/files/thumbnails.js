@@ -31,7 +31,8 @@ export function thumbnailPath(file, size) {
 
 /** Returns a file's icon, which its thumbnail replaces once loaded. */
 export function thumbnailOf(file, size = "small") {
-    if (!hasThumbnail(file)) return icon(iconOf(file));
+    // At a row's size, every page is a white square.
+    if (!hasThumbnail(file) || size === "small" && iconOf(file) === "type-pdf") return icon(iconOf(file));
     const url = edgeURL(thumbnailPath(file, size));
     const placeholder = () => element("span", {class: "thumbnail"}, icon(iconOf(file)));
     if (!known.has(url)) return wait({placeholder: placeholder(), file, size, retries: 0});

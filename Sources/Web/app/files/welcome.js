@@ -33,7 +33,7 @@ export function welcomePage(context, {upload, createFolder, signal}) {
                 element("p", {}, "You choose what to share, and with whom."),
                 button("Upload files", upload, {icon: "upload", kind: "primary"})),
             element("div", {class: "art"}, ["pdf", "sheet", "folder", "document"].map(type => icon(`type-${type}`)))),
-        user.administrator && setupSteps(context.cluster), shared,
+        user.administrator && setupSteps(context.cluster, {signal}), shared,
         element("section", {}, element("h2", {}, "Get started"), steps([
             {icon: "device", colour: 2, title: "Connect a device", text: "Sync your computer or phone.",
                 action: "Connect", run: () => showConnectDialog(user).catch(showError)},
