@@ -27,6 +27,7 @@ export {welcomePage} from "./files/welcome.js";
 
 export {FavoritesView, RecentView, SearchView} from "./views/results.js";
 
+export {showMassChanges} from "./files/mass-changes.js";
 export {showRewind} from "./files/rewind.js";
 
 export {PhotosView} from "./views/photos.js";

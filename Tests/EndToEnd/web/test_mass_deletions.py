@@ -16,11 +16,12 @@ def thousands(user):
     user.put_files(user.name, {f"{'lost' if number < 1_005 else 'kept'}/{number}": b"" for number in range(2_200)})
 
 
-def restore_all(ada, user, count):
-    expect(ada.text(f"{count:,} items deleted in “My files” by {user.name}")).to_be_visible()
+def restore_all(ada, count):
+    expect(ada.text(f"{count:,} files were deleted in “My files”")).to_be_visible()
     ada.expect_accessible()
-    ada.press("Restore all")
-    expect(ada.text("All items restored")).to_be_visible()
+    ada.press("Preview rewind")
+    ada.press_in_dialog("Rewind")
+    expect(ada.text("Rewound “My files”")).to_be_visible()
 
 
 def test_restores_more_than_half_of_a_drive_that_a_sync_client_deleted(user, sign_in, tmp_path):
@@ -39,7 +40,7 @@ def test_restores_more_than_half_of_a_drive_that_a_sync_client_deleted(user, sig
         file.unlink()
     device.sync()
     assert user.send("GET", f"files?path={user.name}/sixty")["size"] == 0
-    restore_all(ada, user, 60)
+    restore_all(ada, 60)
     device.sync()
     assert device.contents() == before
 
@@ -51,7 +52,7 @@ def test_restores_a_large_folder_that_was_deleted_while_no_browser_was_open(user
          "--webdav-user", user.name, "--webdav-pass", secret, "purge", ":webdav:lost"], check=True, timeout=60)
     user.send("GET", f"files?path={user.name}/lost", status=404)
     ada = sign_in(user)
-    restore_all(ada, user, 1_006)
+    restore_all(ada, 1_005)
     ada.open("lost")
     expect(ada.page.get_by_role("grid")).to_have_attribute("aria-rowcount", "1006")
 
@@ -61,12 +62,12 @@ def test_deleting_in_the_web_app_offers_undo_and_no_warning(thousands, user, sig
     ada.open("lost")
     grid = ada.page.get_by_role("grid")
     expect(grid).to_have_attribute("aria-rowcount", "1006")
-    with ada.page.expect_response("**/mass-deletions"):
+    with ada.page.expect_response("**/notifications/read"):
         grid.press("Control+a")
         ada.key("Delete")
         expect(ada.text("Moved 1,005 items to trash")).to_be_visible()
         expect(grid).to_have_attribute("aria-rowcount", "1")
-    expect(ada.text("items deleted in “My files”")).to_be_hidden()
+    expect(ada.text("files were deleted in “My files”")).to_be_hidden()
     ada.press("Undo")
     expect(ada.text("Restored 1,005 items")).to_be_visible()
     expect(grid).to_have_attribute("aria-rowcount", "1006")

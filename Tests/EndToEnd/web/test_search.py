@@ -9,6 +9,20 @@ BLANK_PDF = (b"%PDF-1.4\n1 0 obj<</Type/Catalog/Pages 2 0 R>>endobj\n2 0 obj<</T
              b"3 0 obj<</Type/Page/Parent 2 0 R/MediaBox[0 0 99 99]>>endobj\ntrailer<</Root 1 0 R>>\n%%EOF\n")
 
 
+def test_words_match_along_a_path_but_not_above_a_share(user, cluster, sign_in):
+    friend = cluster.add_user()
+    friend.put_files(friend.name, {"Secret/Taxes/2024/Return.txt": b"x"})
+    folder = friend.send("GET", f"files?path={friend.name}/Secret/Taxes")["id"]
+    friend.send("POST", f"files/{folder}/grants", {"username": user.name, "role": "viewer"}, status=201)
+    ada = sign_in(user)
+    expect(ada.link("Taxes").first).to_be_visible()
+    ada.page.evaluate("location.hash = '#/search/taxes 2024'")
+    expect(ada.link("Return.txt")).to_be_visible()
+    ada.expect_accessible()
+    ada.page.evaluate("location.hash = '#/search/secret 2024'")
+    expect(ada.heading("No results")).to_be_visible()
+
+
 def test_enter_searches_shares_too_and_filters_survive_a_reload(ada, user, cluster):
     friend = cluster.add_user()
     file = friend.send("PUT", f"content/{friend.name}/beach rules.pdf", BLANK_PDF, status=201)

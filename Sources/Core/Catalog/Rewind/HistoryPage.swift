@@ -30,7 +30,7 @@ import Wire
         let time: Timestamp
         let deed: RewindActivity.Deed?
         let name: ItemName
-        /// For an overwrite, when the replaced content was saved.
+        /// When the replaced content was saved, if the event is an overwrite.
         var saved: Timestamp?
     }
 

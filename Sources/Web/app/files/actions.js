@@ -26,7 +26,7 @@ const maxAttempts = 10;
 const maxBackoffMilliseconds = 4_000;
 const maxListedLinks = 100;
 
-/** Deletions made in this tab, which need no mass deletion warning: `{drive, since, until}` in server time. */
+/** Deletions made in this tab, which need no warning: `{drive, since, until}` in server time. */
 export const ownDeletions = [];
 
 export class FileActions {

@@ -15,8 +15,8 @@ const verbs = {
     rewind: {running: "Rewinding", finished: "Rewound"},
 };
 
-/** Polls a job and shows its progress. Passes its final state to `onEnd`, and returns the resulting file. */
-export async function waitForJob(job, onEnd) {
+/** Polls a job and shows its progress. Returns the resulting file. */
+export async function waitForJob(job) {
     let progress = null;
     try {
         for (let polls = 0; job.status === "running"; polls += 1) {
@@ -33,7 +33,6 @@ export async function waitForJob(job, onEnd) {
     } finally {
         progress?.();
     }
-    onEnd?.(job);
     if (job.status === "failed") throw new Problem(409, {detail: job.detail});
     return drive.get(job.file_id);
 }

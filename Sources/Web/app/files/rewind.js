@@ -1,20 +1,23 @@
 // The dialog that rewinds a folder: its activity, a time, and a preview of the changes.
 
 import {send} from "../api/client.js";
-import {driveOf} from "../api/drive.js";
 import {openDialog} from "../components/dialog.js";
 import {labelled} from "../components/form.js";
 import {toast, showError} from "../components/toasts.js";
-import {button, element} from "../core/dom.js";
+import {button, element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {folderName} from "../core/locations.js";
-import {ownDeletions} from "./actions.js";
+import {faceOf, nameOf} from "../core/people.js";
 import {waitForJob} from "./jobs.js";
 
 /** The server reads the whole folder for each answer. */
 const waitSeconds = 120;
 const days = 31;
+const burstsPerPage = 50;
 const typingDelayMilliseconds = 400;
+
+const verbs = {created: "added", changed: "edited"};
+const listFormat = new Intl.ListFormat("en");
 
 /** For each action: its line in the summary, and its note on an item. Problems have no line. */
 const actions = {
@@ -29,8 +32,8 @@ const actions = {
     older_version: [null, "Gets an older version: the one from that time is no longer kept"],
 };
 
-/** @param undone the job of a rewind to undo, which is then preselected */
-export async function showRewind(folder, undone = null) {
+/** @param to the time to preselect */
+export async function showRewind(folder, {to, onDone} = {}) {
     const operation = `files/${folder.id}/rewind`;
     const body = element("div", {}, element("p", {class: "hint", role: "status"}, "Loading activity…"));
     const preview = element("div", {class: "rewind-preview", "aria-live": "polite"});
@@ -39,7 +42,7 @@ export async function showRewind(folder, undone = null) {
     let timer;
     const start = button("Rewind", () => {
         opened.close(null);
-        rewind(folder, time);
+        rewind(folder, time, onDone);
     }, {kind: "primary", disabled: true});
     const opened = openDialog({
         title: `Rewind ${title(folder)}`, kind: "rewind", content: body,
@@ -67,9 +70,9 @@ export async function showRewind(folder, undone = null) {
     try {
         const [{earliest, activity}, {jobs}] = await Promise.all(
             [send("GET", `${operation}/activity`, {waitSeconds}), send("GET", "jobs")]);
-        const last = undone ?? jobs.filter(job => job.kind === "rewind" && job.source_id === folder.id)
+        const last = jobs.filter(job => job.kind === "rewind" && job.source_id === folder.id)
             .sort((a, b) => a.created_at.localeCompare(b.created_at)).at(-1);
-        body.replaceChildren(timePicker(earliest, activity, last, choose, undone?.undo_to), preview);
+        body.replaceChildren(timePicker(earliest, activity, last, choose, to), preview);
     } catch (error) {
         body.replaceChildren(element("p", {class: "problem", role: "alert"}, error.message));
     }
@@ -79,33 +82,37 @@ function title(folder) {
     return `“${folderName(folder)}”`;
 }
 
-/** "26 Dec, 14:02:31" */
-function shortDate(time) {
-    return format.exactDate(time).replace(/ \d+ at /, ", ");
-}
-
 /** A chart of changes per day, a list of bursts that it selects from, and a field for any other time. */
 function timePicker(earliest, activity, lastRewind, choose, initial) {
     const local = time => new Date(time - time.getTimezoneOffset() * 60_000).toISOString().slice(0, 19);
     const field = element("input", {
         type: "datetime-local", step: 1, min: local(new Date(earliest)),
         oninput: () => {
-            list.value = "";
+            mark(null);
             choose(new Date(field.value), typingDelayMilliseconds);
         },
     });
     const before = burst => new Date(Date.parse(burst.first_at) - 1).toISOString();
+    const choices = activity.toReversed().map(burst => ({...burst, to: before(burst)}));
+    if (lastRewind) choices.unshift({to: lastRewind.undo_to, first_at: lastRewind.created_at});
+    const list = element("div", {role: "radiogroup", "aria-label": "Rewind to just before"});
+    const more = button("Show older changes", () => extend(list.children.length + burstsPerPage), {kind: "quiet"});
+    const extend = count => {
+        list.append(...choices.slice(list.children.length, count).map(choice => burstRow(choice, select)));
+        more.hidden = list.children.length === choices.length;
+    };
+    const mark = value => {
+        const index = choices.findIndex(({to}) => to === value);
+        extend(index + burstsPerPage);
+        list.querySelectorAll("input").forEach((input, other) => { input.checked = other === index; });
+        requestAnimationFrame(() => list.children[index]?.scrollIntoView({block: "nearest"}));
+    };
     const select = value => {
-        list.value = value;
-        field.value = value && local(new Date(value));
+        mark(value);
+        field.value = local(new Date(value));
         choose(new Date(value));
     };
-    const list = element("select", {onchange: () => select(list.value)},
-        element("option", {value: ""}, activity.length > 0 ? "Choose…" : "No changes in the last 30 days"),
-        lastRewind ? element("option", {value: lastRewind.undo_to},
-            `${shortDate(lastRewind.created_at)}: your rewind`) : null,
-        activity.toReversed().map(burst => element("option", {value: before(burst)},
-            `${shortDate(burst.first_at)}: ${format.count(burst.changes, "change")}`)));
+    extend(burstsPerPage);
     if (initial) select(initial);
 
     const byDay = Map.groupBy(activity, burst => format.day(burst.first_at));
@@ -131,7 +138,24 @@ function timePicker(earliest, activity, lastRewind, choose, initial) {
         chart,
         element("div", {class: "rewind-axis hint", "aria-hidden": "true"},
             element("small", {}, dates[0]), element("small", {}, "Today")),
-        element("div", {class: "rewind-time"}, labelled("Rewind to just before", list), labelled("Or to a time", field)));
+        element("h3", {}, choices.length > 0 ? "Rewind to just before" : "No changes in the last 30 days"),
+        choices.length > 0 && element("div", {class: "rewind-bursts"}, list, more),
+        labelled("Or to a time", field));
+}
+
+/** Says who did what, with a line for each device. A burst without `changes` is the user's last rewind. */
+function burstRow({to, first_at: time, changes, actions: done = []}, select) {
+    const devices = [...Map.groupBy(done, ({username, device}) => `${username} ${device}`).values()];
+    const phrase = ({action, count, name}) =>
+        `${verbs[action] ?? action} ${count === 1 ? `“${name}”` : format.count(count, "item")}`;
+    const lines = devices.map(own => element("span", {},
+        element("b", {}, nameOf(own[0].username)), ` ${listFormat.format(own.map(phrase))}`,
+        element("small", {}, [format.exactDate(time), own[0].device].filter(Boolean).join(" · "))));
+    return element("label", {},
+        element("input", {type: "radio", name: "burst", onchange: () => select(to)}),
+        done.length > 0 ? faceOf(done[0].username) : element("span", {class: "avatar soft"}, icon("rewind")),
+        element("span", {class: "rewind-deeds"}, lines.length > 0 ? lines : element("span", {},
+            changes ? format.count(changes, "change") : "Your last rewind", element("small", {}, format.exactDate(time)))));
 }
 
 function describe(page, folder, load) {
@@ -162,18 +186,15 @@ function describe(page, folder, load) {
             list, more));
 }
 
-async function rewind(folder, time) {
+async function rewind(folder, time, onDone) {
     let job;
-    let deletion = {};
     // Undoing also reverses what was changed since the rewind, so it needs a preview too.
-    const undo = () => job ? {text: "Undo", run: () => showRewind(folder, job)} : null;
+    const undo = () => job ? {text: "Undo", run: () => showRewind(folder, {to: job.undo_to})} : null;
     const end = toast("Preparing the rewind…", {kind: "busy"});
     try {
         job = await send("POST", `files/${folder.id}/rewind`, {body: {to: time}, waitSeconds}).finally(end);
-        // What goes to the trash needs no mass deletion warning. "9" sorts after every timestamp.
-        deletion = {drive: driveOf(folder), since: job.undo_to, until: "9"};
-        ownDeletions.push(deletion);
-        await waitForJob(job, ended => { deletion.until = ended.updated_at; });
+        await waitForJob(job);
+        onDone?.();
         toast(`Rewound ${title(folder)} to ${format.exactDate(time)}`, {action: undo(), isPersistent: true});
     } catch (error) {
         toast(job ? error.message : `Couldn’t rewind ${title(folder)}. ${error.message}`,

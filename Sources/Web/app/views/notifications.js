@@ -3,18 +3,22 @@
 import {markRead} from "../api/sharing.js";
 import {button, element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
+import {titleOfRoot} from "../core/locations.js";
+import {faceOf, fullName, nameOf} from "../core/people.js";
 import {linkTo, linkToFile} from "../core/route.js";
+import {causeOf, damageOf, rewindButton} from "../files/mass-changes.js";
 
 const listFormat = new Intl.ListFormat("en");
 
-/** For each kind: its icon, and the parts of its sentence around `item`, a link. */
+/** For each kind: the parts of its sentence around `item`, a link, and an icon if no user's face fits. */
 const kinds = {
-    shared: {icon: "share", text: ({who, item}) => [`${who} shared `, item, " with you"]},
-    filesReceived: {icon: "upload", text: ({item, count}) => [`${format.count(count, "file")} arrived in `, item]},
-    addedToTeam: {icon: "users", text: ({who, item}) => [`${who} gave you access to the team drive `, item]},
-    teamJoined: {icon: "users", text: ({who, item}) => [`${who} gave themselves access to the team drive `, item]},
-    passwordReset: {icon: "key", text: ({who}) => [`${who} reset your password`]},
-    twoFactorReset: {icon: "key", text: ({who}) => [`${who} reset your two-factor authentication`]},
+    shared: {text: ({who, item}) => [who, " shared ", item, " with you"]},
+    filesReceived: {icon: "request", text: ({item, count}) => [`${format.count(count, "file")} arrived in `, item]},
+    addedToTeam: {text: ({who, item}) => [who, " gave you access to the team drive ", item]},
+    teamJoined: {text: ({who, item}) => [who, " gave themselves access to the team drive ", item]},
+    passwordReset: {text: ({who}) => [who, " reset your password"]},
+    twoFactorReset: {text: ({who}) => [who, " reset your two-factor authentication"]},
+    massChange: {icon: "rewind", text: ({notification}) => element("b", {}, damageOf(notification))},
 };
 
 export class NotificationsView {
@@ -53,7 +57,7 @@ export class NotificationsView {
         // If this fails they stay unread, and the next visit tries again.
         if (unread.length > 0) markRead(unread).then(() => this.#received.refresh()).catch(() => {});
         // Rebuilding the list would take the focus from its buttons.
-        const shown = notifications.map(({id, share_state: state}) => `${id} ${state}`).join();
+        const shown = notifications.map(({id, time, share_state: state}) => `${id} ${time} ${state}`).join();
         if (shown === this.#shown) return;
         this.#shown = shown;
         const hadFocus = this.#list.contains(document.activeElement);
@@ -64,12 +68,17 @@ export class NotificationsView {
             element("p", {}, "When someone shares with you or sends you files, it appears here.")]));
     }
 
-    #createRow({id, kind, file_id: fileID, name, actors, count, time, share_state: state}) {
+    #createRow(notification) {
+        const {id, kind, file_id: fileID, name, actors, count, time, share_state: state} = notification;
+        const {icon: symbol, text} = kinds[kind];
+        const isWarning = kind === "massChange";
         const file = {id: fileID, name};
         // Uploaders can't open their folder.
         const isUploader = this.#received.shares.some(share => share.id === fileID && share.role === "uploader");
-        const item = element("a", {href: isUploader ? linkTo("shared") : linkToFile(file)}, name);
-        const who = listFormat.format(actors);
+        const item = element("a", {href: isUploader ? linkTo("shared") : linkToFile(file)},
+            ["addedToTeam", "teamJoined"].includes(kind) ? titleOfRoot(name) : name);
+        const who = !symbol && element("b", {}, listFormat.formatToParts(actors)
+            .map(({type, value}) => type === "element" ? nameOf(value, fullName) : value));
         const details = [
             format.date(time),
             kind === "filesReceived" && actors.length > 0
@@ -80,10 +89,13 @@ export class NotificationsView {
         const answer = (text, answered, options) => button(text, () => this.#received.answer([file], answered),
             {"aria-label": `${text} “${name}”`, ...options});
         const isNew = this.#new.has(id);
-        return element("li", {class: isNew && "new"}, icon(kinds[kind].icon),
+        return element("li", {class: isNew && "new"},
+            symbol ? element("span", {class: `avatar large ${isWarning ? "alarm" : "soft"}`}, icon(symbol))
+                : faceOf(actors[0], "large"),
             element("div", {}, isNew && element("span", {class: "visually-hidden"}, "New: "),
-                element("p", {}, kinds[kind].text({who, item, count})),
-                element("small", {}, details.filter(Boolean).join(" · "))),
+                element("p", {}, text({who, item, count, notification})),
+                element("small", {}, isWarning ? causeOf(notification) : details.filter(Boolean).join(" · "))),
+            isWarning && element("span", {class: "answers"}, rewindButton(notification, this.#received)),
             state === "pending" && element("span", {class: "answers"},
                 answer("Decline", "declined"), answer("Accept", "accepted", {kind: "primary"})));
     }

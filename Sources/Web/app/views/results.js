@@ -225,7 +225,7 @@ export class SearchView extends ResultsView {
         }
         if (names.length === 0) {
             return this.load(() => this.show({files: []}, {icon: "search", title: "Search all files",
-                text: "Find your own files, those shared with you, and those in team drives by name."}));
+                text: "Find your own files, those shared with you, and those in team drives by name or path."}));
         }
         const now = new Date();
         const [after, before] = period.range(now.getFullYear(), now.getMonth(), now.getDate());

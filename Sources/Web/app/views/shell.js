@@ -19,7 +19,6 @@ import {currentRoute, linkTo} from "../core/route.js";
 import {setTitle} from "../core/title.js";
 import {loadFavorites} from "../files/favorites.js";
 import {showRunningJobs} from "../files/jobs.js";
-import {showMassDeletions} from "../files/mass-deletions.js";
 import {Received} from "../sharing/received.js";
 import {interruptedUploads} from "../uploads/interrupted.js";
 import {UploadPanel} from "../uploads/panel.js";
@@ -73,8 +72,6 @@ export class Shell {
     #account = element("button", {type: "button", class: "account-button", "aria-label": "Account",
         "aria-haspopup": "menu", onclick: () => this.#openAccountMenu().catch(showError)});
     #usageTimer = null;
-    /** Whether an item has left its folder since the last check. */
-    #hasRemovals = false;
     #current = null;
     /** The most recently requested route. */
     #wanted = null;
@@ -93,7 +90,10 @@ export class Shell {
         this.#context = {user, feed, notifications, received, uploader, refresh, cluster: new ClusterWatch(),
             search: new SearchBox(signal), showUser: changed => this.showUser(changed)};
         this.#context.navigation = new Navigation(this.#views.filter(view => view.icon), received);
-        this.#main.append(healthBanner(this.#context.cluster));
+        const warnings = element("div");
+        this.#main.append(healthBanner(this.#context.cluster), warnings);
+        received.addEventListener("change", () => loadDeferred().then(
+            ({showMassChanges}) => showMassChanges(warnings, received, user), () => {}), {signal});
         this.#panel = new UploadPanel(this.#queue, uploader, signal);
         this.element = element("div", {class: "shell"}, this.#createSidebar(),
             element("header", {}, element("span", {class: "logo phone"}, icon("holdfast")),
@@ -101,7 +101,7 @@ export class Shell {
             this.#main, this.#panel.element);
         this.showUser(user);
         addEventListener("hashchange", () => this.showRoute(), {signal});
-        feed.addEventListener("changes", event => this.#scheduleUsageRefresh(event.detail), {signal});
+        feed.addEventListener("changes", () => this.#scheduleUsageRefresh(), {signal});
         feed.addEventListener("connection", event => this.#showConnection(event.detail), {signal});
     }
 
@@ -116,7 +116,6 @@ export class Shell {
         unsentGroups(this.#queue.username).then(groups => this.#panel.showUnsent(groups), showError);
         interruptedUploads().then(uploads => this.#queue.addInterrupted(uploads), showError);
         showRunningJobs().catch(() => {});
-        this.#checkMassDeletions();
         loadFavorites().catch(() => {});
         discoverEdges().catch(() => {});
         // Load them now, because this edge may be down by the time they are needed.
@@ -215,21 +214,9 @@ export class Shell {
         (await loadDeferred()).openAccountMenu(this.#context.user, this.#usage.textContent, this.#account);
     }
 
-    async #checkMassDeletions() {
-        if (document.hidden) return;
-        try {
-            await showMassDeletions();
-        } catch {
-            // The next change triggers another check.
-        }
-    }
-
-    #scheduleUsageRefresh({reset, changes}) {
-        this.#hasRemovals ||= reset || changes.some(({kind}) => kind === "left");
+    #scheduleUsageRefresh() {
         this.#usageTimer ??= setTimeout(async () => {
             this.#usageTimer = null;
-            if (this.#hasRemovals) this.#checkMassDeletions();
-            this.#hasRemovals = false;
             try {
                 const user = await currentUser();
                 if (!user) return;
