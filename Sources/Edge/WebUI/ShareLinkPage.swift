@@ -115,7 +115,7 @@ struct ShareLinkPage {
             <p class="sender"><span aria-hidden="true">\(Self.escape(String(initials)))</span>\
             \(Self.escape(self.origin ?? ""))</p>\(path)
             <h1>\(Self.visible(self.title))</h1>
-            <p class="facts">\((details + expiry).joined(separator: " · "))</p>
+            <p>\((details + expiry).joined(separator: " · "))</p>
             \(action)
             </div>\(photo ?? "")
             </div>

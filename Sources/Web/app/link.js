@@ -1,11 +1,11 @@
 // Enhances share link pages (ShareLinkPage.swift): the web app's list and viewer for folders, local times, Markdown
 // and PDF previews, the cache node, and upload progress.
 
-import {element} from "./core/dom.js";
 import * as format from "./core/format.js";
 import {renderMarkdown} from "./files/markdown.js";
+import {createPDF, noPreview} from "./files/pdf.js";
 import {retryAtEdge, useCacheNode} from "./sharing/link-cache.js";
-import {LinkFolder, markdownURLs, pathOf} from "./sharing/link-folder.js";
+import {LinkFolder, markdownURLs, pathOf, source} from "./sharing/link-folder.js";
 import {FileRequestForm} from "./uploads/file-request-form.js";
 
 function showTimes(node) {
@@ -17,19 +17,19 @@ function showTimes(node) {
 
 /** Retries at the edge what fails at the cache node. Removes thumbnails that fail there, which reveals the icons underneath. */
 function handleLoadErrors() {
-    const hide = image => image.matches?.("img.thumbnail") && image.remove();
+    const hide = image => image.matches?.("img:is(.thumbnail, .cover)") && image.remove();
     document.addEventListener("error", ({target}) => retryAtEdge(target) || hide(target), {capture: true});
     // Some may have failed before this script ran.
     for (const image of [...document.images]) if (image.complete && image.naturalWidth === 0) hide(image);
 }
 
-/** Embeds the browser's PDF viewer. The blob's type is fixed, so the content can't be treated as HTML. */
 async function showPDF(node) {
-    if (!navigator.pdfViewerEnabled) return;
-    const response = await fetch(node.dataset.pdf);
-    if (!response.ok) return;
-    const blobURL = URL.createObjectURL(new Blob([await response.blob()], {type: "application/pdf"}));
-    node.replaceWith(element("iframe", {src: blobURL, title: document.title}));
+    const file = {url: node.dataset.pdf, size: node.dataset.size, name: document.title};
+    node.querySelector("p").textContent = "Loading…";
+    node.replaceWith(await createPDF(file, {
+        readFile: () => source.read(file), readPage: number => source.readPage(file, number),
+        signal: new AbortController().signal,
+    }).catch(() => noPreview()));
 }
 
 async function showMarkdown(node) {

@@ -35,6 +35,14 @@ export function searchDirectory(text, signal) {
 }
 
 /** @returns `{directory, require_two_factor}` */
+export function branding() {
+    return send("GET", "branding");
+}
+
+export function setBranding(body) {
+    return send("PUT", "branding", {body});
+}
+
 export function accountPolicy() {
     return send("GET", "policy");
 }

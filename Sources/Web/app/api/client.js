@@ -183,8 +183,8 @@ export function readContent(path, read, {signal, ...options} = {}) {
     return whileBusy(() => withFailover(async ({origin, abandoned}) => {
         const response = await fetch(origin + path,
             {...options, credentials: "include", signal: AbortSignal.any([abandoned, signal].filter(Boolean))});
-        if (!response.ok) throw problem(response.status, null, response.headers.get("Retry-After"));
-        return read(response);
+        if (response.ok) return read(response);
+        throw problem(response.status, await response.json().catch(() => null), response.headers.get("Retry-After"));
     }, {isIdempotent: true}), {signal});
 }
 

@@ -42,7 +42,7 @@ export class Grid {
         this.#body.addEventListener("contextmenu", event => this.#openMenu(event));
         this.#list = new VirtualList(this.element, this.#body, item => this.#createRow(item),
             // The header is the first row.
-            (row, index) => row.setAttribute("aria-rowindex", index + 2));
+            (row, index) => row.setAttribute("aria-rowindex", index + 2), options);
     }
 
     show(items) {

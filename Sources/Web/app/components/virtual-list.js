@@ -10,6 +10,7 @@ const pixelsBelow = 96;
  */
 export class VirtualList {
     #scroller;
+    #scrollsWithPage;
     #body;
     #createRow;
     #number;
@@ -22,12 +23,14 @@ export class VirtualList {
      * `createRow(item)` returns an element, which is reused while the item is the same object. `number(row, index,
      * count)` sets the row's ARIA position.
      */
-    constructor(scroller, body, createRow, number) {
+    constructor(scroller, body, createRow, number, {scrollsWithPage = false} = {}) {
+        this.#scrollsWithPage = scrollsWithPage;
         this.#scroller = scroller;
         this.#body = body;
         this.#createRow = createRow;
         this.#number = number;
         scroller.addEventListener("scroll", () => this.#renderSoon(), {passive: true});
+        if (scrollsWithPage) for (const type of ["scroll", "resize"]) addEventListener(type, () => this.#renderSoon());
         new ResizeObserver(() => this.#renderSoon()).observe(scroller);
     }
 
@@ -76,16 +79,16 @@ export class VirtualList {
     scrollTo(index) {
         const top = Math.floor(index / this.columns) * this.rowHeight;
         const bottom = top + this.rowHeight + pixelsBelow - this.#viewportHeight;
-        const {scrollTop} = this.#scroller;
-        if (top < scrollTop) this.#scroller.scrollTop = top;
-        else if (bottom > scrollTop) this.#scroller.scrollTop = bottom;
+        const scrollTop = this.#scrollTop;
+        const scroller = this.#scrollsWithPage ? document.scrollingElement : this.#scroller;
+        scroller.scrollTop += (top < scrollTop ? top : Math.max(bottom, scrollTop)) - scrollTop;
         this.render();
     }
 
     render() {
         const {rowHeight: height, columns} = this;
         this.#body.style.height = `${Math.ceil(this.#items.length / columns) * height}px`;
-        const {scrollTop} = this.#scroller;
+        const scrollTop = this.#scrollTop;
         const overscanRows = Math.ceil(overscanPixels / height);
         const first = Math.max(0, Math.floor(scrollTop / height) - overscanRows) * columns;
         const end = (Math.ceil((scrollTop + this.#viewportHeight) / height) + overscanRows) * columns;
@@ -119,9 +122,13 @@ export class VirtualList {
         }
     }
 
+    get #scrollTop() {
+        return this.#scrollsWithPage ? -this.#scroller.getBoundingClientRect().top : this.#scroller.scrollTop;
+    }
+
     /** Excludes the sticky header. */
     get #viewportHeight() {
-        return this.#scroller.clientHeight - this.#body.offsetTop;
+        return (this.#scrollsWithPage ? innerHeight : this.#scroller.clientHeight) - this.#body.offsetTop;
     }
 
     #renderSoon() {

@@ -10,6 +10,7 @@ import {canEdit, canShare} from "../core/roles.js";
 import {linkToPath} from "../core/route.js";
 import {openShareDialog} from "../sharing/dialog.js";
 import {downloadAttributes} from "./downloads.js";
+import {pageOf} from "./pdf.js";
 import {thumbnailPath} from "./thumbnails.js";
 import {Viewer} from "./viewer.js";
 
@@ -24,6 +25,8 @@ export const source = {
     downloadAttributes,
     markdownURLs: {linkURL: linkToPath, imageURL: path => edgeURL(contentURL(path))},
     read: (file, options) => readContent(pathOf(file), response => response.blob(), options),
+    readPage: ({id, version_id}, number, options) =>
+        readContent(`/v1/files/${id}/pages/${number}${queryString({version_id})}`, pageOf, options),
     readCached,
     async failOver(url) {
         await checkEdge(currentEdge());

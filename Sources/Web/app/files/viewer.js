@@ -6,12 +6,11 @@ import {element, icon, iconButton, visible} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {browserShowsImage, hasThumbnail, viewerOf} from "./file-types.js";
 import {renderMarkdown} from "./markdown.js";
+import {createPDF, noPreview, objectURL} from "./pdf.js";
 import {decodeText, maxTextBytes} from "./text-encoding.js";
 
 /** Browsers take seconds to lay out much more. */
 const maxTextLines = 20_000;
-/** The whole PDF is held in memory. */
-const maxPDFBytes = 200_000_000;
 /** A smaller image arrives as quickly as its thumbnail would. */
 const minBytesForThumbnail = 256 << 10;
 /** The original replaces the thumbnail, for zooming and animation, unless the user has moved on by then. */
@@ -20,8 +19,9 @@ const originalDelayMilliseconds = 1_000;
 /**
  * Options:
  * - `source`: `contentURL(file)`, `thumbnailURL(file)`, `downloadAttributes(file)`, and `markdownURLs` for
- *   `renderMarkdown`. Optionally `read(file, {signal, headers})` instead of fetching `contentURL`; `readCached(file,
+ *   `renderMarkdown`. `read(file, {signal, headers})` returns a blob. Optionally `readCached(file,
  *   {signal})`, which may return a blob from elsewhere; and `failOver(url)`, which returns whether to try again.
+ *   `readPage(file, number, {signal})` reads a page for `createPDF`.
  * - `actions(file, {isEditable})`, optional: buttons as `{text, icon, run}`.
  * - `onShow(file)`, called when the user steps to another file, and `onClose()`.
  */
@@ -129,6 +129,7 @@ export class Viewer {
         this.#showActions(file, {isEditable: false});
         put(element("div", {class: "message waiting", role: "status"}, "Loading…"));
         const kind = viewerOf(file);
+        this.#dialog.dataset.kind = kind;
         try {
             if (kind === "pdf") return put(await this.#createPDF(file, signal));
             if (kind === "image" && await this.#showImage(file, put, signal)) return;
@@ -188,19 +189,19 @@ export class Viewer {
         } while (!signal.aborted && await this.#source.failOver?.(player.src) && !signal.aborted);
     }
 
-    /** Embeds the browser's PDF viewer. The blob's type is fixed, so the content can't be treated as HTML. */
-    async #createPDF(file, signal) {
-        if (!navigator.pdfViewerEnabled || Number(file.size) > maxPDFBytes) return noPreview();
-        const content = await this.#source.readCached?.(file, {signal}) ?? await this.#read(file, {signal});
-        const src = objectURL(new Blob([content], {type: "application/pdf"}), signal);
-        return element("iframe", {src, title: file.name});
+    #createPDF(file, signal) {
+        return createPDF(file, {
+            signal, readPage: number => this.#source.readPage(file, number, {signal}),
+            readFile: async () => await this.#source.readCached?.(file, {signal}) ?? this.#source.read(file, {signal}),
+        });
     }
 
     async #createText(file, signal) {
         const isComplete = Number(file.size) <= maxTextBytes;
-        const blob = await this.#read(file, {signal, headers: isComplete ? {} : {Range: `bytes=0-${maxTextBytes - 1}`}});
+        const blob = await this.#source.read(file, {signal, headers: isComplete ? {} : {Range: `bytes=0-${maxTextBytes - 1}`}});
         const content = decodeText(await blob.arrayBuffer());
         if (content === null || signal.aborted) return noPreview();
+        this.#dialog.dataset.kind = "text";
         if (isComplete) this.#showActions(file, {isEditable: true});
         const shown = content.split("\n", maxTextLines).join("\n");
         const isTruncated = !isComplete || shown.length < content.length;
@@ -211,29 +212,9 @@ export class Viewer {
         text.textContent = isTruncated ? `${shown}\n\n… Preview truncated. Download the file to see all of it.` : shown;
         return text;
     }
-
-    async #read(file, options) {
-        if (this.#source.read) return this.#source.read(file, options);
-        const response = await fetch(this.#source.contentURL(file), options);
-        if (!response.ok) throw new Error(`status ${response.status}`);
-        return response.blob();
-    }
 }
 
 function suitsThumbnail(file) {
     return viewerOf(file) === "image" && hasThumbnail(file)
         && (Number(file.size) >= minBytesForThumbnail || !browserShowsImage(file));
-}
-
-/** Returns a URL for a blob, which is revoked when the signal aborts. */
-function objectURL(blob, signal) {
-    signal.throwIfAborted();
-    const url = URL.createObjectURL(blob);
-    signal.addEventListener("abort", () => URL.revokeObjectURL(url));
-    return url;
-}
-
-function noPreview() {
-    return element("div", {class: "message"}, icon("warning"),
-        element("h2", {}, "No preview available"), element("p", {}, "Download the file to view it."));
 }

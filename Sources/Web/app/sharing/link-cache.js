@@ -20,7 +20,7 @@ export async function useCacheNode(origin, page) {
     for (const link of page.querySelectorAll('.title a[href$="?download"]')) {
         link.href = origin + link.getAttribute("href");
     }
-    for (const media of page.querySelectorAll("img.thumbnail, .preview > :is(img, video, audio)")) {
+    for (const media of page.querySelectorAll("img:is(.thumbnail, .cover), .preview > :is(img, video, audio)")) {
         if (media.complete || media.paused === false || media.currentTime > 0) continue;
         loadThroughCache(media, media.getAttribute("src"));
     }

@@ -5,6 +5,7 @@ import {Grid} from "../components/grid.js";
 import {element, icon, iconButton} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {iconOf, viewerOf} from "../files/file-types.js";
+import {pageOf} from "../files/pdf.js";
 import {sorted} from "../files/sorting.js";
 import {Viewer} from "../files/viewer.js";
 import {loadThroughCache} from "./link-cache.js";
@@ -22,12 +23,20 @@ const linkURL = path => `/s/${path.split("/").map(encodeURIComponent).join("/")}
 /** Relative links and images refer to other files in the shared folder. */
 export const markdownURLs = {linkURL, imageURL: path => `${linkURL(path)}?show`};
 
-const source = {
+export const source = {
     contentURL: file => `${file.url}?show`,
     thumbnailURL: file => thumbnailURL(file, "large"),
     downloadAttributes: file => ({href: `${file.url}?download`, download: file.name}),
     markdownURLs,
+    read: async (file, options) => (await get(source.contentURL(file), options)).blob(),
+    readPage: async (file, number, options) => pageOf(await get(`${file.url}?thumbnail&page=${number}`, options)),
 };
+
+async function get(url, options) {
+    const response = await fetch(url, options);
+    if (!response.ok) throw new Error(await response.text());
+    return response;
+}
 
 export class LinkFolder {
     #url;
@@ -51,7 +60,7 @@ export class LinkFolder {
         this.#files = filesIn(listing);
         const photos = this.#files.filter(file => file.thumbnail && viewerOf(file) !== "pdf");
         this.#grid = new Grid({
-            label: "Files", areTiles: photos.length > this.#files.length / 2, preview,
+            label: "Files", scrollsWithPage: true, areTiles: photos.length > this.#files.length / 2, preview,
             columns: [
                 {key: "name", title: "Name", sorts: true, cell: file => this.#createName(file)},
                 {key: "modified", title: "Modified", sorts: true,
@@ -119,7 +128,10 @@ export class LinkFolder {
                 href: opensViewer ? `#${file.id}` : file.url, tabindex: -1, draggable: "false", title: file.name,
                 onclick: () => { this.#isOpenedHere = true; },
             }, file.name),
-            element("small", {}, `${format.date(file.modified_at)} · ${format.size(file.size)}`));
+            element("small", {}, element("span", {class: "when"}, `${format.date(file.modified_at)} · `), format.size(file.size)),
+            file.kind === "file" && element("a", {
+                class: "icon-button", tabindex: -1, "aria-label": `Download ${file.name}`, ...source.downloadAttributes(file),
+            }, icon("download")));
     }
 
     /** The URL's fragment names the file in the viewer, so that Back closes it and a reload keeps it. */

@@ -1,10 +1,11 @@
 // The invitation view, where a new user sets a password and is signed in.
 
 import {acceptInvitation, isConnectionSecure} from "../api/session.js";
+import {brandHeading} from "../components/brand.js";
 import {connectionWarning} from "../components/connection-warning.js";
 import {field, createForm} from "../components/form.js";
 import {newPassword, newPasswordFields} from "../components/new-password.js";
-import {element, icon} from "../core/dom.js";
+import {element} from "../core/dom.js";
 import {navigate, linkTo} from "../core/route.js";
 
 export class InvitationView {
@@ -28,7 +29,7 @@ export class InvitationView {
     }
 
     #show(title, ...content) {
-        this.#card.replaceChildren(icon("holdfast"), element("h1", {}, title), ...content);
+        this.#card.replaceChildren(...brandHeading(title), ...content);
     }
 
     #createForm() {

@@ -1,8 +1,9 @@
 // The sign-in form, with a second step for two-factor authentication.
 
 import {isConnectionSecure, signIn} from "../api/session.js";
+import {brandHeading} from "../components/brand.js";
 import {connectionWarning} from "../components/connection-warning.js";
-import {element, icon} from "../core/dom.js";
+import {element} from "../core/dom.js";
 
 export class SignInView {
     element;
@@ -23,7 +24,7 @@ export class SignInView {
         this.#onSignedIn = onSignedIn;
         this.element = element("main", {class: "sign-in"},
             element("div", {class: "card"},
-                icon("holdfast"), element("h1", {}, "Holdfast"),
+                brandHeading(),
                 isConnectionSecure() ? this.#createForm() : connectionWarning()));
     }
 

@@ -2,14 +2,15 @@
 
 import {setUpTwoFactor} from "../accounts/two-factor.js";
 import {signOut} from "../api/session.js";
+import {brandHeading} from "../components/brand.js";
 import {showError} from "../components/toasts.js";
-import {button, element, icon} from "../core/dom.js";
+import {button, element} from "../core/dom.js";
 
 export function twoFactorSetupPage(onFinished) {
     const start = async () => { if (await setUpTwoFactor()) onFinished(); };
     const leave = () => signOut().then(onFinished, error => showError(error, "Couldn’t sign out"));
     return element("main", {class: "sign-in"}, element("div", {class: "card"},
-        icon("holdfast"), element("h1", {}, "Protect your account"),
+        brandHeading("Protect your account"),
         element("form", {},
             element("p", {}, "Your administrator requires two-factor authentication. "
                 + "You will need an authenticator app on your phone."),

@@ -1,5 +1,6 @@
 // The list of users, for administrators.
 
+import {changeBranding} from "../accounts/branding.js";
 import * as actions from "../accounts/users.js";
 import {allUsers} from "../api/accounts.js";
 import {avatar} from "../components/avatar.js";
@@ -46,7 +47,7 @@ export class UsersView {
         this.element = element("div", {class: "view users"},
             element("header", {class: "top"},
                 tabs("users"),
-                element("div", {class: "tools"}, settings, add)),
+                element("div", {class: "tools"}, button("Branding", changeBranding, {icon: "image"}), settings, add)),
             this.#grid.element);
     }
 

@@ -1,0 +1,81 @@
+// Shows a PDF in the browser's own viewer, which can search and print, or else as images that the server renders.
+
+import {button, element, icon} from "../core/dom.js";
+
+/** The browser's viewer holds the whole file in memory. */
+const maxEmbeddedBytes = 200_000_000;
+/** A file can claim any number of pages. */
+const maxPages = 5_000;
+
+/** Options: `readFile()` returns a blob, and `readPage(number)` the result of `pageOf`. `signal` ends the loading. */
+export async function createPDF(file, {readFile, readPage, signal}) {
+    // iOS claims to have a viewer, but shows only the first page in a frame.
+    if (navigator.pdfViewerEnabled && !matchMedia("(pointer: coarse)").matches && Number(file.size) <= maxEmbeddedBytes) {
+        // The type is fixed, so the content can't be treated as HTML.
+        const blob = new Blob([await readFile()], {type: "application/pdf"});
+        return element("iframe", {src: objectURL(blob, signal), title: file.name});
+    }
+    try {
+        return await createPages(file, await readPage(1), readPage, signal);
+    } catch (error) {
+        return noPreview(error.message);
+    }
+}
+
+export async function pageOf(response) {
+    const {headers} = response;
+    return {blob: await response.blob(), count: Number(headers.get("Holdfast-Page-Count")), etag: headers.get("ETag")};
+}
+
+/** Loads one page at a time: those in view, and then the next. So pages that scroll past cost nothing. */
+async function createPages(file, first, readPage, signal) {
+    const sheets = Array.from({length: Math.min(first.count, maxPages)}, () => element("div", {class: "pdf-page"}));
+    const indexes = new Map(sheets.map((sheet, index) => [sheet, index]));
+    const position = element("span", {class: "position"});
+    const node = element("div", {class: "pdf", tabindex: 0, role: "group", "aria-label": file.name}, sheets,
+        first.count > maxPages && noPreview("This PDF has more pages"), first.count > 1 && position);
+    const put = async (index, page) => {
+        if (page.etag !== first.etag) throw new Error("The file has changed. Open it again");
+        const image = element("img", {src: objectURL(page.blob, signal), alt: `Page ${index + 1}`});
+        await image.decode();
+        sheets[index].replaceChildren(image);
+        (index === 0 ? node : sheets[index]).style.setProperty("--shape", image.naturalWidth / image.naturalHeight);
+    };
+    const inView = new Set();
+    let isLoading = false;
+    const load = async () => {
+        const index = [...inView, Math.max(...inView) + 1].find(index => sheets[index]?.childElementCount === 0);
+        if (isLoading || index === undefined || signal.aborted) return;
+        isLoading = true;
+        await readPage(index + 1).then(page => put(index, page)).catch(error => sheets[index].append(
+            element("div", {class: "message"}, element("p", {}, error.message), button("Try again", () => {
+                sheets[index].replaceChildren();
+                load();
+            }))));
+        isLoading = false;
+        load();
+    };
+    await put(0, first);
+    const observer = new IntersectionObserver(entries => {
+        for (const {target, isIntersecting} of entries) inView[isIntersecting ? "add" : "delete"](indexes.get(target));
+        const ends = new Set([Math.min(...inView) + 1, Math.max(...inView) + 1]);
+        if (inView.size > 0) position.textContent = `${[...ends].join("–")} of ${first.count}`;
+        load();
+    });
+    for (const sheet of sheets) observer.observe(sheet);
+    signal.addEventListener("abort", () => observer.disconnect());
+    return node;
+}
+
+/** Returns a URL for a blob, which is revoked when the signal aborts. */
+export function objectURL(blob, signal) {
+    signal.throwIfAborted();
+    const url = URL.createObjectURL(blob);
+    signal.addEventListener("abort", () => URL.revokeObjectURL(url));
+    return url;
+}
+
+export function noPreview(reason = "No preview available") {
+    return element("div", {class: "message"}, icon("hidden"),
+        element("h2", {}, reason), element("p", {}, "Download the file to view it."));
+}

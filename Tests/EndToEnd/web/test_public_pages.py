@@ -1,0 +1,56 @@
+"""PDF pages on phones, and the organization's branding."""
+
+from playwright.sync_api import expect
+
+from web.visitor import PHONE
+
+LOGO = b'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 4 2" onload="throw 1"><path d="M0 2 2 0 4 2"/></svg>'
+ENCRYPTED = b"/ID[(a)(a)]/Encrypt<</Filter/Standard/V 1/R 2/P -4/O(%s)/U(%s)>>" % (b"o" * 32, b"u" * 32)
+
+
+def pdf(page_count, trailer=b""):
+    pages = range(3, 3 + page_count)
+    return (b"%%PDF-1.4\n1 0 obj<</Type/Catalog/Pages 2 0 R>>endobj\n2 0 obj<</Type/Pages/Kids[%s]/Count %d>>endobj\n"
+            % (b" ".join(b"%d 0 R" % page for page in pages), page_count)
+            + b"".join(b"%d 0 obj<</Type/Page/Parent 2 0 R/MediaBox[0 0 200 300]>>endobj\n" % page for page in pages)
+            + b"trailer<</Root 1 0 R%s>>" % trailer)
+
+
+def test_phones_show_the_pages_of_a_pdf_or_say_why_not(user, sign_in, visit):
+    book, *_ = [user.send("PUT", f"content/{user.name}/{name}.pdf", content, status=201)
+                for name, content in {"a": pdf(30), "b": pdf(1, ENCRYPTED), "c": b"%PDF-"}.items()]
+    ada = sign_in(user, device=PHONE, allow=["status of 404"])
+    ada.open("a.pdf")
+    expect(ada.page.get_by_alt_text("Page 1", exact=True)).to_be_visible()
+    ada.expect_accessible()
+    for reason in ("password protected", "damaged"):
+        ada.press("Next")
+        expect(ada.heading(reason)).to_be_visible()
+
+    guest = visit(user.send("POST", f"files/{book['id']}/links", {}, status=201)["url"], device=PHONE)
+    guest.page.locator(".pdf-page").last.scroll_into_view_if_needed()
+    expect(guest.page.get_by_alt_text("Page 30")).to_be_visible()
+    assert not any(request.url.endswith(("page=15", "?show")) for request in guest.requests)
+
+
+def test_branding_appears_on_sign_in_and_public_pages(cluster, user, sign_in, visit):
+    owner = cluster.add_user("--administrator", prefix="admin")
+    admin = sign_in(owner)
+    admin.go("Admin console")
+    admin.press("Branding")
+    admin.field("Organization name").fill("<Fern> & Hill")
+    admin.field("Color").fill("#f9ff00")
+    admin.choose(admin.button("Choose logo"), {"name": "logo.svg", "mimeType": "image/svg+xml", "buffer": LOGO})
+    folder = user.send("POST", "folders", {"path": f"{user.name}/plans"}, status=201)
+    link = user.send("POST", f"files/{folder['id']}/links", {}, status=201)
+    try:
+        admin.press("Save")
+        expect(admin.page.get_by_role("dialog")).to_have_count(0)
+        for path, scheme in (("/ui/", "light"), (link["path"], "dark")):
+            guest = visit(owner.url + path, device={**PHONE, "color_scheme": scheme})
+            expect(guest.text("<Fern> & Hill")).to_be_visible()
+            expect(guest.page.locator(".brand-logo")).to_have_js_property("naturalWidth", 384)
+            expect(guest.page.locator("html")).to_have_css("--brand", "#757800")
+            guest.expect_accessible()
+    finally:
+        owner.send("PUT", "branding", {}, status=204)
