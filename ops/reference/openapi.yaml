@@ -772,6 +772,24 @@ paths:
       responses:
         "204": {description: The quota is set. Existing files are kept}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/drives/{name}/backlog:
+    get:
+      summary: Count the files that await background work. Needs access to the whole drive
+      parameters:
+        - {name: name, in: path, required: true, schema: {type: string}}
+      responses:
+        "200":
+          description: The backlog
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [thumbnails, blocked, scanning]
+                properties:
+                  thumbnails: {type: integer, description: Files that will soon get their thumbnails and dates}
+                  blocked: {type: integer, description: "Files that wait for a tool, space or readable content"}
+                  scanning: {type: boolean, description: Whether recent changes have yet to be counted}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/files:
     get:
       summary: Get a file or folder by path

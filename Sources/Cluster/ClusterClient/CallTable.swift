@@ -73,6 +73,7 @@ package enum CallTable {
                     MetaCallKind.snapshotManifest, MetaCallKind.snapshotPiece,
                     MetaCallKind.snapshotWanted, MetaCallKind.forwarded,
                     MetaCallKind.heldMasterKeys, EdgeMessageKind.resumeJobs.rawValue,
+                    EdgeMessageKind.assignWork.rawValue,
                 ],
                 commands: CommandTable.commands(proposedBy: .metaNode)),
 

@@ -17,6 +17,8 @@ package enum EdgeMessageKind: UInt16, Sendable {
     case passwordGuess = 0x0305
     /// A `CacheReportMessage` about the sender or one of its cache nodes.
     case cacheReport = 0x0306
+    /// A leader's `WorkAssignment`.
+    case assignWork = 0x0307
 }
 
 extension ClusterClient {

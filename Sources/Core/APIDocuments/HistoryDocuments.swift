@@ -18,6 +18,13 @@ import Primitives
     public let nextCursor: String?
 }
 
+/// The background work that remains in a drive.
+@Memberwise public struct BacklogDocument: APIDocument {
+    public let thumbnails: UInt64
+    public let blocked: UInt64
+    public let scanning: Bool
+}
+
 /// A page of the changes that a rewind would make.
 @Memberwise public struct RewindDocument: PagedDocument {
     public let counts: NamedValues<Int>

@@ -27,7 +27,6 @@ package final class DriveAccess: Sendable {
     package let reads: ReadAudit
     package let watchers: DriveWatchers
     let thumbnails: ThumbnailDecoder
-    let newFiles: NewFiles
     /// The hashes of uploads whose completion had to read them, in case it is repeated.
     let uploadHashes: TTLCache<[UInt8], UploadParts.Hashes>
     /// The process-wide instance, if this one belongs to a request.
@@ -45,7 +44,6 @@ package final class DriveAccess: Sendable {
         self.linkPasswords = ShareLinkPasswords(self.passwords, objects)
         self.reads = ReadAudit(objects, registry: registry)
         self.thumbnails = ThumbnailDecoder(objects.environment, logger: logger)
-        self.newFiles = NewFiles()
         self.uploadHashes = TTLCache(
             lifetime: .seconds(3_600), maxEntries: 64, maxNegativeEntries: 0)
         self.watchers = DriveWatchers(objects)
@@ -60,7 +58,6 @@ package final class DriveAccess: Sendable {
         self.linkPasswords = drives.linkPasswords
         self.reads = drives.reads
         self.thumbnails = drives.thumbnails
-        self.newFiles = drives.newFiles
         self.uploadHashes = drives.uploadHashes
         self.watchers = drives.watchers
         self.shared = drives.withoutRequest
@@ -213,21 +210,11 @@ package final class DriveAccess: Sendable {
         } catch AccessError.quotaExceeded { throw DriveRefusal.quotaExceeded }
         switch outcome {
         case .itemChanged(let located):
-            self.newFiles.add(located.item, in: upload.drive)
             return located.maskingName(as: upload.path.names.last)
         case .driveRefused(let refusal): throw refusal
         case .bucketReplaced: throw self.objects.buckets.bucketReplaced(bucket)
         case .chunkMarkedForDeletion: throw self.objects.bodies.lateCommit()
         }
-    }
-
-    /// Submits a command that turns the parts of an upload into a file, and queues its thumbnails.
-    func commit<C: Command>(
-        _ command: C, in drive: BucketName, deadline: Instant
-    ) async throws -> LocatedItem where C.Outcome == DriveOutcome {
-        let located = try await self.change(command, deadline: deadline)
-        self.newFiles.add(located.item, in: drive)
-        return located
     }
 
     /// Returns a drive's bucket, with its key.

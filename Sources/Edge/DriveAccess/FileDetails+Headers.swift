@@ -78,4 +78,9 @@ extension Item {
     package var mediaType: String? {
         self.file.map { self.name.mediaType(with: $0.head.attributes) }
     }
+
+    /// Whether it is worth requesting a thumbnail, judging by the media type.
+    package var mayHaveThumbnail: Bool {
+        self.mediaType.map(WorkKind.thumbnailTypes.contains) ?? false
+    }
 }

@@ -37,6 +37,7 @@ package final class EdgeNode: Sendable {
     private let logger: Logger
     private let limits: ClientLimits
     private let drives: DriveAccess
+    private let work: BackgroundWork
     private let failures: FailedSignIns
     private let cluster: ClusterClient
     private let meter: any UsageMeter
@@ -63,7 +64,7 @@ package final class EdgeNode: Sendable {
     ) {
         (self.logger, self.meter, self.health) = (logger, meter, HealthEndpoints(cluster))
         let drives = DriveAccess(access, registry: registry, logger: logger)
-        (self.drives, self.cluster) = (drives, cluster)
+        (self.drives, self.cluster, self.work) = (drives, cluster, BackgroundWork(drives))
         self.failures = FailedSignIns(
             environment: environment, audit: drives.reads, registry: registry, logger: logger)
         let authenticator = RequestAuthenticator(
@@ -145,7 +146,6 @@ package final class EdgeNode: Sendable {
         self.cluster.loop.spawn { await self.cluster.probeLeaders() }
         let ports = EdgePorts(http: edge.port, https: self.addresses.https?.port)
         self.cluster.loop.spawn { await self.cluster.publish(ports) }
-        self.cluster.loop.spawn { await self.drives.generateThumbnailsAhead(on: self.cluster.loop) }
         let blocks = self.drives.objects.blocks
         self.cluster.loop.spawn { await self.cluster.publish(reports: { CacheReport(blocks) }) }
     }
@@ -164,6 +164,11 @@ package final class EdgeNode: Sendable {
             let (drives, loop) = (self.drives, self.cluster.loop)
             loop.spawn(for: TenantContext(.system, meter: self.meter)) {
                 await DriveJobs.resume(message, drives, on: loop)
+            }
+        case .assignWork:
+            guard let assignment = try? WorkAssignment(decoding: message) else { return }
+            self.cluster.loop.spawn(for: TenantContext(.system, meter: self.meter)) {
+                await self.work.perform(assignment, on: self.cluster.loop)
             }
         case .cacheReport:
             if let report = try? CacheReportMessage(decoding: message) {

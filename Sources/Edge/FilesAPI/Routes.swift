@@ -48,6 +48,7 @@ extension FilesRoute {
 
         .init(.get, "drives", DriveOperations.list),
         .init(.patch, "drives/{}", for: .administrators, DriveOperations.change),
+        .init(.get, "drives/{}/backlog", DriveOperations.backlog),
         .init(.get, "files", FileOperations.find),
         .init(.get, "files/{}", FileOperations.get),
         .init(.patch, "files/{}", FileOperations.move),

@@ -57,9 +57,10 @@ extension RealEnvironment {
         case .exited(0): return IsolatedResult(output: await child.capturedOutput())
         case .exited(1): return .invalidInput
         case .exited(3): return .unsupported
-        // SIGKILL comes from the OOM killer. Any other signal means that the input crashed the
-        // process or exceeded its limits.
-        case .signalled(let signal) where signal != SIGKILL: return .invalidInput
+        // These signals come from the OOM killer or a shutdown. Any other means that the input
+        // crashed the process or exceeded its limits.
+        case .signalled(let signal) where ![SIGKILL, SIGTERM, SIGINT, SIGHUP].contains(signal):
+            return .invalidInput
         case .exited, .signalled: return .unavailable
         }
     }

@@ -64,7 +64,7 @@ import Wire
                 MetaCallKind.raftMessages, MetaCallKind.raftHeartbeats, MetaCallKind.mayLeave,
                 MetaCallKind.snapshotManifest, MetaCallKind.snapshotPiece,
                 MetaCallKind.snapshotWanted, MetaCallKind.forwarded, MetaCallKind.heldMasterKeys,
-                EdgeMessageKind.resumeJobs.rawValue,
+                EdgeMessageKind.resumeJobs.rawValue, EdgeMessageKind.assignWork.rawValue,
             ])
     }
 

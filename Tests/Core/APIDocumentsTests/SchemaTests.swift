@@ -65,6 +65,7 @@ import Testing
         "get /v1/jobs/{id}": JobDocument.self,
         "get /v1/audit": AuditDocument.self,
         "get /v1/trash": TrashDocument.self,
+        "get /v1/drives/{name}/backlog": BacklogDocument.self,
         "get /v1/tree/{id}": TreeDocument.self,
         "get /v1/mounts": MountsDocument.self,
         "get /v1/changes": ChangesDocument.self,

@@ -8,7 +8,9 @@ import Wire
 @Suite struct CatalogFormatTests {
     static func operations() throws -> [AnyCommand] {
         let bootstrap = try SystemTests.bootstrap()
+        let work = try DriveWorld().workSamples()
         let commands: [any Command] = [
+            work.advance, work.report,
             OpenCommandStream(client),
             create(photos), DeleteBucket(photos), RaiseURLEpoch(of: photos),
             SetCrossOrigin(bucket: photos, rules: [CrossOriginTests.rule]),

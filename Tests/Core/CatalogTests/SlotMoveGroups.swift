@@ -187,6 +187,8 @@ struct SlotMoveGroups {
         try world.send(world.storeThumbnail(of: path("\(folder)/a")))
         try world.change(world.put(path("\(folder)/b")))
         try world.change(world.delete(path("\(folder)/b")))
+        try world.change(world.put(path("\(folder)/c.jpg")))
+        #expect(try !world.tasks().isEmpty)
         let file = path("\(folder)/a")
         try world.change(
             SetGrant(.viewer, to: ada, on: file, in: world.drive, by: Self.user))

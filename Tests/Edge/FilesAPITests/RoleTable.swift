@@ -104,6 +104,7 @@ enum RoleTable {
             admins, 204),
         Row("GET edges", signedIn),
         Row("GET drives", signedIn),
+        Row("GET drives/<drive>/backlog", viewers),
         Row("PATCH drives/<drive>", #"{"quota_bytes": null}"#, admins, 204),
     ]
 

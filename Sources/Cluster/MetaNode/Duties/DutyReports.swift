@@ -13,6 +13,9 @@ package final class DutyReports: Sendable {
     package let repair: RepairGauges
     private let deletionBacklog: Gauge
     private let deletionBacklogs = Mutex<[GroupID: UInt64]>([:])
+    private let pendingWork: Gauge
+    private let blockedWork: Gauge
+    private let work = Mutex<[GroupID: [WorkBacklog]]>([:])
     private let repairs = Mutex<[GroupID: RepairProgress]>([:])
 
     init(_ registry: MetricsRegistry) {
@@ -23,6 +26,12 @@ package final class DutyReports: Sendable {
         self.deletionBacklog = registry.gauge(
             "holdfast_deletion_pending_bytes",
             help: "Disk space of chunks that await deletion, in the groups that this node leads.")
+        self.pendingWork = registry.gauge(
+            "holdfast_work_pending_files",
+            help: "Files that await background work, in the groups that this node leads.")
+        self.blockedWork = registry.gauge(
+            "holdfast_work_blocked_files",
+            help: "Files whose background work waits for a tool, space or readable content.")
     }
 
     /// The repair progress of each group that this node leads, sorted by group.
@@ -37,6 +46,16 @@ package final class DutyReports: Sendable {
         self.deletionBacklogs.withLock { backlogs in
             backlogs[group] = bytes
             self.deletionBacklog.set(Int64(clamping: backlogs.values.reduce(0, +)))
+        }
+    }
+
+    /// Updates a group's share of the gauges of background work.
+    func noteWork(_ backlogs: [WorkBacklog], of group: GroupID) {
+        self.work.withLock { work in
+            work[group] = backlogs
+            let all = work.values.joined()
+            self.pendingWork.set(Int64(clamping: all.map(\.pending).reduce(0, &+)))
+            self.blockedWork.set(Int64(clamping: all.map(\.blocked).reduce(0, &+)))
         }
     }
 

@@ -2,7 +2,6 @@ import Catalog
 import ClusterClient
 import IORuntime
 import OrderedStorage
-import Placement
 import Primitives
 import Wire
 
@@ -24,9 +23,7 @@ struct JobRecovery: LeaderDuty {
             try view.usersWithStalledJobs(
                 since: time + (.zero - ResumeJobsMessage.stallTimeout), limit: Self.usersPerStep)
         }
-        let cluster = self.lead.cluster
-        let edges = cluster.nodes.filter { $0.roles.contains(.edge) }.map(\.descriptor.id)
-            .filter { cluster.isLive($0) }
+        let (cluster, edges) = (self.lead.cluster, self.lead.liveEdges)
         guard !edges.isEmpty else { return nil }
         for user in users ?? [] {
             // If the message is lost, the next step sends another.

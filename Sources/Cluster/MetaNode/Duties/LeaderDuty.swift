@@ -64,7 +64,7 @@ struct LeaderContext: Sendable {
     private static let duties: [any LeaderDuty.Type] = [
         Sweeper.self, Placer.self, ReferenceRecount.self, VersionExpiry.self, RowExpiry.self,
         ShareDelivery.self, JobRecovery.self, SlotMover.self, BucketAccounting.self,
-        DeletionBacklog.self,
+        DeletionBacklog.self, WorkDispatch.self,
     ]
 
     init(_ meta: MetaNode, _ group: GroupID, _ term: Term) {
@@ -85,6 +85,12 @@ struct LeaderContext: Sendable {
     var logger: Logger { self.meta.logger }
     /// The client for calls to other groups.
     var cluster: ClusterClient { self.meta.cluster }
+
+    /// The edges that aren't known to be down.
+    var liveEdges: [NodeID] {
+        self.cluster.nodes.filter { $0.roles.contains(.edge) }.map(\.descriptor.id)
+            .filter { self.cluster.isLive($0) }
+    }
 
     var now: Instant { self.environment.now }
     /// Cluster time, or `nil` while the clock offset is unknown.

@@ -13,9 +13,10 @@ import Wire
         guard let row = try drive.row() else { throw DriveRefusal.noSuchDrive }
         let root = try drive.require(ItemPath(), for: self.subject)
         let buckets = try view.bucketCharges(of: self.drive)
+        let cursor = try view.get(DriveWork(.thumbnails, in: self.drive).key)
         return DriveUsage(
             row: row, root: root.item, role: root.access.role, buckets: buckets,
-            owner: root.located.owner)
+            owner: root.located.owner, thumbnails: cursor?.backlog ?? WorkBacklog())
     }
 }
 
@@ -26,6 +27,7 @@ import Wire
     public let role: DriveRole
     public let buckets: BucketCharges
     public let owner: OwnerID
+    public let thumbnails: WorkBacklog
 
     /// The unused quota, or `nil` if it is unlimited.
     public var freeBytes: UInt64? { self.row.freeBytes(beside: self.root) }

@@ -23,6 +23,8 @@ public final class DriveTree {
     private var staleFiles: Set<ItemNumber>? = []
     /// A change number that this entry has given to an item. See `Tables.changeTimes`.
     private var newChange: VersionID?
+    /// The kinds of background work that this entry may have caused.
+    private var newWork: [WorkKind] = []
     private let folders: ChangedFolders
     private let grants: GrantCache
     /// The entries that are no longer the newest change of some folder. See `Tables.historyIDs`.
@@ -156,6 +158,9 @@ public final class DriveTree {
         if let change = self.newChange.take() {
             let now = self.entry.now
             try self.entry.add(Tables.changeTimes[self.name, now, change.entry], now)
+            for kind in exchange(&self.newWork, with: []) {
+                try DriveWork(kind, in: self.name).wake(at: change, in: self.entry)
+            }
         }
         if self.isChanged { self.entry.invalidate(.drive(self.name)) }
         self.isChanged = false
@@ -193,6 +198,10 @@ public final class DriveTree {
         }
         self.newChange = self.entry.version
         self.replace(before, with: item)
+        let bringsFiles = item.arrivedChange != before?.arrivedChange && item.sums?.files ?? 0 > 0
+        for kind in WorkKind.allCases where item.isPresent && !self.newWork.contains(kind) {
+            if bringsFiles || kind.applies(to: item) { self.newWork.append(kind) }
+        }
     }
 
     /// Rolls the current command back, and returns the error to throw.

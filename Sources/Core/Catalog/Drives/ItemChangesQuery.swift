@@ -55,12 +55,8 @@ import Wire
             folder: LocatedItem(folder, in: found.folders, for: access),
             driveCreated: bucket.created, isComplete: hasHistory, snapshot: self.snapshot)
         guard changes.isComplete else { return .found(changes) }
-        let steps = try drive.validDepth(self.start.lazy.map(\.folder), from: folder.number)
-        var walk = ChangeWalk(
-            view: drive, top: folder, since: self.since, includesAncestors: self.includesAncestors,
-            positions: steps == 0
-                ? [ChangePosition(entering: folder, since: self.since)]
-                : self.start[..<steps].map { $0.notBefore(self.since) })
+        var walk = try ChangeWalk(below: folder, since: self.since, from: self.start, drive)
+        walk.includesAncestors = self.includesAncestors
         var reported: Set<ItemNumber> = []
         var budget = PageBudget(self.limit, in: view)
         while !budget.isSpent, !walk.positions.isEmpty {
@@ -145,7 +141,7 @@ extension VersionID {
 /// would visit it again after every advance, so busy children come last, in the order of their
 /// numbers, which never change. A folder becomes busy only once, so the first sweep reads a subtree
 /// at most once more for each of its ancestors. In later sweeps, all children count as busy.
-private struct ChangeWalk {
+struct ChangeWalk {
     /// While a folder has more busy children than this, they are read in the order of the index.
     private static let maxBusy = CatalogLimits.rowsPerPage / 5
 
@@ -154,11 +150,27 @@ private struct ChangeWalk {
     let top: Item
     /// The client's change number at the start of the pass.
     let since: VersionID
-    let includesAncestors: Bool
+    var includesAncestors = false
+    /// The change after which the contents of a moved or restored folder are reported.
+    private let floor: VersionID
     /// The positions from `top` down to the current folder. Empty at the end of the pass.
     var positions: [ChangePosition]
     /// The unread busy children by depth, in descending order, or `nil` if there are too many.
     var busy: [Int: [ItemNumber]?] = [:]
+
+    /// Continues a pass at those positions of `start` that are still a path, or begins one.
+    init(
+        below top: Item, since: VersionID, from start: [ChangePosition], _ view: DriveView,
+        includesArrivedContents: Bool = false
+    ) throws(StoreError) {
+        let floor = includesArrivedContents ? VersionID(rawValue: 0) : since
+        (self.view, self.top, self.since, self.floor) = (view, top, since, floor)
+        let steps = try view.validDepth(start.lazy.map(\.folder), from: top.number)
+        self.positions =
+            steps == 0
+            ? [ChangePosition(entering: top, since: since)]
+            : start[..<steps].map { $0.notBefore(floor) }
+    }
 
     /// Examines one index row, and returns its entry if it has one.
     mutating func step() throws(StoreError) -> ItemChanges.Entry? {
@@ -193,7 +205,7 @@ private struct ChangeWalk {
             // A folder that moved between two pages may have been missed so far.
             let hasArrived = item.arrivedChange.map { $0 > position.since } ?? false
             self.positions.append(
-                ChangePosition(entering: item, since: hasArrived ? self.since : position.since))
+                ChangePosition(entering: item, since: hasArrived ? self.floor : position.since))
         }
         return isChanged || self.includesAncestors ? .item(item) : nil
     }

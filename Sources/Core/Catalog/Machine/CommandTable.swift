@@ -106,6 +106,8 @@ public enum CommandTable {
         CompleteFileUpload.self,
         RecordAudit.self,
         StoreThumbnail.self,
+        AdvanceWork.self,
+        ReportWork.self,
         FenceWriter.self,
         MarkDrivesRestored.self,
         ExtendAllowance.self,

@@ -31,7 +31,8 @@ public enum RowSchema {
         Tables.historyIDs.kind, Tables.changeTimes.kind, Tables.audit.kind, Tables.locks.kind,
         Tables.fences.kind, Tables.fileUploads.kind, Tables.receipts.kind, Tables.grants.kind,
         Tables.shareNotices.kind, Tables.links.kind, Tables.linksByItem.kind, Tables.claims.kind,
-        Tables.uploadsByBasis.kind,
+        Tables.uploadsByBasis.kind, Tables.workCursors.kind, Tables.activeWork.kind,
+        Tables.workTasks.kind, Tables.readyTasks.kind,
         // Users.
         Tables.branding.kind,
         Tables.users.kind, Tables.teams.kind, Tables.accountPolicy.kind, Tables.emailClaims.kind,

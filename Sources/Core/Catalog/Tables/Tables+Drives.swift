@@ -68,6 +68,21 @@ extension Tables {
     /// A time, the `VersionID.position` of a command, and an ordinal among that command's entries.
     typealias AuditKey = Key3<InBucket, Descending<Timestamp>, Key2<Descending<UInt64>, UInt16>>
 
+    // MARK: Background work
+
+    static let workCursors = Table<Key2<InBucket, WorkKind>, WorkCursor>(
+        0xb0, section: 49,
+        indexes: { IndexEntries(keys: $1.isActive ? [Self.activeWork[$0]] : []) })
+    static let activeWork = IndexTable<Key2<InBucket, WorkKind>>(0xb1)
+    static let workTasks: Table<Key3<InBucket, WorkKind, ItemNumber>, WorkTask> = Table(
+        0xb2, section: 50, matches: { $0.2 == $1.item },
+        indexes: { IndexEntries(keys: $1.indexKeys(in: $0.0, $0.1)) },
+        lifespan: { $0.pause }, expire: WorkTask.resume)
+    /// The tasks that aren't postponed, by their retries and revision.
+    static let readyTasks = IndexTable<
+        Key3<InBucket, WorkKind, Key3<UInt8, VersionID, ItemNumber>>
+    >(0xb3)
+
     // MARK: Writers
 
     /// The locks of each locked item, keyed by the item numbers on its path.

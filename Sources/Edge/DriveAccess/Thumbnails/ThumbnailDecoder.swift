@@ -12,11 +12,17 @@ final class ThumbnailDecoder: Sendable {
         case image, heif, pdf, video
     }
 
+    struct Content: Hashable {
+        let drive: BucketName
+        let manifest: ManifestID
+    }
+
     enum Result {
         /// The images in the order of `ThumbnailSize`, or none if the file is damaged.
         case decoded([[UInt8]], taken: Timestamp?)
-        /// The file is too large, of another format, or needs a tool that this edge lacks.
+        /// The file is too large, or of another format.
         case skipped
+        case missingTool
         /// The process worked for long, and then timed out or was killed.
         case failed
     }
@@ -31,7 +37,7 @@ final class ThumbnailDecoder: Sendable {
     private static let quickFailure: Duration = .seconds(2)
     static let failure = AccessError.unavailable("can't generate a thumbnail right now")
     /// How long a format is skipped once its tool was found missing.
-    private static let missingToolLifetime: Duration = .seconds(300)
+    private static let missingToolLifetime: Duration = .seconds(60)
     /// Dates outside 1900 to 2100 come from broken clocks.
     private static let plausibleSeconds: Range<Int64> = -2_208_988_800..<4_102_444_800
 
@@ -49,7 +55,8 @@ final class ThumbnailDecoder: Sendable {
     /// The processes that may run at a time. A caller of `decode` holds one. The reserve leaves one
     /// even beside a user and the visitors of that user's links.
     let slots = FairBudget(.thumbnails, capacity: 2, reserve: 3, maxWaiting: 1_000)
-    let attempts = ThumbnailAttempts()
+    /// The contents that are being decoded, so that many requests cause one decode.
+    let running = Mutex<Set<Content>>([])
     private let environment: any Environment
     private let logger: Logger
     private let skippedUntil = Mutex<[Format: Instant]>([:])
@@ -68,9 +75,10 @@ final class ThumbnailDecoder: Sendable {
         var bytes = try await Self.read(0..<16, from: reader)
         let format = Self.signatures.first { bytes.dropFirst($0.offset).starts(with: $0.bytes) }?
             .format
-        guard let format, format == .video || size <= Self.maxFileBytes,
-            self.skippedUntil.withLock({ $0[format] }).map({ $0 < self.environment.now }) ?? true
-        else { return .skipped }
+        guard let format, format == .video || size <= Self.maxFileBytes else { return .skipped }
+        if let until = self.skippedUntil.withLock({ $0[format] }), self.environment.now < until {
+            return .missingTool
+        }
         let hasGap = format == .video && size > 2 * end
         bytes = try await Self.read(0..<(hasGap ? end : size), from: reader)
         if hasGap { bytes += try await Self.read(size - end..<size, from: reader) }
@@ -90,7 +98,7 @@ final class ThumbnailDecoder: Sendable {
                 ["format": format.rawValue])
             let until = self.environment.now + Self.missingToolLifetime
             self.skippedUntil.withLock { $0[format] = until }
-            return .skipped
+            return .missingTool
         }
     }
 

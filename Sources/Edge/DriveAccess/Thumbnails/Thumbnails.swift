@@ -3,59 +3,60 @@ import Cryptography
 import IORuntime
 import ObjectAccess
 import Primitives
+import Synchronization
 
 extension DriveAccess {
     /// How often a request checks whether another has generated its thumbnails.
     private static let attemptPollInterval: Duration = .milliseconds(20)
+    /// How long background work on a file stands back for requests.
+    private static let maxYield: Duration = .seconds(2)
 
-    /// Generates the thumbnails of uploaded files until the task is cancelled: one file at a time,
-    /// and only while its uploader is requesting none. A failure is left to the file's first view.
-    package func generateThumbnailsAhead(on loop: any EventLoop) async {
-        let isBusy = { (uploader: Tenant) in self.thumbnails.slots.held(by: uploader) > 0 }
-        await self.newFiles.forEach(on: loop, unless: isBusy) { file in
-            do {
-                let deadline = self.objects.callDeadline
-                let drive = try await self.open(file.drive, deadline: deadline)
-                guard let owner = UserName(drive.bucket.owner.text) else { return }
-                let query = ThumbnailQuery(
-                    of: ItemPath(from: file.number), in: file.drive, for: owner)
-                guard case .missing(let found) = try await self.query(query, deadline: deadline)
-                else { return }
-                try await self.generateThumbnails(
-                    of: found, in: file.drive, on: loop, startingBy: deadline)
-            } catch { return }
+    /// Generates thumbnails for which nobody waits yet.
+    func generateThumbnailsAhead(
+        _ query: ThumbnailQuery, on loop: any EventLoop
+    ) async throws -> WorkVerdict {
+        let limit = loop.now + Self.maxYield
+        while self.thumbnails.slots.held > 0, loop.now < limit {
+            try await loop.sleep(for: Self.attemptPollInterval)
         }
+        guard case .missing(let file) = try await self.query(query, deadline: self.stepDeadline)
+        else { return .done }
+        return try await self.generateThumbnails(
+            of: file, query, on: loop, startingBy: self.stepDeadline)
     }
 
     /// Waits for a process, and generates the thumbnails unless another request has done so.
     ///
     /// A request joins only an attempt that is running, never one that waits in another's queue.
     fileprivate func generateThumbnails(
-        of file: FoundObject, in drive: BucketName, on loop: any EventLoop,
+        of file: FoundObject, _ query: ThumbnailQuery, on loop: any EventLoop,
         startingBy deadline: Instant
-    ) async throws {
-        let (slots, attempts) = (self.thumbnails.slots, self.thumbnails.attempts)
-        let content = ThumbnailAttempts.Content(drive: drive, manifest: file.head.manifest)
+    ) async throws -> WorkVerdict {
+        let (decoder, slots) = (self.thumbnails, self.thumbnails.slots)
+        let content = ThumbnailDecoder.Content(drive: query.drive, manifest: file.head.manifest)
+        func isMissing() async throws -> Bool {
+            let found = try await self.query(query, deadline: self.stepDeadline)
+            if case .missing = found { return true } else { return false }
+        }
         while true {
-            switch attempts.stage(of: content, at: loop.now) {
-            case .finished: return
-            case .failed: throw ThumbnailDecoder.failure
-            case .running:
+            var hasJoined = false
+            while decoder.running.withLock({ $0.contains(content) }) {
                 guard loop.now < deadline, !Task.isCancelled, !TenantContext.current.isAbandoned()
                 else { throw OverloadError(.thumbnails) }
                 do { try await loop.sleep(for: Self.attemptPollInterval) } catch {}
-            case nil:
-                guard let slot = await slots.take(1, on: loop, by: deadline) else {
-                    throw OverloadError(.thumbnails)
-                }
-                defer { slots.release(slot) }
-                guard attempts.begin(content, at: loop.now) else { continue }
-                var stage: ThumbnailAttempts.Stage?
-                defer { attempts.end(content, as: stage, at: loop.now) }
-                // The result is kept even if the client stops waiting for it.
-                stage = try await TenantContext.current.detached.run {
-                    try await self.attempt(file, in: drive, releasing: slot, on: loop)
-                }
+                hasJoined = true
+            }
+            if hasJoined, try await !isMissing() { return .done }
+            guard let slot = await slots.take(1, on: loop, by: deadline) else {
+                throw OverloadError(.thumbnails)
+            }
+            defer { slots.release(slot) }
+            guard decoder.running.withLock({ $0.insert(content).inserted }) else { continue }
+            defer { decoder.running.withLock { _ = $0.remove(content) } }
+            guard try await isMissing() else { return .done }
+            // The result is kept even if the client stops waiting for it.
+            return try await TenantContext.current.detached.run {
+                try await self.attempt(file, in: query.drive, releasing: slot, on: loop)
             }
         }
     }
@@ -64,19 +65,20 @@ extension DriveAccess {
     private func attempt(
         _ file: FoundObject, in drive: BucketName, releasing slot: FairBudget.Ticket,
         on loop: any EventLoop
-    ) async throws -> ThumbnailAttempts.Stage {
+    ) async throws -> WorkVerdict {
         let began = loop.now
         let reader = try await self.objects.read(
             file, in: drive, on: loop, deadline: self.objects.callDeadline)
         let result = try await self.thumbnails.decode(reader)
         self.thumbnails.slots.release(slot, charging: Int((loop.now - began) / .milliseconds(1)))
         if case .failed = result { return .failed }
-        guard case .decoded(let images, let taken) = result else { return .finished }
+        if case .missingTool = result { return .blocked }
+        guard case .decoded(let images, let taken) = result else { return .impossible }
         let thumbnails = try await self.write(images, in: drive, on: loop)
         _ = try await self.objects.metadata.submit(
             StoreThumbnail(thumbnails, taken: taken, of: file.head.manifest, in: drive),
             deadline: self.objects.callDeadline)
-        return .finished
+        return .done
     }
 
     private func write(
@@ -109,8 +111,9 @@ extension DriveHandle {
             of: path, size: size, version: version, in: self.name, for: self.subject)
         var found = try await self.query(query)
         if case .missing(let file) = found {
-            try await self.access.withoutRequest.generateThumbnails(
-                of: file, in: self.name, on: loop, startingBy: self.deadline())
+            let verdict = try await self.access.withoutRequest.generateThumbnails(
+                of: file, query, on: loop, startingBy: self.deadline())
+            if verdict == .failed { throw ThumbnailDecoder.failure }
             found = try await self.query(query)
         }
         if case .stored(let thumbnail) = found { return thumbnail }

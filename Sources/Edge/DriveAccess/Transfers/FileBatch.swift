@@ -170,7 +170,6 @@ extension DriveAccess {
             switch outcome {
             case .stored(let stored):
                 unused[index] = 0
-                self.newFiles.add(stored, file, in: drive)
                 results.append(.success(.stored(stored, file)))
             case .refused(.changed):
                 results.append(

@@ -186,8 +186,7 @@ package struct FileUploads: Sendable {
             // Hashing a large file takes its own time.
             let deadline = max(deadline, self.drives.objects.callDeadline)
             do {
-                let item = try await self.drives.commit(
-                    complete, in: name.bucket, deadline: deadline)
+                let item = try await self.drives.change(complete, deadline: deadline)
                 return item.maskingName(as: path?.names.last ?? upload.name)
             } catch {
                 if error as? DriveRefusal == .contentMismatch {
@@ -297,8 +296,7 @@ package struct FileUploads: Sendable {
             to: target.path, in: drive, by: subject, missingFolders: target.missingFolders,
             precondition: target.precondition)
         put.blocks = hashes.spanning
-        return try await self.drives.commit(
-            put, in: drive, deadline: self.drives.objects.callDeadline)
+        return try await self.drives.change(put, deadline: self.drives.objects.callDeadline)
     }
 
     // MARK: Combining parts

@@ -30,6 +30,15 @@ enum DriveOperations {
         return drives
     }
 
+    static func backlog(_ request: FilesRequest) async throws {
+        guard let drive = BucketName(request.captures[0]) else { throw DriveRefusal.noSuchDrive }
+        let work = try await request.drive(drive).usage().thumbnails
+        await request.respond(
+            .ok,
+            BacklogDocument(
+                thumbnails: work.pending, blocked: work.blocked, scanning: work.isScanning))
+    }
+
     static func list(_ request: FilesRequest) async throws {
         if let owner = request.parameter("owner") {
             return try await self.list(ofOwner: owner, request)

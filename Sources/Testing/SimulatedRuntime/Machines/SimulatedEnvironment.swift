@@ -91,6 +91,7 @@ package final class SimulatedEnvironment: Environment, @unchecked Sendable {
     package func isolate(_ work: IsolatedWork, by deadline: Instant) async -> IsolatedResult {
         // A PDF has one page, whose image is the file.
         if work.arguments.contains("page") { return .done(records: [Array("1".utf8), work.input]) }
+        guard self.node.hasTools else { return .unsupported }
         let isKilled = self.randomBytes(1)[0] < 16
         // An empty record, and ever longer ends of the input.
         let records = [0, 100, 1_000, 10_000].map { Array(work.input.suffix($0)) }

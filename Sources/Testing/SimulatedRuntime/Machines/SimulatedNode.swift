@@ -17,6 +17,8 @@ package final class SimulatedNode: @unchecked Sendable {
     package let host: String
     package let disk: SimulatedDisk
     package var durations = WorkDurations()
+    /// Whether the machine has what its sandboxed processes need.
+    package var hasTools = true
 
     /// Whether the machine has power, which it lacks between `powerCut` and `restart`.
     package private(set) var hasPower = true

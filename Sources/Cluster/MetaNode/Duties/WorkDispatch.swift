@@ -1,0 +1,108 @@
+import Catalog
+import ClusterClient
+import IORuntime
+import OrderedStorage
+import Primitives
+import Wire
+
+/// Advances the cursors of background work, and assigns their tasks to edges. Drives take turns at
+/// both, and an edge has one assignment at a time. See Design/background-work.md.
+struct WorkDispatch: LeaderDuty {
+    static let name = "background work"
+    private static let busyPause: Duration = .milliseconds(100)
+    private static let drivesPerStep = 64
+    private static let scansPerStep = 4
+    private static let resendInterval: Duration = .seconds(2)
+    /// How long an edge has its tasks to itself. A later report still counts.
+    private static let assignmentLifetime: Duration = .seconds(30)
+    private static let countInterval: Duration = .seconds(10)
+    private static let maxCountedDrives = 10_000
+
+    private struct Assigned {
+        let edge: NodeID
+        let message: WorkAssignment
+        let expires: Instant
+        var nextSend: Instant
+    }
+
+    private let lead: LeaderContext
+    private var assigned: [Assigned] = []
+    private var lastScanned: DriveWork?
+    private var lastAssigned: DriveWork?
+    private var nextCount: Instant
+
+    init(_ lead: LeaderContext) { (self.lead, self.nextCount) = (lead, lead.now) }
+
+    func defaultPause() -> Duration { .seconds(1) }
+
+    mutating func step() async throws(StoreError) -> Duration? {
+        let (before, edges, now) = (self, self.lead.liveEdges, self.lead.now)
+        let plan = try await self.lead.read { (view) throws(StoreError) in
+            var duty = before
+            try duty.count(in: view, at: now)
+            try duty.assign(to: edges, in: view, at: now)
+            let scans = try duty.scan(view)
+            return (duty, scans)
+        }
+        guard let (duty, scans) = plan else { return nil }
+        self = duty
+        for (index, assigned) in self.assigned.enumerated() where assigned.nextSend <= now {
+            self.lead.cluster.sendToEdge(assigned.edge, assigned.message.encoded, kind: .assignWork)
+            self.assigned[index].nextSend = now + Self.resendInterval
+        }
+        if !scans.isEmpty, await self.lead.propose(scans) != nil { return Self.busyPause }
+        return self.assigned.isEmpty ? nil : Self.busyPause
+    }
+
+    func end() async { self.lead.reports.noteWork([], of: self.lead.group) }
+
+    private mutating func scan(_ view: CatalogView) throws(StoreError) -> [AnyCommand] {
+        var scans: [AnyCommand] = []
+        for work in try DriveWork.active(
+            after: self.lastScanned, limit: Self.drivesPerStep, in: view)
+        where scans.count < Self.scansPerStep {
+            self.lastScanned = work
+            if let next = try AdvanceWork.next(of: work, in: view) {
+                scans.append(AnyCommand(next))
+            }
+        }
+        return scans
+    }
+
+    private mutating func assign(
+        to edges: [NodeID], in view: CatalogView, at now: Instant
+    ) throws(StoreError) {
+        for old in exchange(&self.assigned, with: [])
+        where now < old.expires && edges.contains(old.edge) {
+            // Every report includes the first task.
+            if try old.message.work.has(old.message.tasks[0], in: view) {
+                self.assigned.append(old)
+            }
+        }
+        var idle = edges.filter { edge in !self.assigned.contains { $0.edge == edge } }
+        for work in try DriveWork.active(
+            after: self.lastAssigned, limit: Self.drivesPerStep, in: view) where !idle.isEmpty
+        {
+            self.lastAssigned = work
+            let taken = Set(
+                self.assigned.filter { $0.message.work == work }.flatMap(\.message.tasks)
+                    .map(\.item))
+            let tasks = try work.readyTasks(limit: taken.count + ReportWork.maxTasks, in: view)
+                .filter { !taken.contains($0.item) }.prefix(ReportWork.maxTasks)
+            guard !tasks.isEmpty else { continue }
+            // At random, since one edge may have a tool that another lacks.
+            let edge = idle.remove(at: Int(self.lead.environment.randomBytes(1)[0]) % idle.count)
+            self.assigned.append(
+                Assigned(
+                    edge: edge, message: WorkAssignment(work: work, tasks: Array(tasks)),
+                    expires: now + Self.assignmentLifetime, nextSend: now))
+        }
+    }
+
+    private mutating func count(in view: CatalogView, at now: Instant) throws(StoreError) {
+        guard self.nextCount <= now else { return }
+        self.nextCount = now + Self.countInterval
+        self.lead.reports.noteWork(
+            try DriveWork.backlogs(limit: Self.maxCountedDrives, in: view), of: self.lead.group)
+    }
+}

@@ -1,0 +1,63 @@
+import OrderedStorage
+import Primitives
+import Wire
+
+/// Moves a `WorkCursor` past some changes, and adds the tasks that the leader found in them.
+@Wire public struct AdvanceWork: Command {
+    public static let rules = CommandRules(
+        tag: 217, scope: .dataGroups, proposer: .leader, isIdempotent: true, grows: true)
+    private static let maxTasks = 128
+    private static let maxRowsRead = 4_096
+
+    let work: DriveWork
+    /// The cursor in the snapshot that was read.
+    let start: WorkCursor
+    let end: WorkPosition
+    @Limit(Self.maxTasks) let tasks: [WorkTask]
+
+    public enum Outcome: UInt8, CommandOutcome {
+        case workRecorded = 217
+    }
+
+    public var slot: Slot? { self.work.drive.slot }
+
+    /// Reads the next changes, or returns `nil` if the cursor has none.
+    public static func next(
+        of work: DriveWork, in snapshot: CatalogView
+    ) throws(StoreError) -> AdvanceWork? {
+        let drive = snapshot.metered.drive(work.drive)
+        guard let cursor = try snapshot.get(work.key), cursor.backlog.isScanning,
+            let root = try drive.item(.root)
+        else { return nil }
+        let since = cursor.position.since
+        var walk = try ChangeWalk(
+            below: root, since: since, from: cursor.position.folders, drive,
+            includesArrivedContents: true)
+        var budget = PageBudget(Self.maxTasks, rows: Self.maxRowsRead, in: drive.view)
+        var tasks: [WorkTask] = []
+        while !budget.isSpent, !walk.positions.isEmpty {
+            var task: WorkTask?
+            if case .item(let item) = try walk.step(), try work.kind.isNeeded(by: item, in: drive) {
+                task = WorkTask(item: item.number, revision: item.revision)
+            }
+            budget.step(adding: task, to: &tasks)
+        }
+        let end = WorkPosition(
+            since: walk.positions.isEmpty ? root.change : since, folders: walk.positions)
+        return AdvanceWork(work: work, start: cursor, end: end, tasks: tasks)
+    }
+
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        try self.work.update(in: entry) { (cursor) throws(StoreError) in
+            guard cursor.backlog.isScanning, cursor.position == self.start.position else { return }
+            for task in self.tasks
+            where try entry.view.get(self.work.key(of: task.item))?.revision != task.revision {
+                try self.work.setTask(of: task.item, to: task, &cursor, in: entry)
+            }
+            cursor.position = self.end
+            cursor.backlog.isScanning =
+                !self.end.folders.isEmpty || cursor.woken != self.start.woken
+        }
+        return .workRecorded
+    }
+}

@@ -1,0 +1,154 @@
+import OrderedStorage
+import Primitives
+import Wire
+
+/// One kind of work in one drive: a `WorkCursor`, and the tasks that it has found.
+@Wire public struct DriveWork: WireMessage, Hashable {
+    @Label("_") public let kind: WorkKind
+    @Label("in") public let drive: BucketName
+
+    var key: RowKey<WorkCursor> { Tables.workCursors[self.drive, self.kind] }
+    func key(of item: ItemNumber) -> RowKey<WorkTask> {
+        Tables.workTasks[self.drive, self.kind, item]
+    }
+
+    /// Returns work that has unread changes or ready tasks. It begins after `last` and wraps
+    /// around, so that drives can take turns.
+    public static func active(
+        after last: DriveWork?, limit: Int, in view: CatalogView
+    ) throws(StoreError) -> [DriveWork] {
+        let rows = Tables.activeWork.all.after(last.map { ($0.drive, $0.kind) })
+        let found: [DriveWork] = try view.collect(rows, limit: limit) { (row) throws(StoreError) in
+            let (drive, kind) = try row.fields()
+            return try view.owns(drive.slot) ? DriveWork(kind, in: drive) : nil
+        }
+        guard last != nil else { return found }
+        return try found
+            + Self.active(after: nil, limit: limit - found.count, in: view)
+            .filter { !found.contains($0) }
+    }
+
+    /// Returns the backlogs of up to `limit` of the group's cursors.
+    public static func backlogs(limit: Int, in view: CatalogView) throws(StoreError)
+        -> [WorkBacklog]
+    {
+        try view.ownedValues(Tables.workCursors.all, limit: limit).map(\.backlog)
+    }
+
+    /// Returns the first tasks that can run now: those with the fewest retries, oldest first.
+    public func readyTasks(limit: Int, in view: CatalogView) throws(StoreError) -> [WorkTask] {
+        try view.collect(Tables.readyTasks.prefix(self.drive, self.kind), limit: limit) {
+            (row) throws(StoreError) in
+            try view.get(self.key(of: ItemNumber(atEndOf: row.key.bytes)))
+        }
+    }
+
+    /// Returns whether a task is unchanged, and thus hasn't been reported.
+    public func has(_ task: WorkTask, in view: CatalogView) throws(StoreError) -> Bool {
+        try view.get(self.key(of: task.item)) == task
+    }
+
+    /// Notes that the entry of `change` may have caused work. An idle cursor skips to that entry.
+    func wake(at change: VersionID, in entry: OpenEntry) throws(StoreError) {
+        try self.update(in: entry) { cursor in
+            if !cursor.backlog.isScanning {
+                cursor.position = WorkPosition(since: change.before(entries: 0))
+            }
+            (cursor.woken, cursor.backlog.isScanning) = (change, true)
+        }
+    }
+
+    /// Changes the cursor, whose row exists only while there is a backlog.
+    func update(
+        in entry: OpenEntry, _ change: (inout WorkCursor) throws(StoreError) -> Void
+    ) throws(StoreError) {
+        var cursor = try entry.view.get(self.key) ?? WorkCursor()
+        try change(&cursor)
+        try entry.set(self.key, to: cursor.backlog == WorkBacklog() ? nil : cursor)
+    }
+
+    /// Writes or deletes a file's task, and keeps the cursor's counts.
+    func setTask(
+        of item: ItemNumber, to task: WorkTask?, _ cursor: inout WorkCursor, in entry: OpenEntry
+    ) throws(StoreError) {
+        cursor.backlog.count(try entry.view.get(self.key(of: item)), times: -1)
+        cursor.backlog.count(task, times: 1)
+        try entry.set(self.key(of: item), to: task)
+    }
+}
+
+/// How far a kind of work has read a drive's change index.
+@Wire struct WorkCursor: WireMessage, Equatable {
+    var position = WorkPosition(since: VersionID(rawValue: 0))
+    /// The last change that may have caused work.
+    var woken = VersionID(rawValue: 0)
+    var backlog = WorkBacklog()
+
+    var isActive: Bool { self.backlog.isScanning || self.backlog.ready > 0 }
+}
+
+/// A place in a pass over the changes after `since`.
+@Wire struct WorkPosition: WireMessage, Equatable {
+    var since: VersionID
+    /// Empty between passes.
+    @Limit(CatalogLimits.itemDepth) var folders: [ChangePosition] = []
+}
+
+/// The remaining work of one kind in a drive.
+@Wire public struct WorkBacklog: WireMessage, Equatable {
+    /// Whether the cursor has changes to read, which may add files.
+    public internal(set) var isScanning = false
+    /// The number of files that will be done soon.
+    public private(set) var pending: UInt64 = 0
+    /// The number of files that wait for a tool, space or readable content.
+    public private(set) var blocked: UInt64 = 0
+    /// How many of both can run now.
+    private(set) var ready: UInt64 = 0
+
+    fileprivate mutating func count(_ task: WorkTask?, times: Int64) {
+        guard let task else { return }
+        if task.postponed == nil { self.ready = self.ready.adding(times) }
+        if task.isBlocked {
+            self.blocked = self.blocked.adding(times)
+        } else {
+            self.pending = self.pending.adding(times)
+        }
+    }
+}
+
+/// A file that awaits a kind of work.
+@Wire public struct WorkTask: WireMessage, Equatable {
+    public let item: ItemNumber
+    /// The file's revision. A file that changes starts afresh.
+    let revision: VersionID
+    var failures: UInt8 = 0
+    /// How often the task was postponed, for any reason.
+    var retries: UInt8 = 0
+    /// When its pause began, or `nil` if it is ready.
+    var postponed: Timestamp?
+
+    static let maxFailures: UInt8 = 3
+
+    var isBlocked: Bool { self.retries >= Self.maxFailures }
+
+    /// The pause doubles from 4 seconds to a little over an hour.
+    var pause: Lifespan? {
+        let seconds = 2 << Int(min(self.retries, 11))
+        return self.postponed.map { Lifespan(from: $0, for: .seconds(seconds)).stamped() }
+    }
+
+    func indexKeys(in drive: BucketName, _ kind: WorkKind) -> [RowKey<Void>] {
+        guard self.postponed == nil else { return [] }
+        return [Tables.readyTasks[drive, kind, (self.retries, self.revision, self.item)]]
+    }
+
+    static func resume(_ task: Self, at key: RowKey<Self>, in entry: OpenEntry) throws(StoreError) {
+        let (drive, kind, _) = try key.fields(in: Tables.workTasks)
+        let work = DriveWork(kind, in: drive)
+        var ready = task
+        ready.postponed = nil
+        try work.update(in: entry) { (cursor) throws(StoreError) in
+            try work.setTask(of: task.item, to: ready, &cursor, in: entry)
+        }
+    }
+}

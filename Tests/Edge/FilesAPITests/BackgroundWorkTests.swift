@@ -1,0 +1,78 @@
+import Catalog
+import Formats
+import Node
+import SimulatedAPI
+import SimulatedRuntime
+import Simulation
+import Telemetry
+import Testing
+
+@Suite struct BackgroundWorkTests {
+    private static func upload(_ count: Int, to drive: String, _ user: APIClient) async throws
+        -> [String]
+    {
+        for machine in user.testbed.cluster.machines { machine.durations.isolated = .seconds(1) }
+        var ids: [String] = []
+        for index in 0..<count {
+            ids.append(try await user.create("\(drive)/\(index).gif", "GIF89a\(index)"))
+        }
+        return ids
+    }
+
+    private static func drain(_ drive: String, _ user: APIClient) async throws {
+        try await user.eventually {
+            try await user.wait(.milliseconds(400))
+            let backlog = try await user.request("GET drives/\(drive)/backlog").json
+            return backlog["thumbnails"] == 0 && backlog["blocked"] == 0
+                && backlog["scanning"] == false
+        }
+    }
+
+    /// Without the tools, a request can't generate what is missing.
+    private static func expectThumbnails(_ ids: [String], _ user: APIClient) async throws {
+        for machine in user.testbed.cluster.machines { machine.hasTools = false }
+        for id in ids { try await user.expect(200, "GET files/\(id)/thumbnail") }
+    }
+
+    @Test func `work survives restarts, and the loss of a leader and its edge`() throws {
+        try APIClient.run { _, ben in
+            try await ben.create("ben/text.jpg", "not a photo")
+            let ids = try await Self.upload(80, to: "ben", ben)
+            try await ben.wait(.seconds(2))
+            try await ben.testbed.restartEveryNode()
+            try await ben.wait(.seconds(5))
+            let (cluster, slot) = (ben.testbed.cluster, try #require(UserName("ben")).slot)
+            let group = try #require(await cluster.groupTable()?.group(owning: slot))
+            let leader = try #require(await cluster.leader(of: group))
+            let user = ben.at(leader === ben.testbed[0] ? 1 : 0)
+            expectTrue(try await user.get("drives/ben/backlog").value("thumbnails") != 0)
+            leader.crash()
+            try await Self.drain("ben", user)
+            try await Self.expectThumbnails(ids, user)
+        }
+    }
+
+    @Test func `a drive doesn't wait for the backlog of another`() throws {
+        try APIClient.run(nodeCount: 1) { ada, ben in
+            _ = try await Self.upload(20, to: "ben", ben)
+            try await ben.wait(.seconds(2))
+            let ids = try await Self.upload(1, to: "ada", ada)
+            try await ada.wait(.seconds(7))
+            try await Self.expectThumbnails(ids, ada)
+        }
+    }
+
+    @Test func `files wait for a missing tool, and are done once it is installed`() throws {
+        try APIClient.run(nodeCount: 1) { _, ben in
+            ben.testbed[0].hasTools = false
+            let ids = try await Self.upload(2, to: "ben", ben)
+            try await ben.wait(.seconds(15))
+            try await ben.get("drives/ben/backlog").has(["thumbnails": 0, "blocked": 2])
+            let metrics = try ben.testbed.node(0).registry.exposition
+            expectTrue(metrics.contains("\nholdfast_work_blocked_files 2\n"))
+            ben.testbed[0].hasTools = true
+            try await Self.drain("ben", ben)
+            try await Self.expectThumbnails(ids, ben)
+        }
+    }
+}
