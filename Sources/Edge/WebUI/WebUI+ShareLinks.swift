@@ -170,7 +170,7 @@ extension WebUI {
         }
         let urls = request.urls
         let url = urls.last ?? request.root
-        var page = await self.page(Self.name(of: item, in: link.item.drive), of: opened)
+        var page = await self.page(self.name(of: item, opened), of: opened)
         page.folders = try await self.folders(above: request.names ?? [], urls, opened)
         page.cacheOrigin = self.cacheOrigin(for: link, exchange)
         guard item.isFolder else {
@@ -209,8 +209,12 @@ extension WebUI {
         return exchange.isSecure && !origin.hasPrefix("https:") ? nil : origin
     }
 
-    private static func name(of item: Item, in drive: BucketName) -> String {
-        item.number == .root ? drive.text : item.name.description
+    /// A team's first drive goes by the team's display name.
+    private func name(of item: Item, _ opened: ShareLinkVisit) async -> String {
+        guard item.number == .root else { return item.name.description }
+        let drive = opened.link.item.drive.text
+        guard let team = UserName(drive) else { return drive }
+        do { return try await opened.query(TeamQuery(team)).title } catch { return drive }
     }
 
     /// Returns the breadcrumbs from the shared item to the parent of a path.
@@ -218,11 +222,10 @@ extension WebUI {
         above path: [ItemName], _ urls: [String], _ opened: ShareLinkVisit
     ) async throws -> [ShareLinkPage.Folder] {
         guard !path.isEmpty else { return [] }
-        let drive = opened.link.item.drive
         let top = try await self.hidingRefusals {
             try await opened.drive.find(ItemPath(from: opened.link.item.number))
         }
-        let names = [Self.name(of: top.item, in: drive)] + path.dropLast().map(\.description)
+        let names = [await self.name(of: top.item, opened)] + path.dropLast().map(\.description)
         return zip(names, urls).map { ShareLinkPage.Folder(name: $0, url: $1) }
     }
 

@@ -358,6 +358,7 @@ def test_a_manager_lets_the_members_of_a_named_team_create_links(cluster, user, 
     url = bob.create_link()
     expect(bob.field("Add people or teams")).to_be_hidden()
     bob.page.goto(url)
+    expect(bob.heading("Sales Team")).to_be_visible()
     expect(bob.text(f"Twin {team}")).to_be_visible()
     members.get_by_role("switch").uncheck()
     expect(members).to_contain_text("All changes saved")

@@ -10,6 +10,7 @@ import {checkbox, field, labelled, select} from "../components/form.js";
 import {toast, showError} from "../components/toasts.js";
 import {button, element} from "../core/dom.js";
 import * as format from "../core/format.js";
+import {fullName} from "../core/people.js";
 import {profileFields} from "./profile.js";
 
 const bytesPerGB = 1_000_000_000;
@@ -46,14 +47,14 @@ export async function add() {
 export function edit(user) {
     const isUnconfirmed = user.email && !user.email_confirmed;
     return showFormDialog({
-        title: `Edit ${user.username}`, action: "Save",
+        title: `Edit ${fullName(user.username)}`, action: "Save",
         content: profileFields(user, isUnconfirmed ? "Not confirmed yet. Saving confirms that it is theirs" : emailHint),
         save: ({display_name: name, email}) => updateUser(user, {display_name: name.trim(), email: email.trim()}),
     });
 }
 
 export async function resetTwoFactor(user) {
-    const choice = await showConfirmDialog(`Reset two-factor authentication for ${user.username}?`,
+    const choice = await showConfirmDialog(`Reset two-factor authentication for ${fullName(user.username)}?`,
         element("p", {}, "They can sign in with only their password, and set it up again. "
             + "Make sure that the request really came from them. The reset appears in their activity log."), [
             {text: "Cancel", outcome: null},
@@ -62,9 +63,9 @@ export async function resetTwoFactor(user) {
     if (choice !== "reset") return;
     try {
         await reset(user);
-        toast(`Reset two-factor authentication for ${user.username}`);
+        toast(`Reset two-factor authentication for ${fullName(user.username)}`);
     } catch (error) {
-        showError(error, `Couldn’t reset two-factor authentication for ${user.username}`);
+        showError(error, `Couldn’t reset two-factor authentication for ${fullName(user.username)}`);
     }
 }
 
@@ -89,7 +90,7 @@ export async function changePolicy() {
 }
 
 export async function resetPassword(user) {
-    const choice = await showConfirmDialog(`Reset the password of ${user.username}?`,
+    const choice = await showConfirmDialog(`Reset the password of ${fullName(user.username)}?`,
         element("p", {}, "Their password and access keys will stop working, and they will be signed out everywhere. "
             + "You will get an invitation link that lets them set a new password. "
             + "The reset appears in their activity log."), [
@@ -100,7 +101,7 @@ export async function resetPassword(user) {
     try {
         await showInvitation(user, await invite(user));
     } catch (error) {
-        showError(error, `Couldn’t reset the password of ${user.username}`);
+        showError(error, `Couldn’t reset the password of ${fullName(user.username)}`);
     }
 }
 
@@ -149,15 +150,15 @@ export async function change(user, changes, outcome, question = null) {
     if (question && choice !== "change") return;
     try {
         await updateUser(user, changes);
-        toast(`${user.username} ${outcome}`);
+        toast(`${fullName(user.username)} ${outcome}`);
     } catch (error) {
-        showError(error, `Couldn’t update ${user.username}`);
+        showError(error, `Couldn’t update ${fullName(user.username)}`);
     }
 }
 
 /** The field that selects who receives the files of a deleted user or team. */
 export function newOwnerField(label, names) {
-    const owners = names.map(name => ({key: name, title: name}));
+    const owners = names.map(name => ({key: name, title: fullName(name)}));
     const others = [{key: "", title: "Select…"}, ...owners, {key: "nobody", title: "Don’t transfer: delete all files"}];
     return labelled(label, select(others, "", {name: "newOwner", required: true}));
 }
@@ -165,15 +166,15 @@ export function newOwnerField(label, names) {
 /** @param others the users who can receive the drive */
 export async function remove(user, others) {
     await showFormDialog({
-        title: `Permanently delete ${user.username}?`, action: "Delete", kind: "primary danger",
+        title: `Permanently delete ${fullName(user.username)}?`, action: "Delete", kind: "primary danger",
         content: [
             element("p", {}, "The username can’t be reused. This can’t be undone."),
             newOwnerField("Transfer files to", others.map(({username}) => username)),
         ],
         save: async ({newOwner}) => {
             await removeUser(user, newOwner);
-            toast(newOwner === "nobody" ? `Deleted ${user.username} and their files`
-                : `Deleted ${user.username}. ${newOwner} can find the files in “Shared with me”`);
+            toast(newOwner === "nobody" ? `Deleted ${fullName(user.username)} and their files`
+                : `Deleted ${fullName(user.username)}. ${fullName(newOwner)} can find the files in “Shared with me”`);
             return true;
         },
     });

@@ -7,6 +7,8 @@ const profileKey = "holdfast.profile";
 /** The names of files that weren't uploaded, and of files whose upload has started. */
 export const unsentKey = "holdfast.unsent";
 export const uploadsKey = "holdfast.uploads";
+/** The titles of team drives, for the first view after a reload. */
+export const drivesKey = "holdfast.drives";
 
 /** Signals a session to the other edges on this host, which share cookies but not localStorage. */
 const cookie = "holdfast-signed-in=yes";
@@ -36,6 +38,7 @@ export function cacheUser(user) {
 export function clearCachedUser() {
     localStorage.removeItem(userKey);
     localStorage.removeItem(profileKey);
+    localStorage.removeItem(drivesKey);
     document.cookie = `${cookie}${cookieAttributes}0`;
 }
 

@@ -9,6 +9,7 @@ import {element} from "../core/dom.js";
 import {loadDeferred} from "../core/deferred.js";
 import * as format from "../core/format.js";
 import {folderName, locationOf} from "../core/locations.js";
+import {nameOf} from "../core/people.js";
 import {download} from "./downloads.js";
 import {pickFolder} from "./folder-picker.js";
 import {waitForJob} from "./jobs.js";
@@ -358,8 +359,8 @@ async function finished(operation) {
 function confirmLinkDeletion(count, links, folder) {
     const rows = links.map(link => element("li", {}, element("div", {},
         element("strong", {}, link.file.name),
-        element("small", {}, [link.label, `created by ${link.created_by}`, `in ${locationOf(link.file)}`]
-            .filter(Boolean).join(" · ")))));
+        element("small", {}, link.label && `${link.label} · `, "created by ", nameOf(link.created_by),
+            ` · in ${locationOf(link.file)}`))));
     const unlisted = count - links.length;
     return showConfirmDialog(`${format.count(count, "link")} will stop working`, [
         element("p", {}, `“${folderName(folder)}” is in another drive. Moving there permanently deletes the links, `

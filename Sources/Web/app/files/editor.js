@@ -6,6 +6,7 @@ import {showError} from "../components/toasts.js";
 import {button, element, iconButton, visible} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {ownDrivePath} from "../core/locations.js";
+import {displayName, loadNames} from "../core/people.js";
 import {source} from "./drive-viewer.js";
 import {viewerOf} from "./file-types.js";
 import {renderMarkdown} from "./markdown.js";
@@ -153,8 +154,9 @@ class Editor {
 
     async #resolveConflict(theirs, bytes) {
         const {file} = theirs;
+        await loadNames([file.uploaded_by]);
         const choice = await ask(`“${file.name}” has changed`,
-            `${file.uploaded_by} saved another version on ${format.fullDate(file.uploaded_at)}. `
+            `${displayName(file.uploaded_by)} saved another version on ${format.fullDate(file.uploaded_at)}. `
             + "If you replace it, it stays in the version history.",
             {text: "Replace", outcome: "replace"}, {text: "Keep both", outcome: "copy", kind: "primary"});
         if (choice === "replace") return overwrite(file, bytes);

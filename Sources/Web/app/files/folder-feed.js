@@ -1,20 +1,25 @@
 // Combines the change feeds of the user's drive and of the shared folder that is open.
 
 import {ChangeFeed} from "../api/changes.js";
+import {sleep} from "../api/client.js";
 import * as drive from "../api/drive.js";
 import {isOwn, cacheSharedName, rootOf} from "../core/locations.js";
+
+const maxTeamWaitMilliseconds = 1_000;
 
 /** Dispatches `changes` and `role` like `ChangeFeed`, and `name` when the shared folder may have been renamed. */
 export class FolderFeed extends EventTarget {
     #user;
     #notifications;
+    #received;
     #root = null;
     #shared = null;
 
-    constructor({feed, notifications, user}, signal) {
+    constructor({feed, notifications, received, user}, signal) {
         super();
         this.#user = user;
         this.#notifications = notifications;
+        this.#received = received;
         this.#relay(feed, signal);
         signal.addEventListener("abort", () => this.#shared?.stop());
     }
@@ -27,9 +32,12 @@ export class FolderFeed extends EventTarget {
         this.#shared = null;
         this.#root = null;
         if (!isOwn(path)) {
+            // The list of drives has the team's name, and says whether it allows links.
+            const team = !root.includes(":")
+                && Promise.race([this.#received.refresh().catch(() => {}), sleep(maxTeamWaitMilliseconds)]);
             const file = await drive.find(root);
             cacheSharedName(file);
-            if (file.kind === "folder") await this.#listenTo(file);
+            if (file.kind === "folder") await Promise.all([this.#listenTo(file), team]);
         }
         this.#root = root;
     }

@@ -8,6 +8,7 @@ import * as format from "../core/format.js";
 import {cacheSharedName, isOwn} from "../core/locations.js";
 import {displayName, fullName, isTeam, loadNames} from "../core/people.js";
 import {setLinkableDrives} from "../core/roles.js";
+import {drivesKey} from "../core/storage.js";
 
 /** Notifications arrive in bursts. */
 const debounceMilliseconds = 200;
@@ -29,6 +30,7 @@ export class Received extends EventTarget {
         super();
         this.#socket = socket;
         this.#signal = signal;
+        JSON.parse(localStorage.getItem(drivesKey) ?? "[]").forEach(cacheSharedName);
     }
 
     start() {
@@ -49,7 +51,9 @@ export class Received extends EventTarget {
         const number = this.#loads += 1;
         const options = {signal: this.#signal};
         const [shares, {notifications}] = await Promise.all([readShares(options), inbox(options)]);
-        if (number !== this.#loads) return;
+        if (number !== this.#loads || this.#signal.aborted) return;
+        localStorage.setItem(drivesKey,
+            JSON.stringify(shares.filter(share => share.isTeam), ["path", "name", "isTeam"]));
         this.#count = count;
         Object.assign(this, {shares, notifications, isLoaded: true});
         this.dispatchEvent(new Event("change"));
@@ -82,7 +86,7 @@ export async function readShares(options) {
             isDrive: true, state: "accepted", shared_by: owner ?? path, shared_at: null};
         // A stranger's drive must not pass for that of one of the user's teams.
         const name = path !== owner ? path : item.isDrive ? displayName(owner) : fullName(owner);
-        items.set(id, {...item, name, owner: owner ?? path, isTeam: isTeam(owner)});
+        items.set(id, {...item, name, owner: owner ?? path, isTeam: item.isDrive ?? isTeam(owner)});
     }
     items.forEach(cacheSharedName);
     return [...items.values()];

@@ -49,9 +49,11 @@ async function linksSection(file, user, dialog) {
         // Somebody else's link ends when they leave, so the user gets their own.
         const main = links.find(({role, created_by: creator}) => role !== "uploader" && creator === user.username);
         const others = links.filter(link => link !== main);
+        const [symbol, state] = others.some(({role}) => role !== "uploader") ? ["link", "You have no link of your own"]
+            : ["lock", others.length > 0 ? "No link for viewing" : "No link"];
         dialog.editor = main && new LinkCard(file, main, dialog, load);
         section.replaceChildren(dialog.editor?.element ?? element("div", {class: "link-card off"},
-            element("div", {class: "entry"}, row("lock", others.length > 0 ? "No view link of your own" : "No link",
+            element("div", {class: "entry"}, row(symbol, state,
                 "A link works without an account", button("Create link", create, {icon: "link"})))));
         if (others.length > 0) {
             section.append(element("h3", {}, "Other links"), element("ul", {class: "other-links"}, others.map(listed)));

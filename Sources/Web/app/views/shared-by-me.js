@@ -76,7 +76,7 @@ export class FileRequestsView extends SharesView {
         super(notifications, {
             label: "File requests",
             header: [element("h1", {}, "File requests"),
-                element("div", {class: "tools"}, button("Request files", create, {icon: "plus", kind: "primary"}))],
+                element("div", {class: "tools"}, button("New", create, {icon: "plus", kind: "primary"}))],
             rowsOf: ({links}) => links.filter(({role}) => role === "uploader")
                 .map(link => ({...link, name: link.label || folderName(link.file)})),
             empty: ["request", "Collect files from anyone",

@@ -6,7 +6,7 @@ import {selectionBar} from "../components/selection-bar.js";
 import {tabs} from "../components/tabs.js";
 import {button, element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
-import {fullName, nameOf, personOf} from "../core/people.js";
+import {displayName, nameOf, personOf} from "../core/people.js";
 import {canLink, canRead, titleOfRole} from "../core/roles.js";
 import {navigate, linkTo, linkToFile, linkToPath} from "../core/route.js";
 import {downloadAttributes} from "../files/downloads.js";
@@ -148,9 +148,9 @@ export class SharedWithMeView {
     }
 }
 
-/** Until the user has accepted a share, its sender may be a stranger with a familiar display name. */
+/** A stranger may have a familiar display name, so a new share leads with the username, which isn't cut off. */
 function senderOf({shared_by: name, state}) {
-    return state === "accepted" ? [name] : [name, fullName];
+    return state === "accepted" ? [name] : [name, () => [...new Set([name, displayName(name)])].join(" · ")];
 }
 
 function createLink(file) {

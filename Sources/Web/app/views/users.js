@@ -9,6 +9,7 @@ import {openMenu} from "../components/menu.js";
 import {tabs} from "../components/tabs.js";
 import {button, element} from "../core/dom.js";
 import * as format from "../core/format.js";
+import {fullName, remember} from "../core/people.js";
 import {matching} from "../files/sorting.js";
 
 export class UsersView {
@@ -86,6 +87,8 @@ export class UsersView {
     /** Administrators can't lock themselves out. */
     #menuItems(user, place) {
         const {username, disabled, administrator} = user;
+        remember(this.#users);
+        const name = fullName(username);
         const isOther = username !== this.#user.username;
         const others = this.#users.filter(other => other.username !== username);
         const change = (text, name, changes, outcome, question) =>
@@ -102,15 +105,15 @@ export class UsersView {
             isOther && (administrator
                 ? change("Remove admin role", "user", {administrator: false},
                     "is no longer an administrator",
-                    {title: `Remove the admin role from ${username}?`, choice: "Remove admin role",
+                    {title: `Remove the admin role from ${name}?`, choice: "Remove admin role",
                         text: "They will no longer be able to manage users, teams or quotas."})
                 : change("Make admin", "users", {administrator: true},
                     "is now an administrator",
-                    {title: `Make ${username} an administrator?`, choice: "Make admin",
+                    {title: `Make ${name} an administrator?`, choice: "Make admin",
                         text: "They will be able to manage all users and teams, including your account."})),
             isOther && (disabled
                 ? change("Enable", "check", {disabled: false}, "can sign in again")
-                : change("Disable", "block", {disabled: true}, "is disabled", {title: `Disable ${username}?`, choice: "Disable",
+                : change("Disable", "block", {disabled: true}, "is disabled", {title: `Disable ${name}?`, choice: "Disable",
                         text: "Their devices, access keys and links stop working until you enable the account. "
                             + "Their files are kept."})),
             !administrator && {text: "Advanced", icon: "settings", run: () => openMenu([buckets], place, "Advanced")},
