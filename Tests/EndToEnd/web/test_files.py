@@ -92,7 +92,7 @@ def test_photos_open_as_tiles_until_the_user_chooses_a_list(ada):
         expect(tiles).to_have_count(count)
         ada.expect_accessible()
         if count:
-            ada.pick("View", "List")
+            ada.use_menu("View", "List")
             ada.page.reload()
 
 

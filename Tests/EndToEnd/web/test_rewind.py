@@ -8,7 +8,7 @@ from support.cluster import Client
 def test_previews_rewinds_and_undoes(user, sign_in):
     user.send("PUT", f"content/{user.name}/ransom.txt", b"pay", status=201)
     ada = sign_in(user)
-    ada.pick("More", "Rewind this folder")
+    ada.use_menu("More", "Rewind this folder")
     ada.page.get_by_role("radio", name="added “ransom.txt”").check()
     expect(ada.text("1 item will be moved to trash")).to_be_visible()
     ada.expect_accessible()

@@ -94,7 +94,7 @@ def test_saving_keeps_the_encoding_and_follows_a_rename_and_survives_a_deletion(
 
 @pytest.mark.long
 def test_a_markdown_file_is_created_and_text_opens_whatever_its_name(ada, user):
-    ada.pick("More", "New Markdown file")
+    ada.use_menu("More", "New Markdown file")
     ada.press("Create")
     for text in ("draft", "# Hello"):
         ada.field("Text").fill(text)

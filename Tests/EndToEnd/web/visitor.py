@@ -130,7 +130,7 @@ class Visitor:
         self.press(f"Actions for {row}")
         return self.page.get_by_role("menuitem", name=name)
 
-    def pick(self, menu, item):
+    def use_menu(self, menu, item):
         """Chooses an item from a menu of the view's toolbar."""
         expect(self.page.locator(".view.loading")).to_have_count(0)
         self.page.locator(".view").get_by_role("button", name=menu, exact=True).click()

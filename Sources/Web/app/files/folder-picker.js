@@ -91,7 +91,7 @@ class FolderTree {
             } catch (error) {
                 toast(error.message, {kind: "problem"});
             }
-        }}, icon("folder"), input, button("Create", () => form.requestSubmit(), {kind: "primary"}));
+        }}, icon("type-folder"), input, button("Create", () => form.requestSubmit(), {kind: "primary"}));
         input.addEventListener("keydown", event => event.stopPropagation());
         branch.group.prepend(form);
         input.focus();
@@ -107,7 +107,7 @@ class FolderTree {
                 event.stopPropagation();
                 this.#toggle(branch);
             }}, icon("chevron-right")),
-            icon("folder"), element("span", {}, folderName(folder)));
+            icon("type-folder"), element("span", {}, folderName(folder)));
         row.style.paddingInlineStart = `${(level - 1) * 20}px`;
         row.addEventListener("click", () => {
             this.#isTouched = true;

@@ -119,7 +119,6 @@ export class SharedWithMeView {
     }
 
     #showBar(files) {
-        this.element.classList.toggle("has-selection", files.length > 0);
         this.#bar.replaceChildren(...selectionBar(files, this.#menuItems(files),
             {clear: () => this.#grid.clearSelection()}));
     }
