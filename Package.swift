@@ -386,8 +386,6 @@ let all: [Target] = [
         Simulation Telemetry Wire
         """),
     tests(
-        "Tests/Edge/DriveAccessTests", "Catalog DriveAccess IORuntime Primitives SimulatedRuntime"),
-    tests(
         "Tests/Edge/EdgeNodeTests",
         """
         Catalog ClusterClient EdgeNode FilesAPI Formats Gateway HTTPSyntax HTTPTransport IORuntime
