@@ -164,6 +164,19 @@ def node(tmp_path):
         yield running
 
 
+@pytest.mark.parametrize("count", [6, pytest.param(150, marks=pytest.mark.long)])
+def test_photos_get_their_dates_although_the_node_is_killed(node, count):
+    user, image = node.add_user(), photo()
+    user.put_files(user.name, {f"trip/{number}.jpg": image + bytes(number) for number in range(count)})
+    node.kill(1)
+    node.start(1)
+    for left in reversed(range(0, count, 10)):
+        wait_for(f"at most {left} photos remain", lambda: (
+            (backlog := user.send("GET", f"drives/{user.name}/backlog"))["thumbnails"] <= left and not backlog["scanning"]))
+    files = user.send("GET", "photos?limit=1000")["files"]
+    assert [file["taken_at"][:10] for file in files] == ["2024-05-01"] * count
+
+
 def test_a_thumbnail_does_not_wait_for_the_slow_files_of_another_user(node):
     def upload(owner, name, content):
         return f"files/{owner.send('PUT', f'content/{owner.name}/{name}', content, status=201)['id']}/thumbnail"

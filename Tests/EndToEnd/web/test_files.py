@@ -7,7 +7,7 @@ import pytest
 from playwright.sync_api import expect
 
 from support.webdav import lock
-from web.visitor import PHONE, TRIP, write_files
+from web.visitor import PHONE, TRIP, png, write_files
 
 
 def test_a_dropped_folder_is_uploaded_and_its_names_are_shown_as_text(user, sign_in, tmp_path):
@@ -94,6 +94,20 @@ def test_photos_open_as_tiles_until_the_user_chooses_a_list(ada):
         if count:
             ada.use_menu("View", "List")
             ada.page.reload()
+
+
+def test_a_folder_says_while_previews_are_prepared_and_then_shows_them(user, sign_in):
+    user.put_files(user.name, {"a.png": png(60, 40)})
+    backlog = {"thumbnails": 1200, "blocked": 0, "scanning": False}
+    ada = sign_in(user, routes={
+        "**/backlog": lambda route: route.fulfill(json=backlog),
+        "**/thumbnail?*": lambda route: route.fulfill(status=204) if backlog["thumbnails"] else route.continue_()})
+    expect(ada.text("Preparing 1,200 previews")).to_be_visible()
+    ada.expect_accessible()
+    expect(ada.page.locator("img.thumbnail")).to_have_count(0)
+    backlog["thumbnails"] = 0
+    expect(ada.page.locator("img.thumbnail")).to_be_visible()
+    expect(ada.text("Preparing")).to_be_hidden()
 
 
 def test_an_empty_drive_offers_an_upload_a_device_and_a_shared_folder(user, sign_in):

@@ -23,6 +23,8 @@ let running = 0;
 let timer = null;
 /** For each URL at an edge that was tried: the URL from which the image loaded, or null if it failed. */
 const known = new Map();
+/** The entries of the placeholders whose thumbnails failed. */
+const failed = new WeakMap();
 
 /** Returns the path of a thumbnail at an edge. The size is "small", "medium" or "large". */
 export function thumbnailPath(file, size) {
@@ -34,9 +36,12 @@ export function thumbnailOf(file, size = "small") {
     // At a row's size, every page is a white square.
     if (!hasThumbnail(file) || size === "small" && iconOf(file) === "type-pdf") return icon(iconOf(file));
     const url = edgeURL(thumbnailPath(file, size));
-    const placeholder = () => element("span", {class: "thumbnail"}, icon(iconOf(file)));
-    if (!known.has(url)) return wait({placeholder: placeholder(), file, size, retries: 0});
-    if (!known.get(url)) return placeholder();
+    if (!known.get(url)) {
+        const entry = {placeholder: element("span", {class: "thumbnail"}, icon(iconOf(file))), file, size, retries: 0};
+        if (!known.has(url)) return wait(entry);
+        failed.set(entry.placeholder, entry);
+        return entry.placeholder;
+    }
     const image = createImage(known.get(url), url);
     // The signed URL has expired, or the cache node has failed.
     image.onerror = () => {
@@ -46,6 +51,14 @@ export function thumbnailOf(file, size = "small") {
     return image;
 }
 
+/** Loads the thumbnails that failed again, since the server may have generated them by now. */
+export function retryThumbnails() {
+    for (const [url, source] of known) if (!source) known.delete(url);
+    for (const placeholder of document.querySelectorAll("span.thumbnail")) {
+        if (failed.has(placeholder)) wait(failed.get(placeholder));
+    }
+}
+
 /** The cache node gets no cookie, even if it has the edge's host name. */
 function createImage(src, urlAtEdge) {
     const crossorigin = src === urlAtEdge ? null : "anonymous";
@@ -53,6 +66,7 @@ function createImage(src, urlAtEdge) {
 }
 
 function wait(entry) {
+    failed.delete(entry.placeholder);
     waiting.push(entry);
     timer ??= setTimeout(() => {
         timer = null;
@@ -101,7 +115,10 @@ async function load(entry) {
     else if (refusal && entry.retries < maxRetries) backOff(refusal, entry.retries++).then(() => wait(entry));
     // The edge may be down. Retry after a failover.
     else if (abandoned.aborted) wait(entry);
-    else abandoned.addEventListener("abort", () => wait(entry));
+    else {
+        failed.set(entry.placeholder, {...entry, retries: 0, signed: null});
+        abandoned.addEventListener("abort", () => wait(entry));
+    }
     running -= 1;
     start();
 }

@@ -13,13 +13,14 @@ import {isOwn, rootOf} from "../core/locations.js";
 import {canEdit} from "../core/roles.js";
 import {navigate, linkTo, linkToFile, linkToPath} from "../core/route.js";
 import {FileActions} from "../files/actions.js";
+import {backlogNotice} from "../files/backlog.js";
 import {Breadcrumbs} from "../files/breadcrumbs.js";
 import {readFiles, writeFiles} from "../files/clipboard.js";
 import {DetailsPanel} from "../files/details-panel.js";
 import {DragAndDrop} from "../files/drag-and-drop.js";
 import {DriveViewer} from "../files/drive-viewer.js";
 import {FileList} from "../files/file-list.js";
-import {viewerOf} from "../files/file-types.js";
+import {hasThumbnail, viewerOf} from "../files/file-types.js";
 import {FolderFeed} from "../files/folder-feed.js";
 import {Folder} from "../files/folder.js";
 import {menuItems} from "../files/menu-items.js";
@@ -46,6 +47,7 @@ export class FilesView {
     #viewer;
     #details;
     #bar = element("div", {class: "bar"});
+    #backlog = backlogNotice(() => this.#drivesWithPreviews);
     #welcome = null;
     #searchText = "";
     #message = element("div", {class: "message"});
@@ -93,7 +95,7 @@ export class FilesView {
         this.element = element("div", {class: "view files"},
             element("header", {class: "top"}, this.#breadcrumbs.element, this.#toolbar.sharing), this.#toolbar.element,
             this.#searchStatus, element("div", {class: "pane"}, this.#list.grid.element, this.#message),
-            this.#bar, this.#details.element);
+            this.#backlog.element, this.#bar, this.#details.element);
         dragging.acceptFiles(this.element);
         this.#listen();
     }
@@ -191,6 +193,7 @@ export class FilesView {
 
     close() {
         this.#lifetime.abort();
+        this.#backlog.stop();
         this.#stopLoading();
         clearTimeout(this.#reloadTimer);
         clearTimeout(this.#showTimer);
@@ -353,6 +356,7 @@ export class FilesView {
         const {files, isComplete} = this.#folder;
         this.#list.show(files);
         this.#showSearchStatus();
+        this.#backlog.refresh();
         if (this.#isEmptyDrive) this.#showWelcome().catch(showError);
         else this.#welcome?.remove();
         if (this.#list.shown.length > 0 || !isComplete || this.#isEmptyDrive) {
@@ -365,6 +369,12 @@ export class FilesView {
             this.#showMessage("upload", "This folder is empty", "Drop files here to upload them.",
                 button("Upload files", () => this.#choose(), {icon: "upload"}));
         }
+    }
+
+    /** A path begins with the drive's name only for those who may see all of it, and thus its backlog. */
+    get #drivesWithPreviews() {
+        const name = this.#folder?.files.some(hasThumbnail) && drive.driveOf(this.#folder.file);
+        return name && rootOf(this.#folder.file.path) === name ? [name] : [];
     }
 
     get #isEmptyDrive() {
