@@ -13,7 +13,9 @@ export function selectionBar(items, entries, {clear, detail = ""}) {
         element("div", {class: "count"}, iconButton("close", "Clear selection", clear),
             element("strong", {}, `${format.number(items.length)} selected`),
             detail && element("span", {class: "detail"}, detail)),
-        ...entries.filter(entry => entry && !entry.isMenuOnly).map(({text, icon, run}) => button(text, run, {icon})),
+        // The bar may appear under the pointer in the middle of a double click.
+        ...entries.filter(entry => entry && !entry.isMenuOnly).map(({text, icon, run}) =>
+            button(text, event => { if (event.detail < 2) run(); }, {icon})),
         ...(others.length > 0 ? [button("More", event => openMenu(others, event.currentTarget), more)] : []),
     ];
 }

@@ -11,10 +11,12 @@ export class Breadcrumbs {
     #list = element("ol");
     #heading = element("h1");
     #dragging;
+    #scrollToEnd = () => this.#list.scrollTo(this.#list.scrollWidth, 0);
 
     constructor(dragging) {
         this.#dragging = dragging;
         this.element = element("nav", {class: "breadcrumbs", "aria-label": "Folder"}, this.#list, this.#heading);
+        new ResizeObserver(this.#scrollToEnd).observe(this.#list);
     }
 
     get parentLink() {
@@ -35,7 +37,7 @@ export class Breadcrumbs {
         this.#heading.textContent = this.#heading.title = visible(title);
         setTitle(title);
         // Wait for the next frame, to avoid a forced layout.
-        requestAnimationFrame(() => this.#list.scrollTo(this.#list.scrollWidth, 0));
+        requestAnimationFrame(this.#scrollToEnd);
     }
 
     #createLink(index) {

@@ -86,7 +86,7 @@ async function access(file, {share}) {
     const expiry = ({expires_at: time}) => time && `Expires ${format.day(time)}`;
     return section("Who has access", canLink(file) && action("Manage", "Manage access", () => share(file)), [
         entry(faceOf(file.owner), nameOf(file.owner), ["Owner"]),
-        !canShare(file) && entry(symbol("user"), "You", [titleOfRole(file.role)]),
+        !canShare(file) && entry(symbol("user"), "You", [titleOfRole(file.role), "Others may have access too"]),
         ...grants.map(grant => entry(faceOf(grant.username), nameOf(grant.username),
             [titleOfRole(grant.role), source(grant), expiry(grant)])),
         ...links.map(link => entry(symbol(canRead(link) ? "link" : "request"),

@@ -37,7 +37,6 @@ export class FileList {
     reset(files) {
         const key = tilesKeyOf(files);
         const choice = localStorage.getItem(key);
-        this.#text = "";
         this.show([]);
         this.grid.showTiles(choice ? choice === "true" : key === tilesKeys.photos);
     }

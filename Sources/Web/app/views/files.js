@@ -123,6 +123,7 @@ export class FilesView {
             return showAddress(this.#folder.file, route);
         }
         const {signal} = this.#loading;
+        if (this.#folder) this.#context.search.clear();
         this.element.classList.add("loading");
         // An ID doesn't say which changes to follow, so its listing precedes the subscription.
         const isID = names.length === 1 && wanted.includes(":");
@@ -228,13 +229,11 @@ export class FilesView {
         this.#toolbar.show(folder.file);
         this.#toolbar.loadFaces();
         this.#list.reset(folder.files);
-        this.#searchText = "";
-        this.#context.search.clear();
         this.#show();
         if (this.#hasMissedChanges) this.#scheduleReload();
         // After navigating up, highlight the folder that the user came from.
         if (previous?.parent_id === folder.file.id) grid.reveal(previous);
-        if (!this.element.contains(document.activeElement)) {
+        if (!this.element.contains(document.activeElement) && !document.activeElement.matches("input")) {
             grid.element.focus({preventScroll: true, focusVisible: false});
         }
     }
@@ -254,6 +253,8 @@ export class FilesView {
             this.#details.refresh(0);
             if (this.#folder) this.#scheduleReload();
         }, {signal});
+        // Whether a team lets its members share is known only after the first render.
+        this.#context.received.addEventListener("change", () => this.#toolbar.show(this.#folder?.file), {signal});
         document.addEventListener("paste", event => this.#paste(event), {signal});
         document.addEventListener("copy", event => this.#copy(event), {signal});
         document.addEventListener("cut", event => this.#copy(event), {signal});
