@@ -1679,7 +1679,7 @@ paths:
     get:
       summary: Search the user's drive, shares and team drives by name, type and date
       description: |
-        Recent files are `type=file&order=updated`, and photos are `type=image,video&order=taken`.
+        Recent files are `type=file&order=updated`.
         Declined shares and the trash are left out.
       parameters:
         - name: q
@@ -1695,9 +1695,9 @@ paths:
           example: image,video
         - name: order
           in: query
-          schema: {type: string, enum: [relevance, modified, updated, taken], default: relevance}
+          schema: {type: string, enum: [relevance, modified, updated], default: relevance}
           description: >
-            Newest first by `modified_at`, `updated_at` or `taken_at`. `relevance` puts whole names first, then
+            Newest first by `modified_at` or `updated_at`. `relevance` puts whole names first, then
             beginnings of words, and sorts each by `modified_at`
         - {name: after, in: query, schema: {type: string, format: date-time}, description: The order's date is at or after this}
         - {name: before, in: query, schema: {type: string, format: date-time}, description: The order's date is before this}
@@ -1713,16 +1713,7 @@ paths:
                 type: object
                 required: [files, total, next_cursor, unavailable, indexing]
                 properties:
-                  files:
-                    type: array
-                    items:
-                      allOf:
-                        - {$ref: "#/components/schemas/File"}
-                        - type: object
-                          properties:
-                            taken_at:
-                              type: string
-                              description: With `order=taken`. It is `modified_at` if the date taken is unknown
+                  files: {type: array, items: {$ref: "#/components/schemas/File"}}
                   total: {type: integer, description: The number of results on all pages}
                   next_cursor: {type: string, nullable: true}
                   unavailable:
@@ -1733,6 +1724,97 @@ paths:
                     type: array
                     items: {type: string}
                     description: Those in `unavailable` whose index is being built. Repeat the request to continue
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/photos:
+    get:
+      summary: List the photos and videos in the user's photo folders, newest first
+      description: >
+        Equal content appears once. Copies in different drives are recognized only within a page, and are counted
+        separately. `unavailable` and `indexing` are as in a search.
+      parameters:
+        - {name: after, in: query, schema: {type: string, format: date-time}, description: The earliest `taken_at`}
+        - {name: before, in: query, schema: {type: string, format: date-time}, description: The first `taken_at` that is too late}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
+        - {$ref: "#/components/parameters/utc_offset"}
+        - {$ref: "#/components/parameters/cursor"}
+      responses:
+        "200":
+          description: One page of the timeline
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [files, total, next_cursor, unavailable, indexing]
+                properties:
+                  files:
+                    type: array
+                    items:
+                      allOf:
+                        - {$ref: "#/components/schemas/File"}
+                        - {$ref: "#/components/schemas/Photo"}
+                  total: {type: integer}
+                  next_cursor: {type: string, nullable: true}
+                  unavailable: {type: array, items: {type: string}}
+                  indexing: {type: array, items: {type: string}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/photos/months:
+    get:
+      summary: Count the photos and videos of each month, newest first
+      parameters: [{$ref: "#/components/parameters/utc_offset"}]
+      responses:
+        "200":
+          description: The months that have any
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [months, unavailable, indexing]
+                properties:
+                  months:
+                    type: array
+                    items:
+                      type: object
+                      required: [month, count]
+                      properties:
+                        month: {type: string, description: Such as 2015-01}
+                        count: {type: integer}
+                  unavailable: {type: array, items: {type: string}}
+                  indexing: {type: array, items: {type: string}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/me/photo-folders:
+    get:
+      summary: List the folders that the user's timeline includes or excludes
+      responses:
+        "200":
+          description: Those that the user can open and that aren't in the trash
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [folders]
+                properties:
+                  folders:
+                    type: array
+                    items:
+                      allOf:
+                        - {$ref: "#/components/schemas/File"}
+                        - {type: object, properties: {included: {type: boolean}}}
+        default: {$ref: "#/components/responses/Problem"}
+    put:
+      summary: Choose the folders of the user's timeline, by ID
+      description: For each photo, the nearest listed folder decides. If none is included, the user's own drive is.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                included: {type: array, nullable: true, maxItems: 100, items: {type: string}}
+                excluded: {type: array, nullable: true, maxItems: 100, items: {type: string}}
+      responses:
+        "204": {description: Stored}
         default: {$ref: "#/components/responses/Problem"}
   /v1/favorites:
     get:
@@ -2373,6 +2455,11 @@ components:
   securitySchemes:
     session: {type: http, scheme: bearer}
   parameters:
+    utc_offset:
+      name: utc_offset
+      in: query
+      schema: {type: integer, minimum: -1440, maximum: 1440, default: 0}
+      description: The user's time zone in minutes east of UTC, for photos whose time is known only in UTC
     id: {name: id, in: path, required: true, schema: {type: string}, example: "ada:2"}
     cursor: {name: cursor, in: query, schema: {type: string}, description: "The next_cursor of the previous page. A page may be short or empty: only a null next_cursor ends a listing"}
     snapshot:
@@ -2815,6 +2902,16 @@ components:
     File:
       required: [id, kind, name, path, parent_id, size, owner, uploaded_by, status, created_at, updated_at, change]
       allOf: [{$ref: "#/components/schemas/Entry"}]
+    Photo:
+      type: object
+      description: All but `taken_at` are absent until the file is decoded
+      properties:
+        taken_at: {type: string, description: The time on the camera's clock. Format it as UTC}
+        width: {type: integer, description: Upright and scaled down to at most 2048}
+        height: {type: integer}
+        color: {type: string, description: The average color in the hexadecimal notation of CSS}
+        duration_ms: {type: integer}
+        camera: {type: string}
     Entry:
       type: object
       description: A file or folder, with the requested members

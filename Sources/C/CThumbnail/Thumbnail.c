@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 /// The longer side of each thumbnail in pixels, as in `ThumbnailSize`.
@@ -16,6 +15,7 @@ enum { size_count = sizeof sides / sizeof sides[0] };
 
 /// Thumbnails aren't charged to a quota, so none may be much larger than its file.
 static const size_t min_allowance_bytes = 100 << 10, max_allowance_bytes = 1 << 20;
+static const size_t max_tag_bytes = 16 << 10;
 
 /// The loaders that each format may use. All others are blocked.
 static const struct {
@@ -47,6 +47,7 @@ enum { size_both = 0, size_down = 2, interpretation_srgb = 22 };
     F(int, icc_transform, Image *in, Image **out, const char *profile, ...) \
     F(int, colourspace, Image *in, Image **out, int interpretation, ...) \
     F(int, extract_band, Image *in, Image **out, int band, ...) \
+    F(int, avg, Image *in, double *out, ...) \
     F(int, min, Image *in, double *out, ...) \
     F(int, jpegsave_buffer, Image *in, const void **bytes, size_t *count, ...) \
     F(int, webpsave_buffer, Image *in, const void **bytes, size_t *count, ...) \
@@ -144,28 +145,39 @@ static struct bytes encode(Image *image, bool as_webp, size_t allowance) {
     return (struct bytes){"", 0};
 }
 
-/// Parses a date as Exif or ISO 8601 write it, without its zone. Returns 0 if it isn't one.
-static time_t parse_date(const char *text) {
-    struct tm date = {0};
-    bool is_date = strptime(text, "%Y:%m:%d %T", &date) || strptime(text, "%Y-%m-%dT%T", &date);
-    return is_date ? timegm(&date) : 0;
+static unsigned average_color(Image *image) {
+    unsigned color = 0;
+    for (int i = 0; i < 3; i++) {
+        Image *band;
+        double mean;
+        bool failed = vips.extract_band(image, &band, i, NULL) || vips.avg(band, &mean, NULL);
+        color = color << 8 | (failed ? 128 : (unsigned)mean & 255);
+    }
+    return color;
 }
 
-static const char *field(const Image *image, const char *name) {
-    const char *value;
-    return vips.image_get_string(image, name, &value) ? "" : value;
-}
-
-/// Returns when a photo or video was taken, or 0. A time without a zone counts as UTC.
-static time_t date_taken(const Image *image, struct bytes video_tags) {
-    static const char key[] = "\ncreation_time=";
-    const char *text = strndup(video_tags.start, video_tags.count);
-    const char *tag = text == NULL ? NULL : strstr(text, key);
-    if (tag != NULL) return parse_date(tag + strlen(key));
-    time_t local = parse_date(field(image, "exif-ifd2-DateTimeOriginal"));
-    struct tm zone = {0};
-    strptime(field(image, "exif-ifd2-OffsetTimeOriginal"), "%z", &zone);
-    return local == 0 ? 0 : local - zone.tm_gmtoff;
+/// Returns the `name: value` lines that describe a photo or video.
+static struct bytes describe(Image *largest, Image *smallest, struct bytes video_tags) {
+    static const char *const names[] = {
+        "exif-ifd2-DateTimeOriginal", "exif-ifd2-DateTimeDigitized", "exif-ifd0-DateTime",
+        "exif-ifd0-Make", "exif-ifd0-Model",
+    };
+    struct bytes text = {"", 0};
+    char *start;
+    FILE *out = open_memstream(&start, &text.count);
+    if (out == NULL) return text;
+    fprintf(
+        out, "width: %d\nheight: %d\ncolor: %u\n", vips.image_get_width(largest),
+        vips.image_get_height(largest), average_color(smallest));
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        const char *value;
+        // libvips appends the type in parentheses.
+        if (!vips.image_get_string(largest, names[i], &value))
+            fprintf(out, "%s: %.*s\n", names[i], (int)strcspn(value, "(\n"), value);
+    }
+    if (video_tags.count > max_tag_bytes) video_tags.count = max_tag_bytes;
+    fwrite(video_tags.start, 1, video_tags.count, out);
+    return fclose(out) == 0 ? (struct bytes){start, text.count} : (struct bytes){"", 0};
 }
 
 static bool write_record(struct bytes record) {
@@ -174,16 +186,14 @@ static bool write_record(struct bytes record) {
         && fwrite(record.start, 1, record.count, stdout) == record.count && fflush(stdout) == 0;
 }
 
-static enum status write_thumbnails(Image *largest, time_t taken, size_t allowance) {
-    char date[24] = "";
-    if (taken != 0) snprintf(date, sizeof date, "%lld", (long long)taken);
-    if (!write_record((struct bytes){date, strlen(date)})) return FAILED;
+static enum status write_thumbnails(Image *largest, struct bytes tags, size_t allowance) {
     int count = 1;
     while (count < size_count && sides[count - 1] < longer_side(largest)) count++;
     Image *images[size_count];
     images[count - 1] = largest;
     for (int i = count - 2; i >= 0; i--)
         if ((images[i] = shrink(images[i + 1], sides[i])) == NULL) return UNREADABLE;
+    if (!write_record(describe(largest, images[0], tags))) return FAILED;
     bool as_webp = is_transparent(largest);
     for (int i = 0; i < count; i++) {
         struct bytes encoded = encode(images[i], as_webp, allowance);
@@ -207,7 +217,7 @@ static enum status create_thumbnails(const char *format, int64_t size) {
         return UNSUPPORTED;
     Image *image = open_image(input, is_pdf);
     if (image == NULL || (image = decode(image)) == NULL) return UNREADABLE;
-    return write_thumbnails(image, date_taken(image, tags), allowance);
+    return write_thumbnails(image, tags, allowance);
 }
 
 static enum status render_page(int64_t number) {

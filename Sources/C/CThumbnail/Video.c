@@ -11,15 +11,14 @@
 static const int not_started = 127;
 
 static char *const command[] = {
-    "ffmpeg", "-nostdin", "-loglevel", "quiet", "-threads", "1", "-filter_threads", "1",
+    "ffmpeg", "-nostdin", "-hide_banner", "-nostats", "-threads", "1", "-filter_threads", "1",
     // Playlists and other formats that refer to more files or to URLs are not among these.
     "-format_whitelist", "mov,matroska,avi", "-protocol_whitelist", "file",
     // A pipe would not do, since the index of an MP4 file is often at its end.
     "-i", "/proc/self/fd/0",
     "-map", "0:V:0", "-frames:v", "1", "-threads", "1",
     // Makes the pixels square.
-    "-vf", "scale=iw*sar:ih", "-c:v", "mjpeg", "-q:v", "2", "-f", "image2pipe", "pipe:1",
-    "-map_metadata", "0", "-f", "ffmetadata", "pipe:2", NULL,
+    "-vf", "scale=iw*sar:ih", "-c:v", "mjpeg", "-q:v", "2", "-f", "image2pipe", "pipe:1", NULL,
 };
 
 struct bytes map_file(int file) {

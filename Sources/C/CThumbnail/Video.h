@@ -14,8 +14,8 @@ struct bytes {
 /// Maps a file into memory. The result is empty on failure.
 struct bytes map_file(int file);
 
-/// Replaces `input` with an upright frame in JPEG format, and sets `tags` to the video's metadata
-/// in ffmpeg's text format. Both are as untrusted as the video.
+/// Replaces `input` with an upright frame in JPEG format, and sets `tags` to ffmpeg's log, which
+/// has the video's metadata and length. Both are as untrusted as the video.
 ///
 /// `size` is the size of the video, of which `input` may be only the beginning and the end.
 enum status extract_frame(struct bytes *input, int64_t size, struct bytes *tags);

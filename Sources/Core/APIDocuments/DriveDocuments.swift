@@ -86,6 +86,22 @@ import Primitives
     public let indexing: [String]
 }
 
+/// The number of photos in each month, newest first.
+@Memberwise public struct PhotoMonthsDocument: APIDocument {
+    @Memberwise public struct Month: APIDocument {
+        public let month: String
+        public let count: Int
+    }
+
+    public let months: [Month]
+    public let unavailable: [String]
+    public let indexing: [String]
+}
+
+@Memberwise public struct PhotoFoldersDocument: APIDocument {
+    public let folders: [FileDocument]
+}
+
 /// A user's favorites, and the drives that didn't answer.
 @Memberwise public struct FavoritesDocument: APIDocument {
     public let files: [FileDocument]

@@ -9,6 +9,8 @@ public struct FileDocument: CustomJSON, Equatable {
     public enum Field: String, CaseIterable, Sendable {
         case id, kind, name, path, size, owner, status, change, role
         case executable, files, folders, shared, children
+        case width, height, color, camera, included
+        case duration = "duration_ms"
         case parentID = "parent_id"
         case versionID = "version_id"
         case mimeType = "mime_type"

@@ -11,6 +11,8 @@ package struct DriveSearch: Sendable {
         package fileprivate(set) var results: [SearchResult] = []
         /// The number of results on all pages.
         package fileprivate(set) var total = 0
+        /// See `SearchPage.months`.
+        package fileprivate(set) var months: [UInt32: UInt32] = [:]
         /// Where the next page begins, or `nil` if this is the last one.
         package fileprivate(set) var next: SearchPosition?
         /// The drives that are missing from the results. A team's name stands for its drives and
@@ -36,6 +38,8 @@ package struct DriveSearch: Sendable {
     package var after: SearchPosition?
     /// At most `CatalogLimits.listPage`.
     package var limit = CatalogLimits.listPage
+    /// Where a timeline looks, instead of everywhere.
+    package var folders: PhotoFolders?
 
     package init(_ options: SearchOptions, for subject: Subject, _ drives: DriveAccess) {
         self.options = options
@@ -65,6 +69,7 @@ package struct DriveSearch: Sendable {
             var query = self.query(
                 below: Array(tops.prefix(CatalogLimits.mountsPerUser)), in: drive)
             query.includesTops = true
+            query.excluded = self.folders?.excluded.filter { $0.drive == drive }.map(\.number) ?? []
             return query
         }[...]
         // Merging after each batch bounds the memory, however many drives there are.
@@ -89,6 +94,7 @@ package struct DriveSearch: Sendable {
 
     private func tops(_ deadline: Instant, _ page: inout Page) async throws -> [DriveItem] {
         if let item = self.subject.scope?.item { return [item] }
+        if let folders { return folders.included }
         let deadline = self.groupDeadline(deadline)
         let recipients = [self.subject.user] + self.subject.teams.map(\.team)
         let answers = await DriveAccess.concurrently(recipients) {
@@ -154,5 +160,6 @@ extension DriveSearch.Page {
         self.results = merged.filter { $0.position <= end ?? $0.position }
         self.next = end
         self.total += page.total
+        self.months.merge(page.months, uniquingKeysWith: &+)
     }
 }

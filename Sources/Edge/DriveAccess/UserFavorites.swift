@@ -40,10 +40,24 @@ package struct UserFavorites: Sendable {
         _ = try await self.change(adding: nil, removing: [item])
     }
 
+    package func photoFolders() async throws -> PhotoFolders {
+        let name = self.user.subject.user
+        var folders = try await self.user.access.query(
+            FavoritesQuery(of: name), deadline: self.user.deadline
+        ).photoFolders
+        if folders.included.isEmpty { folders.included = [DriveItem(.root, in: name.drive)] }
+        return folders
+    }
+
+    package func set(_ folders: PhotoFolders) async throws {
+        _ = try await self.change(adding: nil, removing: [], photoFolders: folders)
+    }
+
     private func change(
-        adding item: DriveItem?, removing removed: [DriveItem]
+        adding item: DriveItem?, removing removed: [DriveItem], photoFolders: PhotoFolders? = nil
     ) async throws -> Bool {
-        let change = ChangeFavorites(of: self.user.subject, adding: item, removing: removed)
+        let change = ChangeFavorites(
+            of: self.user.subject, adding: item, removing: removed, photoFolders: photoFolders)
         let outcome = try await self.user.access.submit(change, deadline: self.user.deadline)
         if outcome == .forbidden { throw DriveRefusal.forbidden }
         return outcome == .favoritesChanged

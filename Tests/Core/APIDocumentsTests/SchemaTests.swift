@@ -56,6 +56,9 @@ import Testing
         "get /v1/shares/by-me": SharedByMeDocument.self,
         "get /v1/me/notifications": InboxDocument.self,
         "get /v1/search": SearchDocument.self,
+        "get /v1/photos": SearchDocument.self,
+        "get /v1/photos/months": PhotoMonthsDocument.self,
+        "get /v1/me/photo-folders": PhotoFoldersDocument.self,
         "get /v1/favorites": FavoritesDocument.self,
         "get /v1/uploads": DocumentList<UploadDocument>.self,
         "post /v1/uploads": UploadProgressDocument.self,
@@ -100,8 +103,11 @@ import Testing
     }
 
     @Test func `a file has the members of its schema`() {
-        // Only `/v1/files` and `/v1/search` add the last two.
-        let described = Schema(named: "Entry").properties.map(\.name) + ["children", "taken_at"]
+        // Only `/v1/files` and `/v1/me/photo-folders` add the last two.
+        let described =
+            ["Entry", "Photo"].flatMap { Schema(named: $0).properties.map(\.name) } + [
+                "children", "included",
+            ]
         #expect(FileDocument.Field.allCases.map(\.rawValue).sorted() == described.sorted())
     }
 

@@ -167,7 +167,9 @@ enum DriveSamples {
             AnyCommand(self.limitedLink),
             AnyCommand(
                 StoreThumbnail(
-                    self.thumbnail, taken: neverStale, of: ManifestID(rawValue: 9), in: drive)),
+                    self.thumbnail,
+                    details: MediaDetails(taken: MediaDate(.instant, 7), camera: "a"),
+                    of: ManifestID(rawValue: 9), in: drive)),
             AnyCommand(StoreThumbnail(nil, of: ManifestID(rawValue: 9), in: drive)),
             AnyCommand(
                 CountDownload(

@@ -4,7 +4,7 @@ import Primitives
 import Testing
 
 /// Searches a drive as a meta node does: with an index that it keeps between queries.
-private final class Searcher {
+final class Searcher {
     let world: DriveWorld
     var cache: SearchCache
 
@@ -117,7 +117,8 @@ private final class Searcher {
         let manifest = unwrap(try searcher.world.item(path("b.jpg"))?.file).head.manifest
         try searcher.world.send(
             StoreThumbnail(
-                nil, taken: Timestamp(milliseconds: 5), of: manifest, in: searcher.world.drive))
+                nil, details: MediaDetails(taken: MediaDate(.wallClock, 5)), of: manifest,
+                in: searcher.world.drive))
         #expect(try searcher.names(options) == ["a.jpg", "b.jpg"])
         try searcher.add("b.jpg")
         #expect(try searcher.names(options) == ["b.jpg", "a.jpg"])

@@ -62,9 +62,9 @@ import Testing
         let world = try DriveWorld()
         try world.change(world.put(path("a")))
         let manifest = try world.storeThumbnail(of: path("a")).manifest
-        let taken = Timestamp(milliseconds: 7_000)
-        try world.send(StoreThumbnail(nil, taken: taken, of: manifest, in: world.drive))
-        #expect(try world.group.view.thumbnails(of: manifest, in: world.drive)?.taken == taken)
+        let details = MediaDetails(taken: MediaDate(.wallClock, 7_000))
+        try world.send(StoreThumbnail(nil, details: details, of: manifest, in: world.drive))
+        #expect(try world.group.view.thumbnails(of: manifest, in: world.drive)?.details == details)
     }
 
     @Test func `the first result is kept, even if it is that there is no thumbnail`() throws {

@@ -34,7 +34,9 @@ import Testing
                 "files": [["path": .text(share)], ["name": "Plan Müller.pdf"]]
             ])
             try await ben.get("search?q=plan&folder=crew:1").has(["total": 1])
-            let photos = try await ben.get("search?type=image,video&order=taken").has(["total": 1])
+            try await ben.get("photos").has(["total": 0])
+            try await ben.expect(204, "PUT me/photo-folders", ["included": ["crew:1"]])
+            let photos = try await ben.get("photos").has(["total": 1])
             expectEqual(photos.rows("files", "taken_at"), photos.rows("files", "modified_at"))
             try await ben.get("search?after=2200-01-01T00:00:00Z").has(["total": 0])
 

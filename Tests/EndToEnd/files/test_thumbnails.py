@@ -19,7 +19,6 @@ PDF = (b"%PDF-1.4\n1 0 obj<</Type/Catalog/Pages 2 0 R>>endobj\n2 0 obj<</Type/Pa
        b"3 0 obj<</Type/Page/Parent 2 0 R/MediaBox[0 0 200 100]/Contents 4 0 R"
        b"/Resources<</Font<</F<</Type/Font/Subtype/Type1/BaseFont/Helvetica>>>>>>>>endobj\n"
        b"4 0 obj<</Length 34>>stream\nBT /F 60 Tf 9 30 Td (Hello) Tj ET\nendstream endobj\ntrailer<</Root 1 0 R>>")
-NOON = b"1714564800"
 
 
 def run(*command, content=None):
@@ -74,8 +73,9 @@ def video(tmp_path):
 
 @pytest.mark.parametrize("suffix", [".jpg", ".png", ".webp"])
 def test_a_photo_is_turned_upright_and_gives_up_its_date_and_metadata(decode, suffix):
-    _, (date, small, medium) = decode("image", convert(photo(), suffix))
-    assert (date, dimensions(small), dimensions(medium)) == (NOON, (107, 160), (200, 300))
+    _, (tags, small, medium) = decode("image", convert(photo(), suffix))
+    assert (dimensions(small), dimensions(medium)) == ((107, 160), (200, 300))
+    assert b"DateTimeOriginal: 2024:05:01 14:00:00" in tags
     assert b"2024:05:01" not in medium
 
 
@@ -92,8 +92,8 @@ def test_a_pdf_is_rendered_with_the_systems_fonts(decode, tmp_path):
 
 
 def test_a_video_is_turned_upright_and_gives_up_its_date(decode, video):
-    _, (date, _, medium) = decode("video", video.read_bytes())
-    assert (date, dimensions(medium)) == (NOON, (180, 320))
+    _, (tags, _, medium) = decode("video", video.read_bytes())
+    assert dimensions(medium) == (180, 320) and re.search(rb"creation_time *: 2024-05-01T12:00:00", tags)
 
 
 def test_formats_that_can_refer_to_other_files_are_not_decoded(decode, video):

@@ -4,8 +4,8 @@
 
 /// Reads a file from standard input, and writes its thumbnails to standard output.
 ///
-/// The output is a sequence of records, each with a 32-bit little-endian length. The first is the
-/// date taken, in decimal seconds since 1970, or empty. One to three images follow, smallest first:
+/// The output is a sequence of records, each with a 32-bit little-endian length. The first has
+/// the metadata, as lines of the form `name: value`. One to three images follow, smallest first:
 /// upright, in sRGB, without metadata, and JPEG, or WebP if they are transparent. Sizes that would
 /// repeat the previous image are left out.
 ///

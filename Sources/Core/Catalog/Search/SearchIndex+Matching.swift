@@ -5,18 +5,19 @@ extension SearchIndex {
     struct Matches {
         fileprivate(set) var best: [SearchPosition.Key] = []
         /// The number of matches, including those before the cursor.
-        fileprivate(set) var total = 0
+        var total = 0
+        var months: [UInt32: UInt32] = [:]
         fileprivate(set) var hasMore = false
         /// The worst match that is known to be needed, once there are more than enough.
         private var cutoff: SearchPosition.Key?
 
-        fileprivate mutating func add(_ key: SearchPosition.Key, limit: Int) {
+        mutating func add(_ key: SearchPosition.Key, limit: Int) {
             if let cutoff, cutoff < key { return }
             self.best.append(key)
             if self.best.count > 2 * limit { self.trim(to: limit) }
         }
 
-        fileprivate mutating func trim(to limit: Int) {
+        mutating func trim(to limit: Int) {
             self.best.sort()
             guard self.best.count > limit else { return }
             self.best.removeLast(self.best.count - limit)
@@ -120,9 +121,8 @@ private struct VisiblePaths {
 extension SearchIndex.Entry {
     fileprivate func date(in order: SearchOptions.Order) -> Int64 {
         switch order {
-        case .relevance, .modified: self.modified
+        case .relevance, .modified, .taken: self.modified
         case .updated: self.updated
-        case .taken: self.taken ?? self.modified
         }
     }
 }

@@ -14,17 +14,17 @@ struct SearchIndex: Sendable {
         var nameStart: UInt32 = 0
         var nameCount: UInt16 = 0
         var type = ItemType.other
-        /// Whether the entry is in `undated` or `awaitingThumbnail`.
-        var needsDate = false
         var modified: Int64 = 0
         var updated: Int64 = 0
-        var taken: Int64?
+        /// The position in `PhotoIndex.files`.
+        var photo: Int32?
         /// A file's manifest, or the change number that a folder's children are indexed up to.
         var content = VersionID(position: 0)
 
         /// The parent of the root, and of items in the trash. A folder there keeps its contents.
         static let detached: Int32 = -1
 
+        var isPhoto: Bool { self.type == .image || self.type == .video }
         var name: Range<Int> { Int(self.nameStart)..<Int(self.nameStart) + Int(self.nameCount) }
     }
 
@@ -42,11 +42,9 @@ struct SearchIndex: Sendable {
     /// An entry and its share of `positions`.
     private static let bytesPerItem = MemoryLayout<Entry>.stride + 32
     /// The cost of looking up a row, in rows read in sequence.
-    private static let lookupCost = 2
+    static let lookupCost = 2
     /// How many entries can be matched in the time that reading a row takes.
     static let entriesPerRow = 32
-    /// How many files without a thumbnail a search by date taken checks again.
-    private static let maxRechecks = 2_000
 
     private(set) var entries: [Entry] = []
     /// All names, from `FoldedName.withoutAccents`.
@@ -58,12 +56,11 @@ struct SearchIndex: Sendable {
     private var origin: DriveMoment?
     /// A stack. The index is consistent only while it is empty.
     private var scans: [Scan] = []
-    /// The images and videos whose date taken must be looked up before it is used.
-    private var undated: [Int32] = []
-    /// Those that had no thumbnail at the last lookup. Storing one doesn't change the item.
-    private var awaitingThumbnail: [Int32] = []
+    private(set) var photos = PhotoIndex()
 
-    var sizeBytes: Int { 1_024 + self.entries.count * Self.bytesPerItem + self.names.count }
+    var sizeBytes: Int {
+        1_024 + self.entries.count * Self.bytesPerItem + self.names.count + self.photos.sizeBytes
+    }
 
     /// Brings the index up to date, or as far as the limits allow.
     mutating func update(
@@ -92,7 +89,8 @@ struct SearchIndex: Sendable {
             }
         }
         guard withDatesTaken else { return .ready }
-        return try self.readDatesTaken(from: drive, &rowsLeft) ? .ready : .indexing
+        let isDone = try self.photos.update(self.entries, names: self.names, from: drive, &rowsLeft)
+        return isDone ? .ready : .indexing
     }
 
     /// Returns whether the drive has the history that leads from the index to its current state.
@@ -120,11 +118,8 @@ struct SearchIndex: Sendable {
         entry.type = ItemType(of: item)
         (entry.modified, entry.updated) = (item.modified.milliseconds, item.updated.milliseconds)
         if let manifest = item.file?.head.manifest.version {
-            if entry.content != manifest { (entry.content, entry.taken) = (manifest, nil) }
-            if entry.type == .image || entry.type == .video, entry.taken == nil, !entry.needsDate {
-                entry.needsDate = true
-                self.undated.append(position)
-            }
+            entry.content = manifest
+            self.photos.store(item, at: position, &entry)
         } else if entry.content < item.change {
             // Tombstones are read first, since a renamed item has one too.
             let since = VersionID(position: entry.content.position, history: .max)
@@ -191,33 +186,5 @@ struct SearchIndex: Sendable {
             let start = (drive, folder, (since, last))
             return Tables.itemChanges.prefix(drive, folder).from(start).keys
         }
-    }
-
-    /// Reads the dates of new images and videos from their thumbnails' rows, and checks some that
-    /// had no thumbnail again. Returns whether every new one has been looked up.
-    private mutating func readDatesTaken(
-        from drive: DriveView, _ rowsLeft: inout Int
-    ) throws(StoreError) -> Bool {
-        let rechecks = min(self.awaitingThumbnail.count, Self.maxRechecks)
-        for position in self.awaitingThumbnail[..<rechecks] {
-            try self.readDateTaken(at: position, from: drive)
-        }
-        self.awaitingThumbnail.removeFirst(rechecks)
-        while rowsLeft > 0, let position = self.undated.popLast() {
-            rowsLeft -= Self.lookupCost
-            try self.readDateTaken(at: position, from: drive)
-        }
-        return self.undated.isEmpty
-    }
-
-    private mutating func readDateTaken(
-        at position: Int32, from drive: DriveView
-    ) throws(StoreError) {
-        let manifest = ManifestID(self.entries[Int(position)].content)
-        guard let row = try drive.view.thumbnails(of: manifest, in: drive.name) else {
-            return self.awaitingThumbnail.append(position)
-        }
-        self.entries[Int(position)].taken = row.taken?.milliseconds
-        self.entries[Int(position)].needsDate = false
     }
 }

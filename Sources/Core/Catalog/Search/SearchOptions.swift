@@ -11,7 +11,7 @@ import Wire
         case modified = 1
         /// The latest change in the drive first.
         case updated = 2
-        /// The latest date taken first. `Item.modified` stands in for an unknown one.
+        /// The timeline of photos and videos, by wall-clock time. It ignores `text` and `types`.
         case taken = 3
     }
 
@@ -28,6 +28,8 @@ import Wire
     /// The first date that is too late.
     public var until: Timestamp?
     public var order: Order = .relevance
+    /// The user's time zone, for photos whose own is unknown.
+    public var utcOffsetMinutes: Int64 = 0
 }
 
 /// The types by which a search can filter. The files API exposes the case names.
@@ -52,7 +54,8 @@ public enum ItemType: UInt8, CaseIterable, WireMessage {
         ("image/", .image), ("video/", .video), ("audio/", .audio), ("application/pdf", .pdf),
     ]
 
-    private static let byExtension = Dictionary(
+    /// Commands depend on the images and videos in it, through `Item.mayBeSidecar`.
+    static let byExtension = Dictionary(
         uniqueKeysWithValues: Self.allCases.flatMap { type in
             type.extensions.splitBytes(separator: " ").map { (String($0), type) }
         })

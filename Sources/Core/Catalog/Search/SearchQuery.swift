@@ -17,6 +17,8 @@ import Wire
     /// The position of the previous page's last result, which may be in another drive.
     public var after: SearchPosition?
     @Limit(CatalogLimits.listPage) public var limit: Int = CatalogLimits.listPage
+    /// The folders that a timeline leaves out, except for `tops` below them.
+    @Limit(PhotoFolders.maxCount) public var excluded: [ItemNumber] = []
 
     public var slot: Slot? { self.drive.slot }
 
@@ -39,15 +41,19 @@ import Wire
         }
         guard !readable.isEmpty else { return .absent }
 
+        let isTimeline = self.options.order == .taken
         var index = cache.take(self.drive)
         var page = SearchPage()
         page.status = try index.update(
-            from: drive, withDatesTaken: self.options.order == .taken, within: cache.limits)
+            from: drive, withDatesTaken: isTimeline, within: cache.limits)
         defer { cache.put(index, of: self.drive) }
         guard page.status == .ready else { return .found(page) }
 
-        let matches = index.matches(of: self, below: self.tops.filter { readable[$0] != nil })
-        page.total = matches.total
+        let tops = self.tops.filter { readable[$0] != nil }
+        let matches =
+            isTimeline
+            ? index.timeline(of: self, below: tops) : index.matches(of: self, below: tops)
+        (page.total, page.months) = (matches.total, matches.months)
         view.charge(rows: index.entries.count / SearchIndex.entriesPerRow)
         var budget = PageBudget(self.limit, in: view)
         var paths: [ItemNumber: [Item]] = [:]
@@ -60,9 +66,12 @@ import Wire
             guard let folders = paths[item.folder],
                 let access = (folders + [item]).compactMap({ readable[$0.number] }).last
             else { continue }
-            let located = LocatedItem(item, in: folders, for: access)
-            budget.step(
-                adding: SearchResult(located: located, position: position), to: &page.results.items)
+            var result = SearchResult(
+                located: LocatedItem(item, in: folders, for: access), position: position)
+            if isTimeline, let manifest = item.file?.head.manifest {
+                result.details = try view.thumbnails(of: manifest, in: self.drive)?.details
+            }
+            budget.step(adding: result, to: &page.results.items)
         }
         if !matches.hasMore { page.results.next = nil }
         return .found(page)
@@ -84,11 +93,15 @@ import Wire
     public fileprivate(set) var results = Page<SearchResult, SearchPosition>()
     /// The number of results on all pages.
     @Limit(Int.max) public fileprivate(set) var total = 0
+    /// A timeline's `total` by month. January 2015 is 201501.
+    @Limit(200 * 12) public fileprivate(set) var months: [UInt32: UInt32] = [:]
 }
 
 @Wire public struct SearchResult: WireMessage, Equatable {
     public let located: LocatedItem
     public let position: SearchPosition
+    /// Only in a timeline, and once the file is decoded.
+    public fileprivate(set) var details: MediaDetails?
 }
 
 /// A result's position among the results from all drives. Lesser positions come first.

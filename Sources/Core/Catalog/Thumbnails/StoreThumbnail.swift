@@ -9,8 +9,7 @@ import Wire
 
     /// The thumbnails, or `nil` if the content can't be decoded.
     @Label("_") public let thumbnail: NewThumbnail?
-    /// When the photo or video was taken, if it says so.
-    public private(set) var taken: Timestamp?
+    public private(set) var details = MediaDetails()
     /// The content that the thumbnails were generated from.
     @Label("of") public let manifest: ManifestID
     @Label("in") public let drive: BucketName
@@ -50,7 +49,7 @@ import Wire
         }
         entry.put(
             Tables.thumbnails[self.drive, self.manifest],
-            ThumbnailRow(head: head, taken: self.taken))
+            ThumbnailRow(head: head, details: self.details))
         return .thumbnailStored
     }
 }

@@ -34,8 +34,7 @@ public enum ThumbnailSize: UInt8, CaseIterable, WireMessage {
     /// The thumbnails as one object with a chunk for each size, or `nil` if the content can't be
     /// decoded. The last chunk also serves as any larger size.
     let head: ObjectHead?
-    /// When the photo or video was taken, if it says so.
-    public let taken: Timestamp?
+    public let details: MediaDetails
 }
 
 extension Manifests {

@@ -25,6 +25,7 @@ public enum WorkKind: UInt8, CaseIterable, WireMessage, KeyNumber {
         case .thumbnails:
             return Self.thumbnailExtensions.contains(item.name.description.fileExtension ?? "")
                 || Self.thumbnailTypes.contains(head.attributes.contentType ?? "")
+                || item.mayBeSidecar
         }
     }
 

@@ -19,7 +19,7 @@ final class ThumbnailDecoder: Sendable {
 
     enum Result {
         /// The images in the order of `ThumbnailSize`, or none if the file is damaged.
-        case decoded([[UInt8]], taken: Timestamp?)
+        case decoded([[UInt8]], MediaDetails)
         /// The file is too large, or of another format.
         case skipped
         case missingTool
@@ -38,8 +38,6 @@ final class ThumbnailDecoder: Sendable {
     static let failure = AccessError.unavailable("can't generate a thumbnail right now")
     /// How long a format is skipped once its tool was found missing.
     private static let missingToolLifetime: Duration = .seconds(60)
-    /// Dates outside 1900 to 2100 come from broken clocks.
-    private static let plausibleSeconds: Range<Int64> = -2_208_988_800..<4_102_444_800
 
     /// Magic numbers, since a file's extension may be wrong. The first match counts.
     private static let signatures: [(offset: Int, bytes: [UInt8], format: Format)] = [
@@ -73,6 +71,9 @@ final class ThumbnailDecoder: Sendable {
         reader.mayStore = false
         let (size, end) = (reader.head.size, Self.videoEndBytes)
         var bytes = try await Self.read(0..<16, from: reader)
+        if bytes.first == UInt8(ascii: "{"), size <= Item.maxSidecarBytes {
+            return .decoded([], .parse(sidecar: try await Self.read(0..<size, from: reader)))
+        }
         let format = Self.signatures.first { bytes.dropFirst($0.offset).starts(with: $0.bytes) }?
             .format
         guard let format, format == .video || size <= Self.maxFileBytes else { return .skipped }
@@ -88,7 +89,7 @@ final class ThumbnailDecoder: Sendable {
         let began = self.environment.now
         switch await self.environment.isolate(work, by: began + Self.timeout) {
         case .done(let records): return Self.parse(records)
-        case .invalidInput: return .decoded([], taken: nil)
+        case .invalidInput: return .decoded([], MediaDetails())
         case .unavailable:
             guard self.environment.now - began >= Self.quickFailure else { throw Self.failure }
             return .failed
@@ -115,12 +116,9 @@ final class ThumbnailDecoder: Sendable {
     /// Validates the output of the process, which the file may have taken over.
     private static func parse(_ records: [[UInt8]]) -> Result {
         let images = Array(records.dropFirst())
-        guard let date = records.first, images.count <= ThumbnailSize.allCases.count,
+        guard let tags = records.first, images.count <= ThumbnailSize.allCases.count,
             !images.contains(where: \.isEmpty)
-        else { return .decoded([], taken: nil) }
-        let taken = Int64(String(decoding: date, as: UTF8.self)).flatMap {
-            Self.plausibleSeconds.contains($0) ? Timestamp(milliseconds: $0 * 1_000) : nil
-        }
-        return .decoded(images, taken: taken)
+        else { return .decoded([], MediaDetails()) }
+        return .decoded(images, .parse(tags: tags))
     }
 }

@@ -73,10 +73,10 @@ extension DriveAccess {
         self.thumbnails.slots.release(slot, charging: Int((loop.now - began) / .milliseconds(1)))
         if case .failed = result { return .failed }
         if case .missingTool = result { return .blocked }
-        guard case .decoded(let images, let taken) = result else { return .impossible }
+        guard case .decoded(let images, let details) = result else { return .impossible }
         let thumbnails = try await self.write(images, in: drive, on: loop)
         _ = try await self.objects.metadata.submit(
-            StoreThumbnail(thumbnails, taken: taken, of: file.head.manifest, in: drive),
+            StoreThumbnail(thumbnails, details: details, of: file.head.manifest, in: drive),
             deadline: self.objects.callDeadline)
         return .done
     }

@@ -7,13 +7,10 @@ import HTTPSyntax
 import Primitives
 import Wire
 
-/// Finds files and folders by name, type and date. Recent files and photos are searches too.
+/// Finds files and folders by name, type and date. Recent files are a search too.
 enum SearchOperations {
     static func search(_ request: FilesRequest) async throws {
-        let options = try self.options(of: request)
-        var search = DriveSearch(options, for: try request.subject, request.drives)
-        search.after = try self.position(of: request)
-        search.limit = try request.number("limit", in: 1...CatalogLimits.listPage, default: 100)
+        let search = try self.prepare(try self.options(of: request), for: request)
         let page: DriveSearch.Page
         if let id = request.parameter("folder") {
             let folder = try FileReference(id: id, field: "folder")
@@ -22,21 +19,31 @@ enum SearchOperations {
         } else {
             page = try await search.page(deadline: request.deadline)
         }
+        let files = page.results.map { FileDocument.make($0.located, in: $0.position.drive) }
+        await self.respond(to: request, with: files, of: page)
+    }
+
+    /// Returns a search with the request's range of dates, cursor and limit.
+    static func prepare(_ options: SearchOptions, for request: FilesRequest) throws -> DriveSearch {
+        var options = options
+        options.from = try self.time("after", of: request)
+        options.until = try self.time("before", of: request)
+        var search = DriveSearch(options, for: try request.subject, request.drives)
+        search.after = try self.position(of: request)
+        search.limit = try request.number("limit", in: 1...CatalogLimits.listPage, default: 100)
+        return search
+    }
+
+    static func respond(
+        to request: FilesRequest, with files: [FileDocument], of page: DriveSearch.Page
+    ) async {
         let document = SearchDocument(
-            files: page.results.map { self.describe($0, in: options.order) },
+            files: files,
             total: Int(page.total),
             nextCursor: page.next.map { Base64.encodeForURL($0.encoded) },
             unavailable: page.unavailable.sorted().map(\.text),
             indexing: page.indexing.sorted().map(\.text))
         await request.respond(.ok, document)
-    }
-
-    private static func describe(
-        _ result: SearchResult, in order: SearchOptions.Order
-    ) -> FileDocument {
-        var file = FileDocument.make(result.located, in: result.position.drive)
-        if order == .taken { file.add(.takenAt, .text(ISOTime.text(result.position.date))) }
-        return file
     }
 
     private static func options(of request: FilesRequest) throws -> SearchOptions {
@@ -56,11 +63,10 @@ enum SearchOperations {
             types.formUnion(named)
         }
         options.types = ItemType.allCases.filter(types.contains)
-        options.from = try self.time("after", of: request)
-        options.until = try self.time("before", of: request)
         let name = request.parameter("order") ?? "relevance"
-        guard let order = SearchOptions.Order.allCases.first(where: { name == "\($0)" }) else {
-            throw Refusal.invalid("order", "order must be relevance, modified, updated or taken")
+        let orders: [SearchOptions.Order] = [.relevance, .modified, .updated]
+        guard let order = orders.first(where: { name == "\($0)" }) else {
+            throw Refusal.invalid("order", "order must be relevance, modified or updated")
         }
         options.order = order
         return options

@@ -1,0 +1,183 @@
+import OrderedStorage
+import Primitives
+
+/// The part of a `SearchIndex` that dates photos and videos. Sidecars and copies are matched by
+/// each query, so it doesn't matter in which order files arrive, move and go.
+struct PhotoIndex: Sendable {
+    /// A photo, a video or a sidecar.
+    struct File: Sendable {
+        /// The position in `SearchIndex.entries`.
+        let position: Int32
+        /// The same for files with equal content.
+        var fingerprint: UInt64 = 0
+        var isDecodable = false
+        var isUnread = false
+        var isAwaited = false
+        /// The dates in the content and in the name.
+        var decoded: MediaDate?
+        var named: MediaDate?
+        var keys: SidecarKeys?
+    }
+
+    /// How many files a query may check again in vain.
+    private static let maxMisses = 2_000
+
+    private(set) var files: [File] = []
+    /// The files that are new or have changed.
+    private var unread: [Int] = []
+    /// Those that weren't decoded yet at the last lookup. Decoding doesn't change the item.
+    private var awaited: [Int] = []
+
+    var sizeBytes: Int { self.files.count * (MemoryLayout<File>.stride + 8) }
+
+    /// Records that a file is new or has changed.
+    mutating func store(_ item: Item, at position: Int32, _ entry: inout SearchIndex.Entry) {
+        guard entry.isPhoto || entry.photo != nil || item.mayBeSidecar else { return }
+        let index = entry.photo.map(Int.init) ?? self.files.count
+        if entry.photo == nil { self.files.append(File(position: position)) }
+        entry.photo = Int32(index)
+        self.files[index].fingerprint =
+            item.file?.details.contentHash?.prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
+            ?? entry.content.position
+        self.files[index].isDecodable = item.mayHaveThumbnail || item.mayBeSidecar
+        if !self.files[index].isUnread { self.unread.append(index) }
+        self.files[index].isUnread = true
+    }
+
+    /// Reads dates until the budget is spent. Returns whether it has finished.
+    mutating func update(
+        _ entries: [SearchIndex.Entry], names: [UInt8], from drive: DriveView, _ rowsLeft: inout Int
+    ) throws(StoreError) -> Bool {
+        var (checked, misses) = (0, 0)
+        defer { self.awaited.removeFirst(checked) }
+        for index in self.unread.count < Self.maxMisses ? self.awaited : [] {
+            guard misses < Self.maxMisses else { break }
+            guard rowsLeft > 0 else { return false }
+            self.files[index].isAwaited = false
+            try self.lookUp(index, entries, in: drive)
+            checked += 1
+            if self.files[index].isAwaited {
+                misses += 1
+            } else {
+                rowsLeft -= SearchIndex.lookupCost
+            }
+        }
+        while rowsLeft > 0, let index = self.unread.last {
+            rowsLeft -= 2 * SearchIndex.lookupCost
+            try self.lookUp(index, entries, in: drive)
+            let entry = entries[Int(self.files[index].position)]
+            let name = names[entry.name]
+            // Pixel phones name their files in UTC. A date in the future is some other number.
+            self.files[index].named = MediaDate.first(
+                in: name, isUTC: name.starts(with: "pxl_".utf8)
+            )
+            .flatMap { $0.milliseconds - 2 * MediaDate.dayMilliseconds < entry.updated ? $0 : nil }
+            self.files[index].keys = SidecarKeys(of: name, in: entry.parent)
+            self.files[index].isUnread = false
+            self.unread.removeLast()
+        }
+        return self.unread.isEmpty
+    }
+
+    private mutating func lookUp(
+        _ index: Int, _ entries: [SearchIndex.Entry], in drive: DriveView
+    ) throws(StoreError) {
+        let file = self.files[index]
+        let entry = entries[Int(file.position)]
+        let row = try drive.view.thumbnails(of: ManifestID(entry.content), in: drive.name)
+        self.files[index].decoded = row?.details.taken
+        guard row == nil, file.isDecodable, !file.isAwaited,
+            entry.parent != SearchIndex.Entry.detached
+        else { return }
+        self.files[index].isAwaited = true
+        self.awaited.append(index)
+    }
+}
+
+extension SearchIndex {
+    /// Finds and counts photos and videos by their wall-clock time. The index must be up to date.
+    ///
+    /// - Parameter tops: The folders that the user may read with everything below them.
+    func timeline(of query: SearchQuery, below tops: [ItemNumber]) -> Matches {
+        let options = query.options
+        let includesAfter = query.after.map { $0.drive < query.drive } ?? false
+        let (from, until) = (
+            options.from?.milliseconds ?? .min, options.until?.milliseconds ?? .max
+        )
+        var matches = Matches()
+        for (number, date) in self.distinctPhotos(below: tops, except: query.excluded).reversed() {
+            let time = date.wallClock(utcOffsetMinutes: options.utcOffsetMinutes)
+            guard from <= time, time < until else { continue }
+            matches.total += 1
+            let day = CalendarTime(Timestamp(milliseconds: time))
+            matches.months[UInt32(day.year * 100 + day.month), default: 0] += 1
+            let key = SearchPosition.Key(rank: 0, milliseconds: time, number: number)
+            if let after = query.after?.key, includesAfter ? key < after : key <= after { continue }
+            matches.add(key, limit: query.limit)
+        }
+        matches.trim(to: query.limit)
+        return matches
+    }
+
+    /// Returns one file for each content: the one with the best kind of date, and then the oldest.
+    private func distinctPhotos(
+        below tops: [ItemNumber], except excluded: [ItemNumber]
+    ) -> [(number: ItemNumber, date: MediaDate)] {
+        let files = self.photoFiles(below: tops, except: excluded)
+        var sidecars: [UInt64: MediaDate] = [:]
+        for file in files where !self.entries[Int(file.position)].isPhoto {
+            guard let keys = file.keys, let date = file.decoded else { continue }
+            for key in [keys.exact, keys.loose]
+            where date.milliseconds < sidecars[key]?.milliseconds ?? .max { sidecars[key] = date }
+        }
+        var photos: [(number: ItemNumber, date: MediaDate)] = []
+        var byContent = [UInt64: Int](minimumCapacity: files.count)
+        for file in files where self.entries[Int(file.position)].isPhoto {
+            let entry = self.entries[Int(file.position)]
+            let recorded =
+                file.decoded ?? file.keys.flatMap { sidecars[$0.exact] ?? sidecars[$0.loose] }
+            var date = recorded ?? file.named ?? MediaDate(.modified, entry.modified)
+            // A name that agrees with a time in UTC supplies its time zone.
+            if date.kind == .instant, let named = file.named, named.kind == .wallClock,
+                (named.milliseconds &- date.milliseconds).magnitude < MediaDate.dayMilliseconds
+            {
+                date = named
+            }
+            guard let index = byContent[file.fingerprint] else {
+                byContent[file.fingerprint] = photos.count
+                photos.append((entry.number, date))
+                continue
+            }
+            let other = photos[index]
+            if (date.kind.rawValue, entry.number) < (other.date.kind.rawValue, other.number) {
+                photos[index] = (entry.number, date)
+            }
+        }
+        return photos
+    }
+
+    /// Returns the files for which the nearest of the given folders is a top.
+    private func photoFiles(
+        below tops: [ItemNumber], except excluded: [ItemNumber]
+    ) -> [PhotoIndex.File] {
+        var isIncluded = [Bool?](repeating: nil, count: self.entries.count)
+        for (folders, value) in [(tops, true), (excluded, false)] {
+            for position in folders.compactMap({ self.positions[$0] }) {
+                isIncluded[Int(position)] = value
+            }
+        }
+        return self.photos.files.filter { file in
+            let parent = self.entries[Int(file.position)].parent
+            var folder = parent
+            for _ in 0...CatalogLimits.itemDepth {
+                guard folder != Entry.detached else { break }
+                if let value = isIncluded[Int(folder)] {
+                    isIncluded[Int(parent)] = value
+                    return value
+                }
+                folder = self.entries[Int(folder)].parent
+            }
+            return false
+        }
+    }
+}

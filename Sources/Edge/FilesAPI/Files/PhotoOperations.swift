@@ -1,0 +1,88 @@
+import APIDocuments
+import Catalog
+import DriveAccess
+import Formats
+import Gateway
+import HTTPSyntax
+import Primitives
+
+/// A user's timeline of photos and videos, and the folders that it covers.
+enum PhotoOperations {
+    static func list(_ request: FilesRequest) async throws {
+        let page = try await self.search(request).page(deadline: request.deadline)
+        // Each drive has left out its own copies, but doesn't know those in other drives.
+        var seen: Set<[UInt8]> = []
+        let results = page.results.filter { result in
+            result.located.item.file?.details.contentHash.map { seen.insert($0).inserted } ?? true
+        }
+        await SearchOperations.respond(to: request, with: results.map(self.describe), of: page)
+    }
+
+    static func countByMonth(_ request: FilesRequest) async throws {
+        var search = try await self.search(request)
+        search.limit = 1
+        let page = try await search.page(deadline: request.deadline)
+        let months = page.months.sorted { $0.key > $1.key }.map { month, count in
+            PhotoMonthsDocument.Month(
+                month: "\(month / 100)-\(String(month).suffix(2))", count: Int(count))
+        }
+        let document = PhotoMonthsDocument(
+            months: months, unavailable: page.unavailable.sorted().map(\.text),
+            indexing: page.indexing.sorted().map(\.text))
+        await request.respond(.ok, document)
+    }
+
+    /// Lists the chosen folders that the user can still open. It fails if a drive is unavailable,
+    /// since a client would save the incomplete list.
+    static func listFolders(_ request: FilesRequest) async throws {
+        let user = try request.userDrives
+        let chosen = try await UserFavorites(user).photoFolders()
+        let items = chosen.included + chosen.excluded
+        var folders: [FileDocument] = []
+        for (item, result) in zip(items, await user.find(items)) {
+            if case .failure(is DriveRefusal) = result { continue }
+            let located = try result.get()
+            var folder = FileDocument.make(located, in: item.drive)
+            folder.add(.included, .bool(!chosen.excluded.contains(item)))
+            if located.isPresent { folders.append(folder) }
+        }
+        await request.respond(.ok, PhotoFoldersDocument(folders: folders))
+    }
+
+    /// Stores the choice. Access is checked whenever it is used.
+    static func setFolders(_ request: FilesRequest) async throws {
+        let document = try await request.document()
+        try document.allow(only: ["included", "excluded"])
+        func items(_ name: String) throws -> [DriveItem] {
+            try (document.list(name, limit: PhotoFolders.maxCount) ?? []).map {
+                let folder = try FileReference(id: $0.text ?? "", field: name)
+                return DriveItem(folder.path.start, in: folder.drive)
+            }
+        }
+        let folders = try PhotoFolders(included: items("included"), excluded: items("excluded"))
+        try await UserFavorites(try request.userDrives).set(folders)
+        await request.respond(.noContent)
+    }
+
+    private static func search(_ request: FilesRequest) async throws -> DriveSearch {
+        let offset = try request.number("utc_offset", in: -1_440...1_440, default: 0)
+        let options = SearchOptions(order: .taken, utcOffsetMinutes: Int64(offset))
+        var search = try SearchOperations.prepare(options, for: request)
+        search.folders = try await UserFavorites(try request.userDrives).photoFolders()
+        return search
+    }
+
+    private static func describe(_ result: SearchResult) -> FileDocument {
+        var file = FileDocument.make(result.located, in: result.position.drive)
+        file.add(.takenAt, .text(ISOTime.text(result.position.date)))
+        guard let details = result.details, details.width > 0, details.height > 0 else {
+            return file
+        }
+        file.add(.width, .integer(details.width))
+        file.add(.height, .integer(details.height))
+        file.add(.color, .text("#\(String(details.color | 1 << 24, radix: 16).suffix(6))"))
+        if let length = details.durationMilliseconds { file.add(.duration, .integer(length)) }
+        if let camera = details.camera { file.add(.camera, .text(camera)) }
+        return file
+    }
+}
