@@ -39,7 +39,7 @@ struct PhotoIndex: Sendable {
         self.files[index].fingerprint =
             item.file?.details.contentHash?.prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
             ?? entry.content.position
-        self.files[index].isDecodable = item.mayHaveThumbnail || item.mayBeSidecar
+        self.files[index].isDecodable = WorkKind.thumbnails.applies(to: item)
         if !self.files[index].isUnread { self.unread.append(index) }
         self.files[index].isUnread = true
     }
