@@ -43,6 +43,8 @@ extension ISOTime {
         } else {
             guard rest.elementsEqual("Z".utf8) || rest.elementsEqual("z".utf8) else { return nil }
         }
+        let date = CalendarTime(year: year, month: month, day: day, hour: 0, minute: 0, second: 0)
+        guard CalendarTime(date.timestamp).day == day else { return nil }
         let time = CalendarTime(
             year: year, month: month, day: day, hour: hour, minute: minute, second: second)
         let seconds = time.timestamp.seconds - Int64(offsetMinutes) * 60
