@@ -385,6 +385,7 @@ let all: [Target] = [
         HTTPTransport IORuntime Node ObjectAccess Primitives Signing SimulatedAPI SimulatedRuntime
         Simulation Telemetry Wire
         """),
+    tests("Tests/Edge/DriveAccessTests", "Catalog DriveAccess"),
     tests(
         "Tests/Edge/EdgeNodeTests",
         """
