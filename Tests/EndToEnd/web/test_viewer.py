@@ -1,16 +1,7 @@
-"""The viewer, the Photos view, the editor, and connecting a device."""
+"""The viewer, the editor, and connecting a device."""
 
 import pytest
 from playwright.sync_api import expect
-
-from web.visitor import PHONE, png
-
-
-def swipe(visitor, *positions):
-    devtools = visitor.context.new_cdp_session(visitor.page)
-    for kind, x in zip(["touchStart"] + ["touchMove"] * len(positions), positions):
-        devtools.send("Input.dispatchTouchEvent", {"type": kind, "touchPoints": [{"x": x, "y": 300}]})
-    devtools.send("Input.dispatchTouchEvent", {"type": "touchEnd", "touchPoints": []})
 
 
 def edit(ada, text):
@@ -22,42 +13,6 @@ def edit(ada, text):
 def save(ada):
     ada.key("Control+s")
     expect(ada.text("Saved", exact=True)).to_be_visible()
-
-
-def test_a_photo_in_the_timeline_can_be_swiped_shared_and_deleted_on_a_phone(user, sign_in):
-    for name, month in (("new.png", "07"), ("old.png", "05")):
-        user.send("PUT", f"content/{user.name}/{name}?modified_at=2020-{month}-15T12:00:00Z", png(60, 40), status=201)
-    ada = sign_in(user, device=PHONE)
-    ada.open("Photos")
-    expect(ada.page.locator(".timeline h2")).to_have_text(["July 2020", "May 2020"])
-    ada.expect_accessible()
-    ada.page.get_by_role("link", name="new.png").click()
-    expect(ada.page.get_by_role("img", name="new.png")).to_be_visible()
-    swipe(ada, 280, 200, 100)
-    expect(ada.page.get_by_role("img", name="old.png")).to_be_visible()
-    ada.press("Share")
-    expect(ada.heading("Share “old.png”")).to_be_visible()
-    ada.key("Escape")
-    ada.press("Delete")
-    expect(ada.page.get_by_role("img", name="new.png")).to_be_visible()
-    ada.press("Close")
-    expect(ada.page.locator(".timeline h2")).to_have_text(["July 2020"])
-
-
-@pytest.mark.long
-def test_the_timeline_loads_pages_while_scrolling_and_renders_few_tiles(user, sign_in):
-    for day in range(260):
-        user.send("PUT", f"content/{user.name}/{day}.bmp?modified_at={2020 - day // 100}-03-15T12:00:00Z", b"x", status=201)
-    ada = sign_in(user)
-    ada.open("Photos")
-    expect(ada.heading("March 2020")).to_be_visible()
-    for _ in range(3):
-        ada.page.locator(".timeline").evaluate("node => node.scrollTop = node.scrollHeight")
-        expect(ada.heading("March 2020")).to_be_hidden()
-    ada.page.wait_for_function("document.querySelector('.timeline').scrollHeight > 260 / 6 * 160")
-    assert ada.page.locator(".photo").count() < 100
-    ada.field("Go to").fill("2019-06-01")
-    expect(ada.page.locator(".timeline h2").first).to_have_text("March 2019")
 
 
 def test_saving_over_another_change_keeps_both_texts(ada, user):

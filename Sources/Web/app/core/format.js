@@ -23,7 +23,6 @@ export function totalSize(files) {
 const clock = dateFormat({timeStyle: "short"});
 const dayOfYear = dateFormat({month: "short", day: "numeric"});
 export const day = dateFormat({dateStyle: "medium"});
-export const month = dateFormat({year: "numeric", month: "long"});
 export const fullDate = dateFormat({dateStyle: "medium", timeStyle: "short"});
 /** The date and time, including seconds. */
 export const exactDate = dateFormat({dateStyle: "medium", timeStyle: "medium"});

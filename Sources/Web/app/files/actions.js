@@ -193,13 +193,15 @@ export class FileActions {
         if (folder) await this.copy(files, folder);
     }
 
-    async copy(files, folder) {
+    /** @returns whether anything was copied */
+    async copy(files, folder, {keepsBoth = false} = {}) {
         const copied = await this.#transferAll(files, folder, "Copying", async (file, options) => {
             const copy = () => drive.copy(file, folder, options);
             const created = await transfer(file, folder, copy, ({kind}) => kind === "name-taken");
             if (created) this.#changed(created);
-        });
+        }, keepsBoth);
         if (copied.length > 0) toast(`Copied ${format.items(copied)} to “${folderName(folder)}”`);
+        return copied.length > 0;
     }
 
     showLocks(file) {
@@ -224,11 +226,11 @@ export class FileActions {
 
     /**
      * Moves or copies files into a folder, and prompts once for all name conflicts. Copies within the same folder get
-     * unique names without a prompt.
+     * unique names without a prompt, as do all files with `keepsBoth`.
      *
      * @returns the files that were transferred
      */
-    async #transferAll(files, folder, verb, run) {
+    async #transferAll(files, folder, verb, run, keepsBoth = false) {
         const conflicts = files.filter(file => file.parent_id === folder.id);
         const isSameFolder = conflicts.length > 0;
         const others = files.filter(file => file.parent_id !== folder.id);
@@ -244,7 +246,7 @@ export class FileActions {
             return true;
         }, concurrency);
         if (conflicts.length === 0) return result;
-        const choice = isSameFolder ? "keep" : await promptForConflict(conflicts, folder);
+        const choice = isSameFolder || keepsBoth ? "keep" : await promptForConflict(conflicts, folder);
         if (choice === null || choice === "skip") return result;
         const children = await drive.childrenOf(folder)
             .catch(error => showError(error, `${verb} ${describePart(conflicts, files)} failed`));

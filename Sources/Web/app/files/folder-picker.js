@@ -13,10 +13,10 @@ import {readShares} from "../sharing/received.js";
  * @param excluded the items that are being moved, which can't be destinations
  * @returns the folder, or null if cancelled
  */
-export async function pickFolder({title, action, start, excluded}) {
+export async function pickFolder({title, action, start, excluded, allows = canEdit}) {
     let roots;
     try {
-        roots = await findRoots();
+        roots = await findRoots(allows);
     } catch (error) {
         showError(error, "Couldn’t load folders");
         return null;
@@ -34,10 +34,10 @@ export async function pickFolder({title, action, start, excluded}) {
     return opened.finished;
 }
 
-/** The user's drive, and the team drives and shared folders that they can edit. */
-async function findRoots() {
+/** The user's drive, and the team drives and shared folders for which `allows` holds. */
+async function findRoots(allows) {
     const [own, shares] = await Promise.all([drive.find(ownDrivePath()), readShares()]);
-    const folders = shares.filter(share => share.kind === "folder" && canEdit(share) && share.state !== "declined");
+    const folders = shares.filter(share => share.kind === "folder" && allows(share) && share.state !== "declined");
     return [own, ...folders.filter(({isDrive}) => isDrive), ...folders.filter(({isDrive}) => !isDrive)];
 }
 

@@ -9,11 +9,11 @@ import {queryString} from "../api/queries.js";
 import {element, icon} from "../core/dom.js";
 import {hasThumbnail, iconOf} from "./file-types.js";
 
-/** With HTTP/1.1, browsers open six connections per host, and other requests to an edge need most of them. */
-const maxLoadsFromEdge = performance.getEntriesByType("navigation")[0]?.nextHopProtocol === "h2" ? 32 : 2;
+/** With HTTP/1.1, browsers open six connections per host, and other requests to an edge need some of them. */
+const maxLoadsFromEdge = performance.getEntriesByType("navigation")[0]?.nextHopProtocol === "h2" ? 32 : 4;
 const maxLoadsFromCacheNode = 32;
 /** Skips rows that the user scrolls past. */
-const debounceMilliseconds = 120;
+const batchIntervalMilliseconds = 120;
 const statusTimeoutMilliseconds = 30_000;
 const maxRetries = 8;
 
@@ -21,6 +21,7 @@ const maxRetries = 8;
 let waiting = [];
 let running = 0;
 let timer = null;
+let lastBatchTime = -Infinity;
 /** For each URL at an edge that was tried: the URL from which the image loaded, or null if it failed. */
 const known = new Map();
 /** The entries of the placeholders whose thumbnails failed. */
@@ -70,9 +71,10 @@ function wait(entry) {
     waiting.push(entry);
     timer ??= setTimeout(() => {
         timer = null;
+        lastBatchTime = performance.now();
         sign();
         start();
-    }, debounceMilliseconds);
+    }, Math.max(0, lastBatchTime + batchIntervalMilliseconds - performance.now()));
     return entry.placeholder;
 }
 

@@ -23,6 +23,7 @@ const originalDelayMilliseconds = 1_000;
  *   {signal})`, which may return a blob from elsewhere; and `failOver(url)`, which returns whether to try again.
  *   `readPage(file, number, {signal})` reads a page for `createPDF`.
  * - `actions(file, {isEditable})`, optional: buttons as `{text, icon, run}`.
+ * - `caption(file)`, optional: a node to show instead of the size.
  * - `onShow(file)`, called when the user steps to another file, and `onClose()`.
  */
 export class Viewer {
@@ -66,7 +67,9 @@ export class Viewer {
         this.#file = file;
         this.#files = files;
         this.#title.textContent = visible(file.name);
-        this.#detail.textContent = format.size(file.size);
+        if (!isShown || !this.#detail.contains(document.activeElement)) {
+            this.#detail.replaceChildren(this.#options.caption?.(file) ?? format.size(file.size));
+        }
         this.#previous.hidden = !this.#neighbor(-1);
         this.#next.hidden = !this.#neighbor(1);
         if (!this.isOpen) {

@@ -1,193 +1,228 @@
-// The timeline of all photos and videos that the user can open. It renders only the rows near the viewport.
+// The photos and videos in the user's chosen folders, by the date they were taken.
 
-import {send} from "../api/client.js";
+import {send, sleep} from "../api/client.js";
+import {driveOf} from "../api/drive.js";
+import {selectionBar} from "../components/selection-bar.js";
 import {showError} from "../components/toasts.js";
-import {element, icon} from "../core/dom.js";
-import * as format from "../core/format.js";
-import {linkTo, navigate} from "../core/route.js";
+import {button, element, icon} from "../core/dom.js";
+import {locationOf, titleOfRoot} from "../core/locations.js";
+import {canEdit} from "../core/roles.js";
+import {linkTo, linkToFile, navigate} from "../core/route.js";
 import {FileActions} from "../files/actions.js";
+import {backlogNotice} from "../files/backlog.js";
 import {DriveViewer} from "../files/drive-viewer.js";
-import {viewerOf} from "../files/file-types.js";
-import {thumbnailOf} from "../files/thumbnails.js";
-import {layOut} from "../photos/timeline.js";
+import {favoriteMenuItem} from "../files/favorites.js";
+import {chooseFolders, copyForSharing, downloadPhotos, loadFolders, uploadPhotos} from "../photos/actions.js";
+import {timeTitle} from "../photos/dates.js";
+import {Library} from "../photos/library.js";
+import {PhotoSelection} from "../photos/selection.js";
+import {Timeline} from "../photos/timeline.js";
+import {openShareDialog} from "../sharing/dialog.js";
 
-const pageSize = {first: 200, later: 1_000};
-/** The next page loads when fewer photos than this remain after the visible ones. */
-const photosAhead = 100;
-const minTilePixels = 160;
-const minColumns = 3;
-const overscanPixels = 400;
 /** Coalesces bursts of changes into one refresh. */
-const refreshDelayMilliseconds = 1_000;
+const refreshMilliseconds = {min: 100, interval: 1_500};
+/** Limits the requests while the user drags the scrubber. */
+const loadIntervalMilliseconds = 150;
+/** The change feed covers only the user's own drive. */
+const pollMilliseconds = 60_000;
 
 export class PhotosView {
     element;
+    #user;
+    #actions;
     #viewer;
-    #date = element("input", {type: "date", onchange: () => this.#goToDate()});
-    #notice = element("p", {class: "search-status", role: "status", hidden: true});
-    #body = element("div", {class: "months"});
-    #scroller = element("div", {class: "timeline", onscroll: () => this.#render()}, this.#body);
-    #message = element("div", {class: "message"});
-    /** The loaded photos, or null before the first page. */
-    #files = null;
-    #cursor = null;
-    #rows = [];
-    /** The elements of the rendered rows, by their content. */
-    #rendered = new Map();
-    /** The ID of the photo in the route. */
-    #viewedID = null;
-    #isViewerAfterList = false;
-    /** Aborts the load in progress, if any. */
-    #loading = null;
-    #refreshTimer = null;
-    #resizes = new ResizeObserver(() => this.#layOut());
     #lifetime = new AbortController();
+    #library = new Library((path, query) => send("GET", path,
+        {query: {...query, utc_offset: -new Date().getTimezoneOffset()}, signal: this.#lifetime.signal}));
+    #selection = new PhotoSelection((...days) => this.#loadDays(days), () => this.#showSelection());
+    #timeline = new Timeline(this.#selection, () => this.#loadWhileNeeded());
+    #folders = [];
+    #backlog = backlogNotice(() => this.#drives, () => this.#refreshSoon());
+    #notice = element("p", {class: "search-status", role: "status", hidden: true});
+    #message = element("div", {class: "message"});
+    #bar = element("div", {class: "bar"});
+    /** The photo in the viewer, if any. */
+    #viewed = null;
+    #isViewerAfterList = false;
+    /** Resolves when the first photos are shown. */
+    #opening = null;
+    #isLoading = true;
+    #refresh = {timer: null, isDue: true, last: 0};
+    #settleTimer = null;
+    #pollTimer = setInterval(() => { if (!document.hidden) this.#changed([]); }, pollMilliseconds);
 
-    constructor({user, feed}) {
+    constructor({user, feed, uploader}) {
+        this.#user = user;
+        this.#actions = new FileActions(feed);
         this.#viewer = new DriveViewer({
-            user, actions: new FileActions(feed),
+            user, actions: this.#actions, caption,
             onShow: file => navigate(linkTo("photos", file.id), {replace: true}),
             onClose: () => this.#isViewerAfterList ? history.back() : navigate(linkTo("photos"), {replace: true}),
         });
-        this.element = element("div", {class: "view photos"},
-            element("header", {class: "top"}, element("h1", {}, "Photos"), element("label", {}, "Go to", this.#date)),
-            this.#notice, this.#scroller, this.#message);
-        this.#resizes.observe(this.#scroller);
-        feed.addEventListener("changes", () => this.#refreshSoon(), {signal: this.#lifetime.signal});
+        this.element = element("div", {class: "view photos", onkeydown: event => this.#handleKey(event)},
+            element("header", {class: "top"}, element("h1", {}, "Photos"), this.#backlog.element,
+                element("div", {class: "tools"},
+                    button("Choose folders", () => this.#chooseFolders().catch(showError), {icon: "folder", title: "Choose folders"}),
+                    button("Upload", () => uploadPhotos(uploader, this.#folders), {icon: "upload", kind: "primary"}))),
+            this.#notice, this.#timeline.element, this.#message, this.#bar);
+        feed.addEventListener("changes", ({detail}) => this.#changed(detail.changes), {signal: this.#lifetime.signal});
     }
 
     async open([id = null]) {
-        if (!this.#viewer.isOpen) this.#isViewerAfterList = this.#files !== null;
-        const last = this.#viewedID;
-        this.#viewedID = id;
-        if (this.#files === null) return this.#load();
-        this.#view();
-        if (id === null && last !== null) this.#reveal(last);
-        this.#render();
+        if (!this.#viewer.isOpen) this.#isViewerAfterList = this.#opening !== null;
+        await (this.#opening ??= this.#start());
+        const last = this.#viewed;
+        this.#viewed = null;
+        if (id !== null) this.#view(id);
+        if (!this.#viewed) this.#viewer.hide();
+        // The Files view opens any file by its ID, also one that is far down the timeline.
+        if (id !== null && !this.#viewed) navigate(linkTo("files", id), {replace: true});
+        // Scrolling along behind the viewer loads the photos that come next.
+        else if (last) this.#timeline.reveal(this.#viewed ?? last);
     }
 
     close() {
         this.#lifetime.abort();
-        this.#loading?.abort();
-        this.#resizes.disconnect();
-        clearTimeout(this.#refreshTimer);
+        clearTimeout(this.#refresh.timer);
+        clearInterval(this.#pollTimer);
+        this.#backlog.stop();
+        this.#timeline.close();
         this.#viewer.hide();
     }
 
-    /** Loads pages, from the start or after `files`, until there are enough for the current position. */
-    async #load(files = [], cursor = null) {
-        this.#loading?.abort();
-        const loading = this.#loading = new AbortController();
-        // The end of the chosen day, in the user's time zone.
-        const before = this.#date.value ? new Date(`${this.#date.value}T23:59:59.999`).toISOString() : null;
-        let page;
-        let incompletePage;
-        try {
-            do {
-                const limit = cursor ? pageSize.later : pageSize.first;
-                const query = {type: "image,video", order: "taken", before, limit, cursor};
-                page = await send("GET", "search", {query, signal: loading.signal});
-                files = files.concat(page.files);
-                cursor = page.next_cursor;
-                if (page.unavailable.length > 0) incompletePage ??= page;
-            } while (cursor && files.length < this.#wantedCount);
-        } finally {
-            if (this.#loading === loading) this.#loading = null;
-        }
-        this.#files = files;
-        this.#cursor = cursor;
-        this.#showStatus(incompletePage ?? page);
-        this.#layOut();
-        this.#view();
+    get #drives() {
+        return [...new Set(this.#folders.filter(({included}) => included).map(driveOf))];
     }
 
-    get #wantedCount() {
-        const viewed = this.#viewedID ? this.#files?.findIndex(({id}) => id === this.#viewedID) : 0;
-        return Math.max(this.#nearRows.at(-1)?.end ?? 0, viewed ?? 0) + photosAhead;
+    async #start() {
+        this.#refresh.isDue = true;
+        await Promise.all([this.#load(), this.#loadFolders()]).catch(error => {
+            this.#opening = null;
+            throw error;
+        });
+        this.#isLoading = false;
+        this.#loadWhileNeeded();
+    }
+
+    async #loadFolders() {
+        this.#folders = await loadFolders({signal: this.#lifetime.signal});
+        this.#followBacklog();
+    }
+
+    /** Work may finish after the timeline has loaded but before the backlog is counted, so this looks once more. */
+    #followBacklog() {
+        this.#backlog.refresh();
+        clearTimeout(this.#settleTimer);
+        this.#settleTimer = setTimeout(() => this.#refreshSoon(), refreshMilliseconds.interval);
+    }
+
+    async #chooseFolders() {
+        if (!await chooseFolders()) return;
+        this.#selection.clear();
+        this.#refreshSoon();
+        await this.#loadFolders();
+    }
+
+    #changed(changes) {
+        this.#selection.remove(changes.filter(({kind}) => kind === "left"));
+        this.#followBacklog();
+        this.#refreshSoon();
     }
 
     #refreshSoon() {
-        this.#refreshTimer ??= setTimeout(() => {
-            this.#refreshTimer = null;
-            if (this.#loading) return this.#refreshSoon();
+        const {min, interval} = refreshMilliseconds;
+        this.#refresh.timer ??= setTimeout(() => {
+            this.#refresh = {timer: null, isDue: true, last: Date.now()};
+            this.#loadWhileNeeded();
+        }, Math.max(min, this.#refresh.last + interval - Date.now()));
+    }
+
+    async #loadWhileNeeded() {
+        if (this.#isLoading) return;
+        this.#isLoading = true;
+        const {signal} = this.#lifetime;
+        try {
+            while (!signal.aborted && (this.#refresh.isDue || this.#timeline.wanted.length > 0)) {
+                await Promise.all([this.#load(), sleep(loadIntervalMilliseconds)]);
+            }
+        } catch (error) {
+            if (signal.aborted) return;
             // The shell reports a lost connection.
-            this.#load().catch(error => { if (error.isTransient && !this.#lifetime.signal.aborted) this.#refreshSoon(); });
-        }, refreshDelayMilliseconds);
+            if (!error.isTransient) showError(error, "Couldn’t load photos");
+            await this.#actions.feed.waitForConnection();
+            if (error.isTransient) this.#refreshSoon();
+        }
+        this.#isLoading = false;
     }
 
-    #goToDate() {
-        if (this.#date.value.length > "2026-12-31".length) return;
-        this.#scroller.scrollTop = 0;
-        this.#load().catch(error => showError(error, "Couldn’t load photos"));
+    async #load() {
+        if (this.#refresh.isDue) {
+            this.#refresh.isDue = false;
+            this.#showStatus(await this.#library.refresh());
+            this.#timeline.show(this.#library.sections);
+        }
+        await Promise.all(this.#timeline.wanted.map(async section => {
+            await section.load();
+            this.#selection.update(section.files);
+        }));
+        this.#lifetime.signal.throwIfAborted();
+        this.#timeline.show(this.#library.sections);
+        if (this.#viewed) this.#view(this.#viewed.id);
     }
 
-    #showStatus({unavailable, indexing = []}) {
+    async #loadDays(days) {
+        this.element.classList.add("busy");
+        const files = await this.#library.ofDays(...days).catch(error => { showError(error, "Couldn’t select photos"); });
+        this.element.classList.remove("busy");
+        this.#timeline.show(this.#library.sections);
+        return files ?? [];
+    }
+
+    #showStatus({unavailable, indexing}) {
         if (indexing.length > 0) this.#refreshSoon();
         this.#notice.hidden = unavailable.length === 0;
-        this.#notice.textContent = `Photos from ${unavailable.join(", ")} `
+        this.#notice.textContent = `Photos from ${unavailable.map(titleOfRoot).join(", ")} `
             + (indexing.length === unavailable.length ? "are still loading." : "aren’t available right now.");
-        const text = this.#date.value ? "None were taken on or before this day."
-            : "Photos and videos from your files and shared folders appear here.";
-        this.#message.replaceChildren(...this.#files.length > 0 || unavailable.length > 0 ? []
-            : [icon("image"), element("h2", {}, "No photos"), element("p", {}, text)]);
+        this.#message.replaceChildren(...this.#library.sections.length > 0 || unavailable.length > 0 ? [] : [
+            icon("image"), element("h2", {}, "No photos yet"),
+            element("p", {}, "Upload photos and videos, or choose folders that others share with you.")]);
     }
 
-    #view() {
-        const file = this.#files.find(({id}) => id === this.#viewedID);
-        if (file) return this.#viewer.show(file, this.#files);
-        this.#viewer.hide();
-        // The Files view opens any file by its ID, also one that is far down the timeline.
-        if (this.#viewedID && !this.#isViewerAfterList) navigate(linkTo("files", this.#viewedID), {replace: true});
+    #view(id) {
+        const files = this.#library.around(id);
+        const file = files.find(each => each.id === id);
+        if (file) this.#viewer.show(this.#viewed = file, files);
     }
 
-    /** Scrolls to the photo at which the user has closed the viewer. */
-    #reveal(id) {
-        const row = this.#rows.find(({files}) => files?.some(file => file.id === id));
-        if (!row) return;
-        const {scrollTop, clientHeight} = this.#scroller;
-        this.#scroller.scrollTop = Math.min(row.top, Math.max(scrollTop, row.top + row.height - clientHeight));
-        this.#render();
-        this.#body.querySelector(`[href="${linkTo("photos", id)}"]`)?.focus({preventScroll: true});
+    #showSelection() {
+        const {files} = this.#selection;
+        const star = favoriteMenuItem(files);
+        this.element.classList.toggle("has-selection", files.length > 0);
+        this.#bar.replaceChildren(...selectionBar(files, [
+            {text: "Share", icon: "share", run: () => this.#share().catch(error => showError(error, "Couldn’t share photos"))},
+            {text: "Download", icon: "download", run: () => downloadPhotos(this.#selection.files, this.#actions)},
+            {...star, isMenuOnly: false, run: () => star.run().then(() => this.#showSelection())},
+            files.every(canEdit) ? {text: "Delete", icon: "trash", run: () => this.#actions.remove(files)} : null,
+        ], {clear: () => this.#selection.clear()}));
+        this.#timeline.render();
     }
 
-    #layOut() {
-        const width = this.#body.clientWidth;
-        const columns = Math.max(minColumns, Math.floor(width / minTilePixels));
-        this.#rows = layOut(this.#files ?? [], {columns, tilePixels: Math.floor(width / columns)});
-        const {top = 0, height = 0} = this.#rows.at(-1) ?? {};
-        this.#body.style.height = `${top + height}px`;
-        this.#render();
+    async #share() {
+        const folder = await copyForSharing(this.#selection.files, this.#actions);
+        if (!folder) return;
+        this.#selection.clear();
+        await openShareDialog(folder, this.#user);
     }
 
-    get #nearRows() {
-        const {scrollTop, clientHeight} = this.#scroller;
-        return this.#rows.filter(({top, height}) =>
-            top + height > scrollTop - overscanPixels && top < scrollTop + clientHeight + overscanPixels);
-    }
-
-    #render() {
-        const old = this.#rendered;
-        this.#rendered = new Map(this.#nearRows.map(row => {
-            const key = row.month ?? row.files.map(({id, version_id}) => `${id}/${version_id}`).join();
-            const node = old.get(key) ?? (row.month ? element("h2", {}, row.month) : element("div", {}, row.files.map(tile)));
-            Object.assign(node.style, {top: `${row.top}px`, height: `${row.height}px`});
-            return [key, node];
-        }));
-        for (const [key, node] of old) if (!this.#rendered.has(key)) node.remove();
-        // Tab follows the order in the DOM, and moving a row would take its focus.
-        let next = this.#body.firstElementChild;
-        for (const node of this.#rendered.values()) {
-            if (node === next) next = next.nextElementSibling;
-            else this.#body.insertBefore(node, next);
-        }
-        if (this.#cursor && !this.#loading && this.#files.length < this.#wantedCount) {
-            this.#load(this.#files, this.#cursor).catch(error => showError(error, "Couldn’t load more photos"));
-        }
+    #handleKey({key, repeat}) {
+        const {files} = this.#selection;
+        if (key === "Escape") this.#selection.clear();
+        if (key === "Delete" && !repeat && files.length > 0 && files.every(canEdit)) this.#actions.remove(files);
     }
 }
 
-function tile(file) {
-    const label = `${file.name}, ${format.fullDate(file.taken_at)}`;
-    return element("a", {href: linkTo("photos", file.id), class: "photo", title: label, "aria-label": label},
-        thumbnailOf(file, "medium"), viewerOf(file) === "video" && icon("play"));
+function caption(file) {
+    return element("span", {class: "photo-caption"}, element("span", {}, timeTitle(file.taken_at)),
+        file.camera ? element("span", {}, file.camera) : null,
+        element("a", {href: linkToFile({id: file.parent_id})}, locationOf(file)));
 }

@@ -1,0 +1,120 @@
+// Choosing the timeline's folders, and uploading, downloading and sharing photos.
+
+import {send} from "../api/client.js";
+import * as drive from "../api/drive.js";
+import {save} from "../api/edges.js";
+import {createLink} from "../api/sharing.js";
+import {openDialog, showFormDialog} from "../components/dialog.js";
+import {createForm, field, select} from "../components/form.js";
+import {showError} from "../components/toasts.js";
+import {button, element, icon, iconButton} from "../core/dom.js";
+import * as format from "../core/format.js";
+import {folderName, locationOf, ownDrivePath, rootOf} from "../core/locations.js";
+import {canRead} from "../core/roles.js";
+import {iconOf} from "../files/file-types.js";
+import {pickFolder} from "../files/folder-picker.js";
+import {filesOfInput} from "../uploads/sources.js";
+import {dayOf} from "./dates.js";
+
+const sharedFolderName = "Shared photos";
+/** Keeps the URL within the 8 KB that proxies accept. */
+const maxFilesOfArchive = 500;
+/** Browsers drop downloads that start at the same time. */
+const downloadIntervalMilliseconds = 2_000;
+
+/** @returns folders with `included` */
+export async function loadFolders(options) {
+    return (await send("GET", "me/photo-folders", options)).folders;
+}
+
+function saveFolders(folders) {
+    const ids = isIncluded => folders.filter(({included}) => included === isIncluded).map(({id}) => id);
+    return send("PUT", "me/photo-folders", {body: {included: ids(true), excluded: ids(false)}});
+}
+
+/** @returns whether the user has saved a choice */
+export async function chooseFolders() {
+    const folders = new Map();
+    const list = element("ul", {class: "plain-list"});
+    const addRow = folder => {
+        const name = folderName(folder);
+        const row = element("li", {}, icon(iconOf(folder)),
+            element("div", {}, element("strong", {}, name), element("small", {}, locationOf(folder))),
+            select([{key: "show", title: "Show"}, {key: "hide", title: "Hide"}], folder.included ? "show" : "hide",
+                {"aria-label": name, onchange: ({target}) => { folder.included = target.value === "show"; }}),
+            iconButton("close", `Remove ${name}`, () => {
+                folders.delete(folder.id);
+                row.remove();
+                add.focus();
+            }));
+        folders.set(folder.id, folder);
+        list.append(row);
+    };
+    const add = button("Add folder", async () => {
+        const folder = await pickFolder({title: "Add a folder", action: "Add", start: {path: ""}, excluded: [], allows: canRead});
+        if (folder && !folders.has(folder.id)) addRow({...folder, included: true});
+    }, {icon: "plus"});
+    (await loadFolders()).forEach(addRow);
+    const hint = "Photos shows these folders and everything in them. To leave out a subfolder, add it and choose Hide.";
+    const opened = openDialog({title: "Choose folders", kind: "photo-folders", content: createForm({
+        content: [element("p", {class: "hint"}, hint), list, add], action: "Save",
+        buttons: [button("Cancel", () => opened.close(false))],
+        send: () => saveFolders([...folders.values()]).then(() => opened.close(true)),
+    })});
+    return opened.finished;
+}
+
+/** Uploads to the first of the user's own folders that the timeline shows, or else to "Photos". */
+export function uploadPhotos(uploader, folders) {
+    const start = `${ownDrivePath()}/`;
+    const chosen = folders.find(({included, path}) => included && path.startsWith(start));
+    const upload = async () => uploader.upload(filesOfInput(input), chosen ?? await drive.ensureFolder(`${start}Photos`));
+    const input = element("input",
+        {type: "file", multiple: true, accept: "image/*,video/*", onchange: () => upload().catch(showError)});
+    input.click();
+}
+
+/** Downloads a zip archive for each drive or shared folder. */
+export function downloadPhotos(files, actions) {
+    let count = 0;
+    for (const root of new Set(files.map(({path}) => rootOf(path)))) {
+        const left = files.filter(({path}) => rootOf(path) === root);
+        while (left.length > 0) {
+            const part = left.splice(0, maxFilesOfArchive);
+            setTimeout(() => part.length === 1 ? actions.download(part) : save(archiveURL(part), "Photos.zip"),
+                count++ * downloadIntervalMilliseconds);
+        }
+    }
+}
+
+function archiveURL(files) {
+    const folder = files[0].path.split("/");
+    while (!files.every(({path}) => path.startsWith(`${folder.join("/")}/`))) folder.pop();
+    return `/v1/archive/${folder.map(encodeURIComponent).join("/")}?only=${files.map(({id}) => id.split(":")[1])}`;
+}
+
+/** Copies photos into a new folder with a link. Returns the folder, or null if cancelled. */
+export async function copyForSharing(files, actions) {
+    const hint = `Copies go into a new folder in “${sharedFolderName}”. Anyone with its link can view them.`;
+    const folder = await showFormDialog({
+        title: `Share ${format.count(files.length, "photo")}`, action: "Create link",
+        content: field("Folder name", "name", {value: dayOf(files[0]), required: true, maxlength: 255, hint}),
+        save: async ({name}) => drive.createFolder(await sharedFolder(), name.trim()),
+    });
+    if (!folder || !await actions.copy(files, folder, {keepsBoth: true})) return null;
+    await createLink(folder, {role: "viewer"});
+    return folder;
+}
+
+/** It starts out hidden from the timeline, where a copy would take the place of a deleted photo. */
+async function sharedFolder() {
+    const path = `${ownDrivePath()}/${sharedFolderName}`;
+    try {
+        const [folder, chosen] = await Promise.all([send("POST", "folders", {body: {path}}), loadFolders()]);
+        await saveFolders([...chosen, {...folder, included: false}]);
+        return folder;
+    } catch (error) {
+        if (error.kind !== "name-taken") throw error;
+        return drive.find(path);
+    }
+}
