@@ -2,6 +2,18 @@
 
 // Makes all of the first bundle shared code, so that esbuild keeps it in one file.
 import "./main.js";
+// The text of styles/deferred.css. Embedding it means that no view can appear without its styles.
+import styles from "deferred-styles";
+
+const sheet = new CSSStyleSheet();
+sheet.replaceSync(styles);
+document.adoptedStyleSheets = [sheet];
+
+export {confirmPassword} from "./accounts/password.js";
+
+export {DriveViewer} from "./files/drive-viewer.js";
+
+export {pickFolder} from "./files/folder-picker.js";
 
 export {AccountView} from "./views/account.js";
 

@@ -1,6 +1,5 @@
 // The web app's entry point: signs the user in, and shows the view that the URL names.
 
-import {confirmPassword} from "./accounts/password.js";
 import {onReauthenticationRequired, sessionEvents} from "./api/client.js";
 import {reloadPage} from "./api/edges.js";
 import {clearPrefetched} from "./api/prefetch.js";
@@ -104,7 +103,7 @@ function showFailure(error) {
 
 sessionEvents.addEventListener("signed-out", () => { if (shell) showSignIn().catch(showFailure); });
 sessionEvents.addEventListener("two-factor-required", () => { if (shell) restart(); });
-onReauthenticationRequired(confirmPassword);
+onReauthenticationRequired(async () => (await loadDeferred()).confirmPassword());
 onUserChanged(username => switchUser(username).catch(showFailure));
 // The invitation view is outside the shell, so entering or leaving it reloads the app.
 const startedWithInvitation = isInvitation();

@@ -97,7 +97,8 @@ def test_the_main_screens_work(firefox, user):
     firefox.click("Close")
 
     for view, text in (("Trash", "beach 1.png"), ("Recent", "notes.md"), ("Favorites", "Nothing starred yet"),
-                       ("Shared", "Shared by me"), ("Account", "Devices and apps"), ("Connect a device", "WebDAV address")):
+                       ("Shared", "Shared by me"), ("Account", "Sign out"), ("Settings", "Devices and apps"),
+                       ("Connect a device", "WebDAV address")):
         firefox.click(view)
         firefox.expect(text)
 

@@ -211,7 +211,8 @@ class Visitor:
 
     def expect_accessible(self):
         """Checks that the page fits the window and has no serious or critical axe violations."""
-        overflow = self.page.evaluate("document.documentElement.scrollWidth - innerWidth")
+        overflow = self.page.evaluate("""Math.max(document.documentElement.scrollWidth - innerWidth,
+            ...[...document.querySelectorAll(".shell > main")].map(main => main.scrollWidth - main.clientWidth))""")
         assert overflow <= 0, f"the page is {overflow} pixels wider than the window"
         violations = Axe().run(self.page, options={"resultTypes": ["violations"]}).response["violations"]
         assert [(violation["id"], [node["html"] for node in violation["nodes"]])

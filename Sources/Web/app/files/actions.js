@@ -11,7 +11,6 @@ import * as format from "../core/format.js";
 import {folderName, locationOf} from "../core/locations.js";
 import {nameOf} from "../core/people.js";
 import {download} from "./downloads.js";
-import {pickFolder} from "./folder-picker.js";
 import {waitForJob} from "./jobs.js";
 import {foldName, uniqueName} from "./names.js";
 
@@ -388,4 +387,8 @@ export function promptForConflict(files, folder) {
         {text: "Keep both", outcome: "keep"},
         {text: "Replace", outcome: "replace", kind: "primary"},
     ]);
+}
+
+function pickFolder(options) {
+    return loadDeferred().then(deferred => deferred.pickFolder(options), error => void showError(error));
 }

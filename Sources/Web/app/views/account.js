@@ -92,7 +92,7 @@ export class AccountView {
         }));
         this.#storage.replaceChildren(
             element("h2", {}, "Storage"),
-            element("p", {}, quota === null ? `${format.size(used)} used`
+            element("p", {}, quota === null ? `${format.size(used)} in total`
                 : `${format.size(drive.file_bytes)} of ${format.size(quota)} used by files`),
             quota === null ? "" : bar,
             element("dl", {class: "legend"}, parts.map(({key, title, bytes}) => element("div", {class: key},

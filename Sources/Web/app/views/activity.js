@@ -50,7 +50,8 @@ export class ActivityView {
                     element("span", {title: entry.description}, entry.description),
                     element("small", {}, actorOf(entry, nameOf), ` · ${format.date(entry.time)}`))},
                 {key: "user", title: "User", cell: entry => actorOf(entry, personOf)},
-                {key: "modified", title: "Date", cell: entry => element("span", {}, format.fullDate(entry.time))},
+                {key: "modified", title: "Date", cell: entry => element("span",
+                    {title: format.exactDate(entry.time)}, format.fullDate(entry.time))},
                 {key: "place", title: "Source", cell: entry => {
                     const origin = [entry.session, entry.address].filter(Boolean).join(" · ");
                     return element("span", {title: origin}, origin);

@@ -18,7 +18,6 @@ import {Breadcrumbs} from "../files/breadcrumbs.js";
 import {readFiles, writeFiles} from "../files/clipboard.js";
 import {DetailsPanel} from "../files/details-panel.js";
 import {DragAndDrop} from "../files/drag-and-drop.js";
-import {DriveViewer} from "../files/drive-viewer.js";
 import {FileList} from "../files/file-list.js";
 import {hasThumbnail, viewerOf} from "../files/file-types.js";
 import {FolderFeed} from "../files/folder-feed.js";
@@ -87,11 +86,6 @@ export class FilesView {
             folder: () => this.#folder?.file});
         this.#toolbar = new Toolbar({...shared, list: this.#list, details: this.#details,
             upload: options => this.#choose(options), createFolder: () => this.#createFolder()});
-        this.#viewer = new DriveViewer({
-            user: context.user, actions: this.#actions,
-            onShow: file => navigate(linkToFile(file), {replace: true}),
-            onClose: () => this.#closeViewer(),
-        });
         this.element = element("div", {class: "view files"},
             element("header", {class: "top"}, this.#breadcrumbs.element, this.#toolbar.sharing), this.#toolbar.element,
             this.#searchStatus, element("div", {class: "pane"}, this.#list.grid.element, this.#message),
@@ -110,14 +104,13 @@ export class FilesView {
         const isWanted = ({id, path}) => id === wanted || path === wanted;
         const shown = this.#folder?.files.find(file => isWanted(file) && file.kind !== "folder");
         if (shown) {
-            if (!this.#viewer.isOpen) this.#isViewerAfterList = true;
+            if (!this.#viewer?.isOpen) this.#isViewerAfterList = true;
             // Stored in the history entry, so that it survives a reload.
             if (this.#isViewerAfterList) history.replaceState({isAfterList: true}, "");
             showAddress(shown, route);
-            this.#view(shown);
-            return;
+            return this.#view(shown);
         }
-        this.#viewer.hide();
+        this.#viewer?.hide();
         if (this.#folder && isWanted(this.#folder.file)) {
             this.#showPath(this.#folder.file.path);
             return showAddress(this.#folder.file, route);
@@ -139,7 +132,7 @@ export class FilesView {
         showAddress(file, route);
         await this.#load(isFolder ? file : await drive.get(file.parent_id), {signal, page});
         this.#isViewerAfterList = history.state?.isAfterList === true;
-        if (!isFolder) this.#view(file);
+        if (!isFolder) await this.#view(file);
         if (!isPrefetched && !isID) return;
         await this.#context.feed.ready;
         const latest = await drive.get(file.id);
@@ -198,7 +191,7 @@ export class FilesView {
         this.#stopLoading();
         clearTimeout(this.#reloadTimer);
         clearTimeout(this.#showTimer);
-        this.#viewer.hide();
+        this.#viewer?.hide();
     }
 
     // Loading
@@ -409,7 +402,15 @@ export class FilesView {
         this.#details.update();
     }
 
-    #view(file) {
+    async #view(file) {
+        const route = location.hash;
+        const {DriveViewer} = await loadDeferred();
+        if (location.hash !== route || this.#lifetime.signal.aborted) return;
+        this.#viewer ??= new DriveViewer({
+            user: this.#context.user, actions: this.#actions,
+            onShow: shown => navigate(linkToFile(shown), {replace: true}),
+            onClose: () => this.#closeViewer(),
+        });
         this.#viewer.show(file, this.#list.shown.filter(other => viewerOf(other) !== null));
     }
 
