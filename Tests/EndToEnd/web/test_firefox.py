@@ -96,7 +96,7 @@ def test_the_main_screens_work(firefox, user):
     firefox.expect("Moved “beach 1.png” to trash")
     firefox.click("Close")
 
-    for view, text in (("Trash", "beach 1.png"), ("Recent", "notes.md"), ("Favorites", "Nothing starred yet"),
+    for view, text in (("Trash", "beach 1.png"), ("Recents", "notes.md"), ("Starred", "Nothing starred yet"),
                        ("Shared", "Shared by me"), ("Account", "Sign out"), ("Settings", "Devices and apps"),
                        ("Connect a device", "WebDAV address")):
         firefox.click(view)
