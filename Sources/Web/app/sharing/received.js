@@ -83,10 +83,10 @@ export async function readShares(options) {
     setLinkableDrives(linkable.filter(({owner}) => mine.some(({name}) => name === owner)).map(({name}) => name));
     for (const {id, name: path, owner, role, file_bytes: size} of others) {
         const item = items.get(id) ?? {id, role, size, kind: "folder", path, parent_id: null,
-            isDrive: true, state: "accepted", shared_by: owner ?? path, shared_at: null};
+            isDrive: true, state: "accepted", shared_by: owner, shared_at: null};
         // A stranger's drive must not pass for that of one of the user's teams.
         const name = path !== owner ? path : item.isDrive ? displayName(owner) : fullName(owner);
-        items.set(id, {...item, name, owner: owner ?? path, isTeam: item.isDrive ?? isTeam(owner)});
+        items.set(id, {...item, name, owner, isTeam: item.isDrive ?? isTeam(owner)});
     }
     items.forEach(cacheSharedName);
     return [...items.values()];
