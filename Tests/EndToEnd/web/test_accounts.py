@@ -102,7 +102,7 @@ def test_an_administrator_creates_a_team_adds_a_member_and_deletes_it(user, admi
     admin.field("Name").fill(team)
     admin.press("Create")
     admin.menu_item(team, "Members").click()
-    admin.field("Add people").fill(user.name[:-1])
+    admin.field("Add users").fill(user.name[:-1])
     expect(admin.page.get_by_role("option", name=user.name)).to_contain_text("🦊 Bob Hopper")
     admin.expect_accessible()
     admin.key("Enter")

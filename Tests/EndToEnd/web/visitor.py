@@ -184,13 +184,13 @@ class Visitor:
 
     def share(self, name, role):
         """Shares with a user or team in the open share dialog."""
-        self.field("Add people or teams").fill(name)
+        self.field("Add users or teams").fill(name)
         self.page.get_by_role("combobox", name="Role", exact=True).select_option(role)
         self.press_in_dialog("Share")
 
     def role(self, name):
         """The button with the role of a user or team in the open dialog."""
-        return self.page.locator(f'.people [data-name="{name}"]').get_by_role("button")
+        return self.page.locator(f'.role-list [data-name="{name}"]').get_by_role("button")
 
     def pick(self, control, item):
         control.click()

@@ -11,7 +11,7 @@ import {RoleList} from "../components/role-list.js";
 import {SavingDialog} from "../components/saving-dialog.js";
 import {toast, showError} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
-import {faceOf, remember} from "../core/people.js";
+import {faceOf, remember} from "../core/display-names.js";
 import {roles} from "../core/roles.js";
 import {
     bytesOf, describeUsage, newOwnerField, nameHint, nameRules, quotaField, setQuota,
@@ -56,7 +56,7 @@ export async function changeMembers(team, asAdministrator = false) {
         links.checked = all.some(drive => drive.owner === team.name && drive.member_links);
     };
     const list = new RoleList({
-        dialog, load, heading: "Members", label: "Add people", action: "Add", roles, defaultRole: "editor",
+        dialog, load, heading: "Members", label: "Add users", action: "Add", roles, defaultRole: "editor",
         teams: false, set: (name, role) => setMember(team, name, role),
         remove: name => removeMember(team, name),
     });

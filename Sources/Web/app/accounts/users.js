@@ -10,7 +10,7 @@ import {checkbox, field, labelled, select} from "../components/form.js";
 import {toast, showError} from "../components/toasts.js";
 import {button, element} from "../core/dom.js";
 import * as format from "../core/format.js";
-import {fullName} from "../core/people.js";
+import {fullName} from "../core/display-names.js";
 import {profileFields} from "./profile.js";
 
 const bytesPerGB = 1_000_000_000;

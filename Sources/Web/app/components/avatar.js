@@ -1,4 +1,4 @@
-// Coloured initials. People are circles, and teams are squares.
+// Coloured initials. Users are circles, and teams are squares.
 
 import {element} from "../core/dom.js";
 

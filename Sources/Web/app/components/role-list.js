@@ -1,7 +1,7 @@
 // An editable list of users and teams with their roles, and a form to add more.
 
 import {element} from "../core/dom.js";
-import {faceOf, fullName, identityOf, nameOf} from "../core/people.js";
+import {faceOf, fullName, identityOf, nameOf} from "../core/display-names.js";
 import {titleOfRole} from "../core/roles.js";
 import {recipientPicker} from "../sharing/recipient-picker.js";
 import {createForm, select} from "./form.js";
@@ -11,7 +11,7 @@ export class RoleList {
     element;
     #options;
     #form;
-    #list = element("ul", {class: "people"});
+    #list = element("ul", {class: "role-list"});
     #picker;
 
     /**

@@ -9,7 +9,7 @@ import {element} from "../core/dom.js";
 import {loadDeferred} from "../core/deferred.js";
 import * as format from "../core/format.js";
 import {folderName, locationOf} from "../core/locations.js";
-import {nameOf} from "../core/people.js";
+import {nameOf} from "../core/display-names.js";
 import {download} from "./downloads.js";
 import {waitForJob} from "./jobs.js";
 import {foldName, uniqueName} from "./names.js";

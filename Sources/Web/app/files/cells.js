@@ -3,7 +3,7 @@
 import {element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {ownDrivePath} from "../core/locations.js";
-import {faceOf, nameOf} from "../core/people.js";
+import {faceOf, nameOf} from "../core/display-names.js";
 import {linkToPath} from "../core/route.js";
 import {downloadAttributes} from "./downloads.js";
 import {favoriteMark} from "./favorites.js";

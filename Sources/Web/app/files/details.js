@@ -7,7 +7,7 @@ import {openDialog} from "../components/dialog.js";
 import {button, element, icon, iconButton} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {folderName, locationOf} from "../core/locations.js";
-import {faceOf, nameOf} from "../core/people.js";
+import {faceOf, nameOf} from "../core/display-names.js";
 import {canEdit, canLink, canRead, canShare, titleOfRole} from "../core/roles.js";
 import {linkToPath} from "../core/route.js";
 import {authorOf} from "./cells.js";

@@ -6,7 +6,7 @@ import {showError} from "../components/toasts.js";
 import {button, element, iconButton, visible} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {ownDrivePath} from "../core/locations.js";
-import {displayName, loadNames} from "../core/people.js";
+import {displayName, loadNames} from "../core/display-names.js";
 import {source} from "./drive-viewer.js";
 import {viewerOf} from "./file-types.js";
 import {renderMarkdown} from "./markdown.js";

@@ -5,7 +5,7 @@ import {openDialog} from "../components/dialog.js";
 import {showError} from "../components/toasts.js";
 import {button, element} from "../core/dom.js";
 import * as format from "../core/format.js";
-import {nameOf} from "../core/people.js";
+import {nameOf} from "../core/display-names.js";
 import {canShare} from "../core/roles.js";
 
 /** Each listed lock may cost a request for its file's name. */

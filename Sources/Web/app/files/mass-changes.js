@@ -6,7 +6,7 @@ import {showError} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {titleOfRoot} from "../core/locations.js";
-import {fullName, nameOf} from "../core/people.js";
+import {fullName, nameOf} from "../core/display-names.js";
 import {ownDeletions} from "./actions.js";
 import {showRewind} from "./rewind.js";
 

@@ -7,7 +7,7 @@ import {toast, showError} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {folderName} from "../core/locations.js";
-import {faceOf, nameOf} from "../core/people.js";
+import {faceOf, nameOf} from "../core/display-names.js";
 import {waitForJob} from "./jobs.js";
 
 /** The server reads the whole folder for each answer. */

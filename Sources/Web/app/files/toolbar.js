@@ -4,7 +4,7 @@ import {grantsOn} from "../api/sharing.js";
 import {openMenu} from "../components/menu.js";
 import {button, element} from "../core/dom.js";
 import {isOwn, ownDrivePath} from "../core/locations.js";
-import {displayName, faceOf, loadNames} from "../core/people.js";
+import {displayName, faceOf, loadNames} from "../core/display-names.js";
 import {canEdit, canLink, canShare} from "../core/roles.js";
 import {openFileRequest} from "../sharing/dialog.js";
 import {favoriteMenuItem} from "./favorites.js";

@@ -6,7 +6,7 @@ import {teams} from "../api/teams.js";
 import {showError, toast} from "../components/toasts.js";
 import * as format from "../core/format.js";
 import {cacheSharedName, isOwn} from "../core/locations.js";
-import {displayName, fullName, isTeam, loadNames} from "../core/people.js";
+import {displayName, fullName, isTeam, loadNames} from "../core/display-names.js";
 import {setLinkableDrives} from "../core/roles.js";
 import {drivesKey} from "../core/storage.js";
 

@@ -2,7 +2,7 @@
 
 import {searchDirectory} from "../api/accounts.js";
 import {element, icon, setAttributes} from "../core/dom.js";
-import {displayName, faceOf, identityOf, remember} from "../core/people.js";
+import {displayName, faceOf, identityOf, remember} from "../core/display-names.js";
 
 const typingPauseMilliseconds = 120;
 let lastNumber = 0;
@@ -54,7 +54,7 @@ export function recipientPicker({label, name = "recipient", teams = true, exclud
         const {left, bottom, width} = input.getBoundingClientRect();
         Object.assign(list.style, {left: `${left}px`, top: `${bottom + 4}px`, width: `${width}px`,
             maxHeight: `${Math.max(innerHeight - bottom - 16, 96)}px`});
-        // Enter must not choose between people, who may have the same display name.
+        // Enter must not choose between users, who may have the same display name.
         activate(entries.length === 1 && !entries[0].exact ? 0 : -1);
     }
 

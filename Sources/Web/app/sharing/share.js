@@ -7,7 +7,7 @@ import {SavingDialog} from "../components/saving-dialog.js";
 import {showError} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
 import {folderName} from "../core/locations.js";
-import {nameOf} from "../core/people.js";
+import {nameOf} from "../core/display-names.js";
 import {linkToFile} from "../core/route.js";
 import {iconOf} from "../files/file-types.js";
 import {sharingEvents} from "./dialog.js";

@@ -10,15 +10,15 @@ import {choice} from "../components/saving-dialog.js";
 import {showError} from "../components/toasts.js";
 import * as format from "../core/format.js";
 import {folderName} from "../core/locations.js";
-import {displayName, remember} from "../core/people.js";
+import {displayName, remember} from "../core/display-names.js";
 import {canShare, rolesFor, titleOfRole} from "../core/roles.js";
 
 export async function usersSection(file, {username: self}, dialog) {
     let grants = [];
     const listed = name => grants.find(({username, through}) => username === name && through.id === file.id);
     const list = new RoleList({
-        dialog, load, heading: "Who has access", label: "Add people or teams", action: "Share", roles: rolesFor(file),
-        note: !canShare(file) && "Only the team’s managers can add people, and see who else has access.",
+        dialog, load, heading: "Who has access", label: "Add users or teams", action: "Share", roles: rolesFor(file),
+        note: !canShare(file) && "Only the team’s managers can add users, and see who else has access.",
         exclude: ({name}) => name === self,
         // Without the listed date, a grant that has expired or was revoked since would return without an expiry.
         set: (name, role) => grant(file, name, role, listed(name)?.expires_at ?? undefined),

@@ -12,7 +12,7 @@ import {avatar} from "../components/avatar.js";
 import {toast, showError} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
-import {nameOf} from "../core/people.js";
+import {nameOf} from "../core/display-names.js";
 import {titleOfRole} from "../core/roles.js";
 
 export class AccountView {
@@ -110,7 +110,8 @@ export class AccountView {
             element("h2", {}, "Incomplete uploads"),
             element("ul", {class: "plain-list"}, uploads.map(upload => element("li", {},
                 element("div", {}, element("strong", {}, upload.name), element("small", {},
-                    `${format.size(upload.size)} · `, nameOf(upload.username), ` · ${format.fullDate(upload.created_at)}`)),
+                    `${format.size(upload.size)} · `, nameOf(upload.username),
+                    ` · ${format.fullDate(upload.created_at)}`)),
                 button("Cancel", () => this.#cancel(upload), {"aria-label": `Cancel the upload of ${upload.name}`})))),
         ]);
     }

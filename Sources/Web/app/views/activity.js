@@ -10,7 +10,7 @@ import {showError} from "../components/toasts.js";
 import {element, button, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {titleOfRoot} from "../core/locations.js";
-import {nameOf, personOf} from "../core/people.js";
+import {nameOf, faceAndName} from "../core/display-names.js";
 import {canShare} from "../core/roles.js";
 
 const icons = {
@@ -49,7 +49,7 @@ export class ActivityView {
                 {key: "name", title: "Action", cell: entry => element("div", {class: "names"},
                     element("span", {title: entry.description}, entry.description),
                     element("small", {}, actorOf(entry, nameOf), ` · ${format.date(entry.time)}`))},
-                {key: "user", title: "User", cell: entry => actorOf(entry, personOf)},
+                {key: "user", title: "User", cell: entry => actorOf(entry, faceAndName)},
                 {key: "modified", title: "Date", cell: entry => element("span",
                     {title: format.exactDate(entry.time)}, format.fullDate(entry.time))},
                 {key: "place", title: "Source", cell: entry => {

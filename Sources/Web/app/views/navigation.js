@@ -2,7 +2,7 @@
 
 import {openMenu} from "../components/menu.js";
 import {element, icon} from "../core/dom.js";
-import {faceOf} from "../core/people.js";
+import {faceOf} from "../core/display-names.js";
 import {canRead} from "../core/roles.js";
 import {linkTo, linkToFile, navigate} from "../core/route.js";
 

@@ -4,7 +4,7 @@ import {markRead} from "../api/sharing.js";
 import {button, element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {titleOfRoot} from "../core/locations.js";
-import {faceOf, fullName, nameOf} from "../core/people.js";
+import {faceOf, fullName, nameOf} from "../core/display-names.js";
 import {linkTo, linkToFile} from "../core/route.js";
 import {causeOf, damageOf, rewindButton} from "../files/mass-changes.js";
 

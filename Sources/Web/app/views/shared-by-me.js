@@ -8,7 +8,7 @@ import {showError} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {folderName, locationOf, ownDrivePath} from "../core/locations.js";
-import {faceOf, nameOf} from "../core/people.js";
+import {faceOf, nameOf} from "../core/display-names.js";
 import {linkToPath} from "../core/route.js";
 import {iconOf} from "../files/file-types.js";
 import {pickFolder} from "../files/folder-picker.js";
@@ -54,7 +54,7 @@ export class SharedByMeView extends SharesView {
             columns: [
                 {key: "name", title: "Name", cell: file => names(linkTo(file), describe(file))},
                 {key: "place", title: "Location", cell: file => element("span", {}, locationOf(file))},
-                {key: "users", title: "Shared with", cell: file => element("span", {class: "person"},
+                {key: "users", title: "Shared with", cell: file => element("span", {class: "named-face"},
                     element("span", {class: "faces"}, file.users.slice(0, maxNames).map(name => faceOf(name, "small")),
                         file.links > 0 && element("span", {class: "avatar small soft"}, icon("link"))),
                     element("span", {}, describe(file)))},

@@ -6,7 +6,7 @@ import {selectionBar} from "../components/selection-bar.js";
 import {tabs} from "../components/tabs.js";
 import {button, element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
-import {displayName, nameOf, personOf} from "../core/people.js";
+import {displayName, nameOf, faceAndName} from "../core/display-names.js";
 import {canLink, canRead, titleOfRole} from "../core/roles.js";
 import {navigate, linkTo, linkToFile, linkToPath} from "../core/route.js";
 import {downloadAttributes} from "../files/downloads.js";
@@ -105,7 +105,7 @@ export class SharedWithMeView {
                     file.state !== "accepted"
                         && element("span", {class: "tag"}, file.state === "pending" ? "Pending" : "Declined"),
                 ]},
-                {key: "user", title: "Shared by", cell: file => personOf(...senderOf(file))},
+                {key: "user", title: "Shared by", cell: file => faceAndName(...senderOf(file))},
                 {key: "modified", title: "Shared", cell: file => element("span",
                     {title: file.shared_at && format.fullDate(file.shared_at)},
                     file.shared_at ? format.date(file.shared_at) : "")},

@@ -14,7 +14,7 @@ import {loadDeferred} from "../core/deferred.js";
 import {element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {setOwnDrive} from "../core/locations.js";
-import {remember} from "../core/people.js";
+import {remember} from "../core/display-names.js";
 import {currentRoute, linkTo} from "../core/route.js";
 import {setTitle} from "../core/title.js";
 import {loadFavorites} from "../files/favorites.js";

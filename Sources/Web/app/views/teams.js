@@ -9,7 +9,7 @@ import {tabs} from "../components/tabs.js";
 import {showError} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
-import {faceOf, remember} from "../core/people.js";
+import {faceOf, remember} from "../core/display-names.js";
 
 export class TeamsView {
     element;

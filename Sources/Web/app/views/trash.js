@@ -9,7 +9,7 @@ import {showError} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {isOwn, locationOf, ownDrivePath} from "../core/locations.js";
-import {personOf} from "../core/people.js";
+import {faceAndName} from "../core/display-names.js";
 import {canEdit, canShare} from "../core/roles.js";
 import {FileActions} from "../files/actions.js";
 import {iconOf} from "../files/file-types.js";
@@ -121,7 +121,7 @@ export class TrashView {
                 {key: "modified", title: "Deleted", cell: file => element("span",
                     {title: format.fullDate(file.deleted_at)}, format.date(file.deleted_at))},
                 {key: "size", title: "Size", cell: file => format.size(file.size)},
-                {key: "user", title: "Deleted by", cell: file => file.deleted_by ? personOf(file.deleted_by) : ""},
+                {key: "user", title: "Deleted by", cell: file => file.deleted_by ? faceAndName(file.deleted_by) : ""},
             ],
             preview: file => icon(iconOf(file)),
             onSelect: files => this.#showBar(files),

@@ -9,7 +9,7 @@ import {openMenu} from "../components/menu.js";
 import {tabs} from "../components/tabs.js";
 import {button, element} from "../core/dom.js";
 import * as format from "../core/format.js";
-import {fullName, remember} from "../core/people.js";
+import {fullName, remember} from "../core/display-names.js";
 import {matching} from "../files/sorting.js";
 
 export class UsersView {

@@ -8,18 +8,18 @@ const freshMilliseconds = 60_000;
 const timeoutMilliseconds = 3_000;
 
 /** `{title, isTeam, email}` by name. */
-const people = new Map();
+const accounts = new Map();
 /** The latest lookup of each name: `{time, finished}`. */
 const lookups = new Map();
 
-sessionEvents.addEventListener("signed-out", () => [people, lookups].forEach(cache => cache.clear()));
+sessionEvents.addEventListener("signed-out", () => [accounts, lookups].forEach(cache => cache.clear()));
 
 /** Saves the lookups for documents of users, teams or the directory. */
 export function remember(documents) {
     for (const {username, name = username, display_name: title, kind, members, email, granted_by} of documents) {
-        const known = people.get(name);
+        const known = accounts.get(name);
         // Only the directory's addresses are confirmed.
-        people.set(name, {title, isTeam: known?.isTeam || kind === "team" || Boolean(members),
+        accounts.set(name, {title, isTeam: known?.isTeam || kind === "team" || Boolean(members),
             email: kind ? email : known?.email});
         // A grant doesn't say whether it is a team's.
         if (!granted_by) lookups.set(name, {time: Date.now()});
@@ -39,11 +39,11 @@ export function loadNames(names) {
 }
 
 export function displayName(name) {
-    return people.get(name)?.title || name;
+    return accounts.get(name)?.title || name;
 }
 
 export function isTeam(name) {
-    return people.get(name)?.isTeam ?? false;
+    return accounts.get(name)?.isTeam ?? false;
 }
 
 /** Anybody can choose any display name, so this adds the unique one. Use it where a user decides whom to trust. */
@@ -53,7 +53,7 @@ export function fullName(name) {
 
 /** The line below a display name, which its owner can't choose. */
 export function identityOf(name) {
-    return [isTeam(name) && "Team", name, people.get(name)?.email].filter(Boolean).join(" · ");
+    return [isTeam(name) && "Team", name, accounts.get(name)?.email].filter(Boolean).join(" · ");
 }
 
 /** An element with `describe(name)`, which it updates after the lookup. */
@@ -74,6 +74,6 @@ export function faceOf(name, size = "") {
     return node;
 }
 
-export function personOf(name, describe) {
-    return element("span", {class: "person"}, faceOf(name, "small"), nameOf(name, describe));
+export function faceAndName(name, describe) {
+    return element("span", {class: "named-face"}, faceOf(name, "small"), nameOf(name, describe));
 }
