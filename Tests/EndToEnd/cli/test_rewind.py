@@ -4,6 +4,7 @@ import shlex
 
 from cli.shell import FAILED, USAGE
 from cli.sync_device import sync
+from support.cluster import wait_for
 
 
 def test_a_rewind_reverses_ransomware_on_all_devices_and_can_be_undone(laptop, desktop):
@@ -29,6 +30,26 @@ def test_a_rewind_reverses_ransomware_on_all_devices_and_can_be_undone(laptop, d
     laptop.run(*shlex.split(undo))
     sync(laptop, desktop)
     assert laptop.files == desktop.files == bad
+
+
+def test_a_synced_folder_that_is_encrypted_warns_with_the_time_before(laptop):
+    laptop.save({f"docs/{number}": f"good {number}" for number in range(24)})
+    sync(laptop)
+    good = laptop.files
+    for name in good:
+        (laptop / name).rename(laptop / f"{name}.locked")
+    laptop.save({f"{name}.locked": f"encrypted {name}" for name in good})
+    sync(laptop)
+
+    def warnings():
+        return laptop.api.send("GET", "me/notifications")["notifications"]
+
+    wait_for("the warning", warnings)
+    [change] = [warning["mass_change"] for warning in warnings()]
+    assert f"{laptop.name} ({change['device']}) " in laptop.run("rewind")
+    laptop.stderr(0, "rewind", "--to", change["rewind_to"], "--yes")
+    sync(laptop)
+    assert laptop.files == good
 
 
 def test_a_time_that_is_invalid_or_too_early_is_refused(ada):
