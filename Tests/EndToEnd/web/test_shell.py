@@ -2,6 +2,7 @@
 
 import subprocess
 
+import pytest
 from playwright.sync_api import expect
 
 from support.cluster import Cluster, unique, wait_for
@@ -39,6 +40,7 @@ def test_two_members_find_their_team_and_its_files_from_any_view(cluster, user, 
     bob.expect_accessible()
 
 
+@pytest.mark.long
 def test_the_setup_follows_a_single_node_and_is_shared_by_its_administrators(tmp_path, sign_in):
     with Cluster(tmp_path / "cluster", nodes=1, node_options=("--trusted-proxies", "127.0.0.1")) as cluster:
         admin, other = sign_in(cluster.add_user("--administrator")), cluster.add_user("--administrator")
