@@ -1,7 +1,9 @@
 """PDF pages on phones, and the organization's branding."""
 
+import pytest
 from playwright.sync_api import expect
 
+from support.cluster import Cluster
 from web.visitor import PHONE
 
 LOGO = b'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 4 2" onload="throw 1"><path d="M0 2 2 0 4 2"/></svg>'
@@ -33,8 +35,15 @@ def test_phones_show_the_pages_of_a_pdf_or_say_why_not(user, sign_in, visit):
     assert not any(request.url.endswith(("page=15", "?show")) for request in guest.requests)
 
 
-def test_branding_appears_on_sign_in_and_public_pages(cluster, user, sign_in, visit):
-    owner = cluster.add_user("--administrator", prefix="admin")
+@pytest.fixture
+def node(tmp_path_factory):
+    """A node of its own, since branding would affect other tests."""
+    with Cluster(tmp_path_factory.mktemp("cluster"), nodes=1) as running:
+        yield running
+
+
+def test_branding_appears_on_sign_in_and_public_pages(node, sign_in, visit):
+    owner, user = node.add_user("--administrator"), node.add_user()
     admin = sign_in(owner)
     admin.go("Admin console")
     admin.press("Branding")
@@ -43,14 +52,11 @@ def test_branding_appears_on_sign_in_and_public_pages(cluster, user, sign_in, vi
     admin.choose(admin.button("Choose logo"), {"name": "logo.svg", "mimeType": "image/svg+xml", "buffer": LOGO})
     folder = user.send("POST", "folders", {"path": f"{user.name}/plans"}, status=201)
     link = user.send("POST", f"files/{folder['id']}/links", {}, status=201)
-    try:
-        admin.press("Save")
-        expect(admin.page.get_by_role("dialog")).to_have_count(0)
-        for path, scheme in (("/ui/", "light"), (link["path"], "dark")):
-            guest = visit(owner.url + path, device={**PHONE, "color_scheme": scheme})
-            expect(guest.text("<Fern> & Hill")).to_be_visible()
-            expect(guest.page.locator(".brand-logo")).to_have_js_property("naturalWidth", 384)
-            expect(guest.page.locator("html")).to_have_css("--brand", "#757800")
-            guest.expect_accessible()
-    finally:
-        owner.send("PUT", "branding", {}, status=204)
+    admin.press("Save")
+    expect(admin.page.get_by_role("dialog")).to_have_count(0)
+    for path, scheme in (("/ui/", "light"), (link["path"], "dark")):
+        guest = visit(owner.url + path, device={**PHONE, "color_scheme": scheme})
+        expect(guest.text("<Fern> & Hill")).to_be_visible()
+        expect(guest.page.locator(".brand-logo")).to_have_js_property("naturalWidth", 384)
+        expect(guest.page.locator("html")).to_have_css("--brand", "#757800")
+        guest.expect_accessible()

@@ -31,9 +31,9 @@ export async function pageOf(response) {
 async function createPages(file, first, readPage, signal) {
     const sheets = Array.from({length: Math.min(first.count, maxPages)}, () => element("div", {class: "pdf-page"}));
     const indexes = new Map(sheets.map((sheet, index) => [sheet, index]));
-    const position = element("span", {class: "position"});
-    const node = element("div", {class: "pdf", tabindex: 0, role: "group", "aria-label": file.name}, sheets,
-        first.count > maxPages && noPreview("This PDF has more pages"), first.count > 1 && position);
+    const position = element("span", {class: "position"}, `1 of ${first.count}`);
+    const node = element("div", {class: "pdf", tabindex: 0, role: "group", "aria-label": file.name},
+        first.count > 1 && position, sheets, first.count > maxPages && noPreview("This PDF has more pages"));
     const put = async (index, page) => {
         if (page.etag !== first.etag) throw new Error("The file has changed. Open it again");
         const image = element("img", {src: objectURL(page.blob, signal), alt: `Page ${index + 1}`});
@@ -44,7 +44,9 @@ async function createPages(file, first, readPage, signal) {
     const inView = new Set();
     let isLoading = false;
     const load = async () => {
-        const index = [...inView, Math.max(...inView) + 1].find(index => sheets[index]?.childElementCount === 0);
+        const [top, bottom] = [Math.min(...inView), Math.max(...inView)];
+        const index = [Math.floor((top + bottom) / 2), ...inView, bottom + 1]
+            .find(index => sheets[index]?.childElementCount === 0);
         if (isLoading || index === undefined || signal.aborted) return;
         isLoading = true;
         await readPage(index + 1).then(page => put(index, page)).catch(error => sheets[index].append(

@@ -118,6 +118,8 @@ export class LinkFolder {
             toggle.setAttribute("aria-pressed", areTiles());
         }, {"aria-pressed": String(areTiles())});
         this.#listing.closest(".link-page").classList.add("has-grid");
+        // The form would otherwise be out of sight below a long list.
+        this.#listing.before(...document.querySelectorAll(".upload-form"));
         this.#listing.replaceChildren(element("div", {class: "listing-bar"}, this.#status, toggle), this.#grid.element);
     }
 
