@@ -32,8 +32,7 @@ export class PhotosView {
     #actions;
     #viewer;
     #lifetime = new AbortController();
-    #library = new Library((path, query) => send("GET", path,
-        {query: {...query, utc_offset: -new Date().getTimezoneOffset()}, signal: this.#lifetime.signal}));
+    #library = new Library((path, query) => this.#read(path, query));
     #selection = new PhotoSelection((...days) => this.#loadDays(days), () => this.#showSelection());
     #timeline = new Timeline(this.#selection, () => this.#loadWhileNeeded());
     #folders = [];
@@ -168,6 +167,13 @@ export class PhotosView {
         this.#lifetime.signal.throwIfAborted();
         this.#timeline.show(this.#library.sections);
         if (this.#viewed) this.#view(this.#viewed.id);
+    }
+
+    async #read(path, query) {
+        const response = await send("GET", path,
+            {query: {...query, utc_offset: -new Date().getTimezoneOffset()}, signal: this.#lifetime.signal});
+        if (response.unavailable.length > 0) this.#showStatus(response);
+        return response;
     }
 
     async #loadDays(days) {
