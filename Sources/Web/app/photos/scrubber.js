@@ -30,9 +30,11 @@ export class Scrubber {
         const years = sections.filter(({key}, index) => !sections[index - 1]?.key.startsWith(key.slice(0, 4)));
         this.#tops = years.map(({top}) => top);
         let free = 0;
-        this.#years.replaceChildren(...years.flatMap(({key, top}) => {
-            const position = Math.min(top / this.#range, 1) * this.element.clientHeight;
-            if (position < free) return [];
+        this.#years.replaceChildren(...years.flatMap(({key, top}, index) => {
+            const positionOf = offset => Math.min(offset / this.#range, 1) * this.element.clientHeight;
+            // A label may move down within its year.
+            const position = Math.max(free, positionOf(top));
+            if (position > positionOf(this.#tops[index + 1] ?? Infinity)) return [];
             free = position + labelPixels;
             const label = element("span", {"data-top": top}, key.slice(0, 4));
             label.style.top = `${position}px`;

@@ -5,7 +5,7 @@ import {driveOf} from "../api/drive.js";
 import {selectionBar} from "../components/selection-bar.js";
 import {showError} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
-import {locationOf, titleOfRoot} from "../core/locations.js";
+import {locationOf, rootOf, titleOfRoot} from "../core/locations.js";
 import {canEdit} from "../core/roles.js";
 import {linkTo, linkToFile, navigate} from "../core/route.js";
 import {FileActions} from "../files/actions.js";
@@ -89,8 +89,10 @@ export class PhotosView {
         this.#viewer.hide();
     }
 
+    /** Sharing one folder doesn't reveal the backlog of its drive. */
     get #drives() {
-        return [...new Set(this.#folders.filter(({included}) => included).map(driveOf))];
+        const folders = this.#folders.filter(folder => folder.included && rootOf(folder.path) === driveOf(folder));
+        return [...new Set(folders.map(driveOf))];
     }
 
     async #start() {
