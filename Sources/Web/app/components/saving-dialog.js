@@ -12,12 +12,12 @@ export class SavingDialog {
     editor = null;
 
     /** Resolves when the dialog is closed and nothing is being saved. */
-    async show(title, picture, content) {
+    async show(title, image, content) {
         const done = button("Done", async () => {
             if (await this.editor?.flush() ?? true) close(true);
         }, {kind: "primary"});
         const {dialog, finished, close} = openDialog({title, content, kind: "sharing", buttons: [this.#status, done]});
-        dialog.firstChild.prepend(picture);
+        dialog.firstChild.prepend(image);
         (dialog.querySelector(".content :is([role=combobox], .button)") ?? done).focus();
         if (!await finished) await this.editor?.flush();
         await this.#last;

@@ -1,7 +1,7 @@
 // The actions that the user's role allows on files, for the selection bar, menus and keyboard shortcuts.
 
 import {loadDeferred} from "../core/deferred.js";
-import {canEdit, canLink} from "../core/roles.js";
+import {canEdit, canLink, canShare} from "../core/roles.js";
 import {openFileRequest} from "../sharing/dialog.js";
 import {favoriteMenuItem} from "./favorites.js";
 
@@ -18,7 +18,8 @@ export function menuItems(files, {role, actions, rename, share, showDetails}) {
     const rare = (text, icon, run, key) => ({text, icon, run, key, isMenuOnly: true});
     return [
         isShareable && {text: "Share", icon: "share", run: () => share(file)},
-        isOne && (isShareable
+        // Only a manager sees all restricted links, which an open one would bypass.
+        isOne && (canShare({role})
             ? rare("Copy link for anyone to view", "link", async () => (await loadDeferred()).copyLink(file, share))
             : rare("Copy internal link", "link", async () => (await loadDeferred()).copyInternalLink(file))),
         isShareable && isFolder && rare("Request files", "request", () => openFileRequest(file)),
