@@ -106,7 +106,7 @@ def test_an_administrator_creates_a_team_adds_a_member_and_deletes_it(user, admi
     expect(admin.page.get_by_role("option", name=user.name)).to_contain_text("🦊 Bob Hopper")
     admin.expect_accessible()
     admin.key("Enter")
-    expect(admin.field("User")).to_have_value(user.name)
+    expect(admin.field("Add users")).to_have_value(user.name)
     admin.press("Add")
     expect(admin.role(user.name)).to_have_text("Can edit")
     admin.expect_accessible()
