@@ -149,7 +149,10 @@ extension SearchIndex {
                 continue
             }
             let other = photos[index]
-            if (date.kind.rawValue, entry.number) < (other.date.kind.rawValue, other.number) {
+            let updated = self.positions[other.number].map { self.entries[Int($0)].updated } ?? 0
+            if (date.kind.rawValue, date.milliseconds, entry.updated, entry.number)
+                < (other.date.kind.rawValue, other.date.milliseconds, updated, other.number)
+            {
                 photos[index] = (entry.number, date)
             }
         }
