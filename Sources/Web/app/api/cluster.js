@@ -24,8 +24,8 @@ export class ClusterWatch extends EventTarget {
 
     async run(signal) {
         for (let polls = 0; !signal.aborted; polls += 1) {
-            if (!document.hidden && (!this.setup || polls % pollsPerSetupCheck === 0)) this.loadSetup(signal);
             if (!document.hidden) await this.#poll(signal);
+            if (!document.hidden && (!this.setup || polls % pollsPerSetupCheck === 0)) this.loadSetup(signal);
             await sleep(pollIntervalMilliseconds);
         }
     }
