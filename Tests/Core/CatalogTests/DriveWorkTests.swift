@@ -65,6 +65,15 @@ import Testing
         #expect(try self.world.tasks().map(\.item) == [file])
     }
 
+    @Test func `a drive that is deleted during a pass leaves no rows`() throws {
+        try self.put("a.jpg")
+        let tasks = try self.world.tasks()
+        try self.put("b.jpg")
+        #expect(try self.world.send(RemoveUser(ada, newOwner: nil)) == .userRemoved)
+        try self.report(.interrupted, tasks)
+        #expect(try self.world.tasks().isEmpty && self.backlog().isEmpty)
+    }
+
     @Test func `the third failure gives a file up, and other problems never do`() throws {
         try self.put("a.mp4")
         for verdict in [WorkVerdict.blocked, .interrupted] {

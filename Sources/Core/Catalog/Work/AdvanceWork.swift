@@ -26,10 +26,13 @@ import Wire
         of work: DriveWork, in snapshot: CatalogView
     ) throws(StoreError) -> AdvanceWork? {
         let drive = snapshot.metered.drive(work.drive)
-        guard let cursor = try snapshot.get(work.key), cursor.backlog.isScanning,
-            let root = try drive.item(.root)
-        else { return nil }
+        guard let cursor = try snapshot.get(work.key), cursor.backlog.isScanning else { return nil }
         let since = cursor.position.since
+        guard let root = try drive.item(.root), root.isPresent else {
+            // The drive was deleted, so the pass ends here.
+            let end = WorkPosition(since: since)
+            return AdvanceWork(work: work, start: cursor, end: end, tasks: [])
+        }
         var walk = try ChangeWalk(
             below: root, since: since, from: cursor.position.folders, drive,
             includesArrivedContents: true)
