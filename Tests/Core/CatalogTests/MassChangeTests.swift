@@ -57,6 +57,15 @@ import Testing
         #expect(try self.warnings().map { [$0.changed, $0.deleted] } == [[0, 40], [0, 40]])
     }
 
+    @Test(arguments: [DriveRole.editor, .manager])
+    func `a rewind is a warning unless an owner makes it`(role: DriveRole) throws {
+        var subject = Subject(user("bob"))
+        subject.teams = [Membership(role, in: ada)]
+        subject.isHarmless = true
+        try self.world.change(DeleteItem(path("docs"), in: self.world.drive, by: subject))
+        #expect(try self.warnings().map(\.deleted) == (role == .editor ? [40] : []))
+    }
+
     @Test(arguments: ["import", "same", "busy", "temporary", "rename", "daily"])
     func `ordinary work is no warning`(work: String) throws {
         let world = self.world

@@ -18,7 +18,7 @@ import Wire
     public var fencingToken: FencingToken?
     /// The share link through which the request came, if any.
     public var link: TokenHash?
-    /// Whether the request is no `MassChange`, but a rewind, a cleanup or an owner's move.
+    /// Whether the request is a rewind, a cleanup or a move. An owner's is no `MassChange`.
     public var isHarmless = false
 }
 
