@@ -92,10 +92,11 @@ package final class ZipDownload {
         let files = SmallFiles(drives, drive, loop, for: subject)
         var walk = DriveWalk(
             folder.item.number, with: folder.item, named: name, in: drive, for: subject, drives)
-        while true {
+        var missing = only
+        while missing?.isEmpty != true {
             var entries = try await walk.next(deadline: loop.now + Self.stepTimeout)
-            if entries.isEmpty { return ZipDownload(layout, sources, files, memory) }
-            if let only { entries.removeAll { !only.contains($0.item.number) } }
+            if entries.isEmpty { break }
+            if only != nil { entries = entries.filter { missing?.remove($0.item.number) != nil } }
             let pageBytes = entries.reduce(0) { $0 + Self.memoryBytes(of: $1) }
             listingBytes += pageBytes
             guard sources.count + entries.count <= Self.maxFiles,
@@ -113,6 +114,7 @@ package final class ZipDownload {
                 sources.append(Source(entry))
             }
         }
+        return ZipDownload(layout, sources, files, memory)
     }
 
     private static func memoryBytes(of entry: DriveWalk.Entry) -> Int {
