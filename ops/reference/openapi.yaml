@@ -2671,7 +2671,7 @@ components:
       required: [id, label, created_by, created_at, expires_at, password, role, downloads, max_downloads, public_cache_seconds]
       properties:
         id: {type: string}
-        label: {type: string, description: Visitors see it only as the heading of a file request}
+        label: {type: string, description: Visitors see it only as the heading of a file request. A link that becomes one loses its old label}
         created_by: {type: string}
         created_at: {type: string, format: date-time}
         expires_at: {type: string, format: date-time, nullable: true}

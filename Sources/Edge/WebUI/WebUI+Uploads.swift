@@ -16,7 +16,7 @@ extension WebUI {
     private static let maxFilesPerForm = 10_000
 
     func uploadPage(of opened: ShareLinkVisit) async -> ShareLinkPage {
-        let label = opened.link.label
+        let label = opened.link.options.role == .uploader ? opened.link.label : ""
         var page = await self.page(label.isEmpty ? "Upload files" : label, of: opened)
         page.verb = "Requested"
         return page

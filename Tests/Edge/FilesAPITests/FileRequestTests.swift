@@ -23,6 +23,18 @@ import Testing
         }
     }
 
+    @Test func `visitors never see the label of another kind of link`() throws {
+        try ShareLinkTests.run { ben, plans, visitor, _ in
+            let link = try await ben.link(plans, ["role": "editor", "label": "Cheapskate"])
+            let (path, form) = (link.string("path"), Form.body(files: [("new", [1])]))
+            let receipt = try await visitor.expect(
+                200, "POST \(path)", body: form, headers: Form.headers)
+            expectTrue(!receipt.text.contains("Cheapskate"))
+            let line = "PATCH files/\(plans)/links/\(link.string("id"))"
+            try await ben.expect(200, line, ["role": "uploader"]).has(["label": ""])
+        }
+    }
+
     @Test func `the sender is credited on the file, its versions and in the activity`() throws {
         try ShareLinkTests.run { ben, plans, visitor, _ in
             let path = try await ben.link(plans, ["role": "uploader"]).string("path")

@@ -91,6 +91,8 @@ extension NewSetting: WireMessage where Value: EncodableSetting {
 
 extension ShareLink {
     fileprivate mutating func change(_ changes: ShareLinkChanges, now: Timestamp) {
+        // A private label must not become a file request's heading.
+        if changes.role == .uploader, self.options.role != .uploader { self.label = "" }
         if let label = changes.label { self.label = label }
         if let role = changes.role { self.options.role = role }
         if let lifetime = changes.lifetimeSeconds {
