@@ -2,7 +2,6 @@
 
 import {prefetch} from "./api/prefetch.js";
 import {queryString, queryToOpen} from "./api/queries.js";
-import {dateFormat} from "./core/locale.js";
 import {currentRoute} from "./core/route.js";
 import {mayBeSignedIn, cachedUser} from "./core/storage.js";
 
@@ -19,8 +18,4 @@ async function start() {
 }
 
 // The app repeats any request that fails here.
-if (mayBeSignedIn()) {
-    start().catch(() => {});
-    // The first use of `Intl` loads the locale's data, which is best done while waiting for the network.
-    setTimeout(() => dateFormat({timeStyle: "short"})(0));
-}
+if (mayBeSignedIn()) start().catch(() => {});

@@ -27,8 +27,18 @@ export function nameCell(file, summary) {
             : element("small", {}, summary));
 }
 
+/** Resolves after the first rows have been painted, and is null from then on. */
+let firstPaint;
+
+/** The first rows get their dates a frame late, because the first use of `Intl` takes 80 ms on a slow device. */
 export function dateCell(time) {
-    return element("span", {title: format.fullDate(time)}, format.date(time));
+    const cell = element("span");
+    const fill = () => Object.assign(cell, {title: format.fullDate(time), textContent: format.date(time)});
+    if (firstPaint === null) return fill();
+    firstPaint ??= new Promise(resolve => requestAnimationFrame(() => setTimeout(resolve)))
+        .then(() => { firstPaint = null; });
+    firstPaint.then(fill);
+    return cell;
 }
 
 /** The face and the name of whoever stored a file or version. A guest can't borrow a user's face. */

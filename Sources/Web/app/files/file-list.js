@@ -84,7 +84,7 @@ export class FileList {
 
 const columns = [
     {key: "name", title: "Name", sorts: true,
-        cell: file => nameCell(file, `${format.date(changedAt(file))} · ${format.size(file.size)}`)},
+        cell: file => nameCell(file, [dateCell(changedAt(file)), ` · ${format.size(file.size)}`])},
     {key: "user", title: "Modified by", sorts: true, cell: file => authorOf(file, "small")},
     {key: "modified", title: "Modified", sorts: true, cell: file => dateCell(changedAt(file))},
     {key: "size", title: "Size", sorts: true, cell: file => format.size(file.size)},
