@@ -105,6 +105,34 @@ import Wire
         public var isFull = false
         /// The corrupt chunks that the running and the last scrub have found.
         public var badChunks: UInt64 = 0
+        /// All disks, including those that are offline.
+        @Limit(NodeReport.maxCount) public var disks: [ChunkDisk] = []
+    }
+
+    /// One of a store's disks. The sizes are the last ones known.
+    @Wire public struct ChunkDisk: WireMessage, Codable, Equatable {
+        @Wire public enum State: String, WireMessage, CaseIterable, Codable {
+            @Tag(1) case online
+            /// It serves reads while its chunks move to the other disks.
+            @Tag(2) case draining
+            /// Its index is being opened or rebuilt.
+            @Tag(3) case opening
+            @Tag(4) case offline
+        }
+
+        @Limit(NodeReport.maxTextBytes) public var path: String
+        public var state: State = .online
+        /// Why it is offline.
+        @Limit(NodeReport.maxTextBytes) public var cause: String?
+        /// If it is offline, the chunks that haven't been reported as lost yet.
+        public var chunks: UInt64 = 0
+        public var usedBytes: UInt64 = 0
+        public var usableBytes: UInt64 = 0
+        public var capacityBytes: UInt64 = 0
+
+        private var isWellFormed: Bool {
+            [self.path, self.cause ?? ""].allSatisfy(NodeReport.isPrintable)
+        }
     }
 
     @Wire public struct Disk: WireMessage, Codable, Equatable {
