@@ -71,8 +71,15 @@ package final class SimulatedCluster: Sendable {
         self.members = Mutex(
             zip(machines, identities).map { Member(machine: $0, identity: $1, process: nil) })
         for machine in machines {
+            self.addChunkDisks(to: machine)
             let files = machine.environment.files
             try files.makeDirectoryDurably(Self.identityDirectory)
+        }
+    }
+
+    private func addChunkDisks(to machine: SimulatedNode) {
+        for size in self.settings.chunkDisks {
+            machine.addDisk(capacityBytes: size, conditions: self.settings.chunkDiskConditions)
         }
     }
 
@@ -94,6 +101,7 @@ package final class SimulatedCluster: Sendable {
 
     /// Adds a machine and starts its node.
     func add(_ machine: SimulatedNode, as identity: NodeIdentity) {
+        self.addChunkDisks(to: machine)
         self.members.withLock {
             $0.append(Member(machine: machine, identity: identity, process: nil))
         }
@@ -357,6 +365,9 @@ package struct SimulatedClusterSettings: Sendable {
     package var reserveBytes: UInt64 = 1 << 20
     package var disk = DiskSpaceSettings()
     package var diskBytes: UInt64 = 64 << 30
+    /// The sizes of each node's chunk disks. Without any, its chunks are on the root disk.
+    package var chunkDisks: [UInt64] = []
+    package var chunkDiskConditions = DiskConditions()
     /// Uses short grace periods, so that deletions finish within a run and race with slow readers
     /// and uploads.
     package var sweep: SweepSettings

@@ -5,6 +5,9 @@ package struct DiskConditions: Sendable, Equatable {
     /// The fixed latency of a sync.
     package var syncTime: ClosedRange<Duration> = .microseconds(100)...(.milliseconds(2))
     package var bytesPerSecond = 1_000_000_000
+    /// The time to move the head of a disk that has one. Such a disk serves one read or sync at a
+    /// time, and its writes only reach the page cache.
+    package var seekTime: Duration?
     /// The time that blocking work waits for a pool thread.
     package var queueingDelay: ClosedRange<Duration> = .microseconds(5)...(.microseconds(200))
     /// A factor on all latencies: 1 for a healthy disk, 10 to 100 for a slow one.
@@ -18,6 +21,12 @@ package struct DiskConditions: Sendable, Equatable {
     package var uncachedLookupProbability = 0.2
 
     package init() {}
+
+    package static var hardDisk: Self {
+        var disk = Self()
+        (disk.seekTime, disk.bytesPerSecond) = (.milliseconds(8), 200_000_000)
+        return disk
+    }
 
     /// The probability that a read or write suffers an error.
     package subscript(_ error: DiskError) -> Double {

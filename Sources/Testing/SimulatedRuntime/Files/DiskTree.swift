@@ -86,6 +86,8 @@ struct DiskTree {
 
     private(set) var root = DiskDirectory(at: 0)
     private(set) var usedBytes: UInt64 = 0
+    /// The number of names with which each path leads to the root: those of the mount point.
+    var mountDepth = 0
     private var journal: [[NameChange]] = []
     private var lastInodeNumber: UInt64 = 1
     /// The numbers that a `SimulatedFolderTree` has freed, and reuses.
@@ -104,7 +106,11 @@ struct DiskTree {
         return parts
     }
 
-    func entry(_ path: String) -> DiskEntry? { self.entry(Self.components(path)[...]) }
+    func names(of path: String) -> ArraySlice<String> {
+        Self.components(path).dropFirst(self.mountDepth)
+    }
+
+    func entry(_ path: String) -> DiskEntry? { self.entry(self.names(of: path)) }
 
     private func entry(_ parts: ArraySlice<String>) -> DiskEntry? {
         var entry = DiskEntry.directory(self.root)
@@ -129,7 +135,7 @@ struct DiskTree {
 
     /// Returns a path's parent directory and last name.
     func parent(of path: String) -> (directory: DiskDirectory, name: String)? {
-        let parts = Self.components(path)
+        let parts = self.names(of: path)
         guard let name = parts.last,
             case .directory(let directory) = self.entry(parts.dropLast())
         else { return nil }
@@ -359,7 +365,9 @@ extension DiskTree {
             case .directory(let directory): directory.store?.discard()
             }
         }
+        let depth = self.mountDepth
         self = DiskTree()
+        self.mountDepth = depth
     }
 }
 

@@ -5,6 +5,30 @@ import Primitives
 ///
 /// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
 package final class SimulatedDisk: @unchecked Sendable {
+    package enum State: Sendable {
+        case working
+        /// Every operation fails with EIO.
+        case failed
+        /// Every change fails with EROFS.
+        case readOnly
+        /// Blocking work that uses the disk takes effect, but keeps its thread and doesn't return.
+        case hung
+    }
+
+    package var state = State.working {
+        didSet { for resume in exchange(&self.hungWork, with: []) { self.whenResponsive(resume) } }
+    }
+
+    /// Where a chunk disk is mounted, if it is. A change unplugs it: its open files fail from then
+    /// on, and unsynced data may be lost.
+    package var mountPoint: String? {
+        didSet {
+            self.tree.mountDepth = DiskTree.components(self.mountPoint ?? "").count
+            self.processDied()
+            self.powerCut()
+        }
+    }
+
     package var conditions = DiskConditions()
     package var folderConditions = FolderConditions()
 
@@ -43,7 +67,12 @@ package final class SimulatedDisk: @unchecked Sendable {
     /// Incremented when a process dies, which invalidates the files that it had open.
     private(set) var processGeneration = 0
 
-    private var meteredCost: Duration?
+    /// The time of the running blocking work's operations, and of those that need the head.
+    private var metered: (cost: Duration, headTime: Duration)?
+    /// Where the head is, and when it has served its queue.
+    private var head: (file: DiskFile?, offset: UInt64, idle: Instant) =
+        (nil, 0, Instant(nanoseconds: 0))
+    private var hungWork: [() -> Void] = []
 
     init(capacityBytes: UInt64, _ generator: SeededGenerator) {
         self.capacityBytes = capacityBytes
@@ -58,8 +87,21 @@ package final class SimulatedDisk: @unchecked Sendable {
 
     func discard() {
         self.beforeFolderCall = {}
+        (self.hungWork, self.head.file) = ([], nil)
         self.tree.discard()
     }
+
+    package func snapshot() -> DiskSnapshot { DiskSnapshot(tree: self.tree.copy()) }
+
+    /// Replaces the contents. Open files fail from then on.
+    package func restore(_ snapshot: DiskSnapshot) {
+        let depth = self.tree.mountDepth
+        self.tree = snapshot.tree.copy()
+        self.tree.mountDepth = depth
+        self.processDied()
+    }
+
+    package func wipe() { self.restore(DiskSnapshot(tree: DiskTree())) }
 }
 
 // MARK: - Crashes
@@ -101,7 +143,8 @@ extension SimulatedDisk {
         }
     }
 
-    /// Starts an operation: counts it, fires a pending crash point, and meters its latency.
+    /// Starts an operation: counts it, and fires a pending crash point. The root disk does
+    /// this for all disks of its machine.
     ///
     /// - Returns: `false` if the process of `generation` is dead, in which case the operation must
     ///   have no effect.
@@ -117,13 +160,37 @@ extension SimulatedDisk {
                 return false
             }
         }
-        if let step = operation.step, !self.onStep(step) { return false }
-        if let cost = self.meteredCost { self.meteredCost = cost + self.time(of: operation) }
-        return true
+        return operation.step.map(self.onStep) ?? true
+    }
+
+    /// Meters an operation's latency, and returns the errno with which `state` makes it fail.
+    func serve(_ operation: Operation, in path: String) -> Int32? {
+        guard self.isInBlockingWork else { return nil }
+        let (cost, headTime) = self.time(of: operation)
+        self.metered?.cost += cost * self.conditions.slowdown
+        self.metered?.headTime += headTime * self.conditions.slowdown
+        switch (self.state, operation) {
+        case (.working, _), (.hung, _), (.readOnly, .read), (.readOnly, .metadata): return nil
+        case (.failed, .read), (.failed, .metadata): self.record(.failedRead, in: path)
+        case (.failed, _), (.readOnly, _): self.record(.failedWrite, in: path)
+        }
+        return self.state == .failed ? 5 : 30  // EIO, EROFS
+    }
+
+    /// Meters a seek, unless a read is within the read-ahead of the previous one.
+    func seek(to offset: UInt64, in file: DiskFile, reading count: Int) {
+        guard let seekTime = self.conditions.seekTime else { return }
+        let distance = max(offset, self.head.offset) - min(offset, self.head.offset)
+        if file !== self.head.file || distance > 128 << 10 { self.metered?.headTime += seekTime }
+        (self.head.file, self.head.offset) = (file, offset + UInt64(count))
+    }
+
+    func whenResponsive(_ action: @escaping () -> Void) {
+        if self.state == .hung { self.hungWork.append(action) } else { action() }
     }
 
     /// Whether a process's blocking work is running, and not a checker that inspects the disk.
-    var isInBlockingWork: Bool { self.meteredCost != nil }
+    var isInBlockingWork: Bool { self.metered != nil }
 
     /// Returns whether the current operation on `path` suffers `error`.
     func draw(_ error: DiskError, in path: String) -> Bool {
@@ -147,19 +214,21 @@ extension SimulatedDisk {
         return self.generator.chance(self.conditions.syncFailureProbability)
     }
 
-    private func time(of operation: Operation) -> Duration {
-        let fixed: Duration
-        let count: Int
-        switch operation {
-        case .metadata, .nameChange, .extentChange:
-            (fixed, count) = (self.draw(self.conditions.accessTime), 0)
-        case .read(let size), .write(let size), .batch(let size):
-            (fixed, count) = (self.draw(self.conditions.accessTime), size)
-        case .sync(let size): (fixed, count) = (self.draw(self.conditions.syncTime), size)
+    private func time(of operation: Operation) -> (cost: Duration, headTime: Duration) {
+        let (access, rate) = (self.conditions.accessTime, max(self.conditions.bytesPerSecond, 1))
+        func transfer(_ size: Int) -> Duration { .nanoseconds(size * 1_000_000_000 / rate) }
+        switch (operation, self.conditions.seekTime) {
+        case (.sync(let size), let seekTime?):
+            self.head.file = nil
+            return (self.draw(access), seekTime + transfer(size))
+        case (.read(let size), _?): return (self.draw(access), transfer(size))
+        case (.metadata, _), (.nameChange, _), (.extentChange, _), (.write, _?), (.batch, _?):
+            return (self.draw(access), .zero)
+        case (.read(let size), nil), (.write(let size), nil), (.batch(let size), nil):
+            return (self.draw(access) + transfer(size), .zero)
+        case (.sync(let size), nil):
+            return (self.draw(self.conditions.syncTime) + transfer(size), .zero)
         }
-        let rate = Int64(max(self.conditions.bytesPerSecond, 1))
-        let transfer = Duration.nanoseconds(Int64(count) * 1_000_000_000 / rate)
-        return (fixed + transfer) * self.conditions.slowdown
     }
 
     private func draw(_ range: ClosedRange<Duration>) -> Duration {
@@ -175,16 +244,22 @@ extension SimulatedDisk {
         }
     }
 
-    func beginMetering() { self.meteredCost = .zero }
+    func beginMetering() { self.metered = (.zero, .zero) }
 
-    func endMetering() -> Duration { self.meteredCost.take() ?? .zero }
+    /// Returns how long the work waits for this disk, or `nil` if it hasn't used it.
+    func endMetering(at now: Instant) -> Duration? {
+        guard let (cost, headTime) = self.metered.take(), cost > .zero else { return nil }
+        guard headTime > .zero else { return cost }
+        self.head.idle = max(self.head.idle, now) + headTime
+        return cost + (self.head.idle - now)
+    }
 }
 
 // MARK: - Corruption at rest
 
 extension SimulatedDisk {
     /// The paths of all files, sorted.
-    package var filePaths: [String] { self.tree.filePaths() }
+    package var filePaths: [String] { self.tree.filePaths().map { (self.mountPoint ?? "") + $0 } }
 
     /// Removes a file durably, as `fsck` might. Returns `false` if it doesn't exist.
     @discardableResult

@@ -7,6 +7,8 @@ import Primitives
 package final class SimulatedFile: File, @unchecked Sendable {
     private let fileSystem: SimulatedFileSystem
     private let disk: SimulatedDisk
+    /// The `processGeneration` of the disk when the file was opened.
+    private let generation: Int
     private let file: DiskFile
     private let path: String
     private let isReadOnly: Bool
@@ -18,6 +20,7 @@ package final class SimulatedFile: File, @unchecked Sendable {
     ) {
         self.fileSystem = fileSystem
         self.disk = disk
+        self.generation = disk.processGeneration
         self.file = file
         self.path = path
         self.isReadOnly = isReadOnly
@@ -35,25 +38,34 @@ package final class SimulatedFile: File, @unchecked Sendable {
         if changes && self.isReadOnly {
             throw .system(call: call, path: self.path, errno: 9)
         }
-        try self.fileSystem.begin(operation, call, self.path)
+        guard self.generation == self.disk.processGeneration else {
+            throw SimulatedFileSystem.deviceError(call, self.path)
+        }
+        try self.fileSystem.begin(operation, call, self.path, on: self.disk)
     }
 
     package func read(
         into buffer: UnsafeMutableRawBufferPointer, at offset: UInt64
     ) throws(FileError) -> Int {
-        try self.read(into: buffer) { $0.read(into: buffer, at: Int(clamping: offset)) }
+        try self.read(into: buffer, from: offset) {
+            $0.read(into: buffer, at: Int(clamping: offset))
+        }
     }
 
     package func readBlocks(
         into blocks: UnsafeMutableRawBufferPointer, at offset: UInt64
     ) throws(FileError) -> Int {
-        try self.read(into: blocks) { $0.readDevice(into: blocks, at: Int(clamping: offset)) }
+        try self.read(into: blocks, from: offset) {
+            $0.readDevice(into: blocks, at: Int(clamping: offset))
+        }
     }
 
     private func read(
-        into buffer: UnsafeMutableRawBufferPointer, _ body: (PagedContent) -> Int
+        into buffer: UnsafeMutableRawBufferPointer, from offset: UInt64,
+        _ body: (PagedContent) -> Int
     ) throws(FileError) -> Int {
         try self.begin(.read(sizeBytes: buffer.count), "pread")
+        self.disk.seek(to: offset, in: self.file, reading: buffer.count)
         if self.disk.draw(.failedRead, in: self.path) {
             throw SimulatedFileSystem.deviceError("pread", self.path)
         }
@@ -153,7 +165,7 @@ package final class SimulatedFile: File, @unchecked Sendable {
     package func close() {
         guard !self.isClosed else { return }
         self.isClosed = true
-        guard self.fileSystem.isAlive else { return }
+        guard self.generation == self.disk.processGeneration else { return }
         if self.file.lockHolder == ObjectIdentifier(self) { self.file.lockHolder = nil }
         self.disk.tree.modify(self.file) { $0.openCount -= 1 }
         guard !self.isReadOnly else { return }

@@ -9,6 +9,7 @@ extension SimulatedFileSystem {
     func beginStoreOperation(_ operation: SimulatedDisk.Operation) -> Bool {
         self.simulator.noteBlockingCall("I/O", "an ordered store")
         return self.disk.begin(operation, by: self.generation)
+            && self.disk.serve(operation, in: "an ordered store") == nil
     }
 
     func drawUncachedLookup() -> Bool {

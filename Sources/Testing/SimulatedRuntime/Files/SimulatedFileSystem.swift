@@ -1,11 +1,12 @@
 import IORuntime
 import Primitives
 
-/// One process's view of its machine's disk.
+/// One process's view of its machine's disks.
 ///
 /// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
 package final class SimulatedFileSystem: FileSystem, @unchecked Sendable {
     unowned let simulator: Simulator
+    /// The root disk, which alone has ordered stores and synced folders.
     let disk: SimulatedDisk
     /// The disk's `processGeneration` when the process started.
     let generation: Int
@@ -32,15 +33,28 @@ package final class SimulatedFileSystem: FileSystem, @unchecked Sendable {
         nanoseconds - nanoseconds % self.disk.folderConditions.timeResolution.wholeNanoseconds
     }
 
-    /// Starts a system call, and throws EIO if the process is dead.
+    private func mountedDisk(at path: String) -> SimulatedDisk {
+        self.node.chunkDisks.first { disk in
+            disk.mountPoint.map { (path + "/").hasBytePrefix($0 + "/") } ?? false
+        } ?? self.disk
+    }
+
+    /// Starts a system call, and returns its disk. Throws EIO if the process is dead.
+    @discardableResult
     func begin(
-        _ operation: SimulatedDisk.Operation, _ call: String, _ path: String
-    ) throws(FileError) {
+        _ operation: SimulatedDisk.Operation, _ call: String, _ path: String,
+        on disk: SimulatedDisk? = nil
+    ) throws(FileError) -> SimulatedDisk {
         if !self.isExternal { self.simulator.noteBlockingCall(call, path) }
         guard self.isExternal ? self.isAlive : self.disk.begin(operation, by: self.generation)
         else {
             throw Self.deviceError(call, path)
         }
+        let disk = disk ?? self.mountedDisk(at: path)
+        if !self.isExternal, let errno = disk.serve(operation, in: path) {
+            throw .system(call: call, path: path, errno: errno)
+        }
+        return disk
     }
 
     /// Whether the process is alive.
@@ -51,7 +65,8 @@ package final class SimulatedFileSystem: FileSystem, @unchecked Sendable {
     }
 
     package func open(_ path: String, _ mode: FileMode) throws(FileError) -> any File {
-        let entry = self.disk.tree.entry(path)
+        let disk = self.mountedDisk(at: path)
+        let entry = disk.tree.entry(path)
         let creates = entry == nil && (mode == .create || mode == .openOrCreate)
         try self.begin(creates ? .nameChange : .metadata, "open", path)
         let file: DiskFile
@@ -62,33 +77,33 @@ package final class SimulatedFileSystem: FileSystem, @unchecked Sendable {
             (.file(let existing), .openOrCreate):
             file = existing
         case (nil, .read), (nil, .update): throw .notFound(path: path)
-        case (nil, .openOrCreate), (nil, .create): file = try self.createFile(path)
+        case (nil, .openOrCreate), (nil, .create): file = try self.createFile(path, on: disk)
         }
-        return SimulatedFile(self, self.disk, file, path: path, isReadOnly: mode == .read)
+        return SimulatedFile(self, disk, file, path: path, isReadOnly: mode == .read)
     }
 
-    private func createFile(_ path: String) throws(FileError) -> DiskFile {
-        guard let (directory, name) = self.disk.tree.parent(of: path) else {
+    private func createFile(_ path: String, on disk: SimulatedDisk) throws(FileError) -> DiskFile {
+        guard let (directory, name) = disk.tree.parent(of: path) else {
             throw .notFound(path: path)
         }
-        if self.disk.freeBytes == 0 { throw .full(path: path) }
+        if disk.freeBytes == 0 { throw .full(path: path) }
         let file = DiskFile(at: self.now)
         directory.modified = self.now
-        self.disk.tree.setName(name, in: directory, to: .file(file))
+        disk.tree.setName(name, in: directory, to: .file(file))
         return file
     }
 
     package func list(_ directory: String) throws(FileError) -> [String] {
-        try self.begin(.metadata, "list", directory)
-        guard let found = self.disk.tree.directory(directory) else {
+        let disk = try self.begin(.metadata, "list", directory)
+        guard let found = disk.tree.directory(directory) else {
             throw .notFound(path: directory)
         }
         return found.names.keys.sorted()
     }
 
     package func status(_ path: String) throws(FileError) -> FileStatus? {
-        try self.begin(.metadata, "stat", path)
-        switch self.disk.tree.entry(path) {
+        let disk = try self.begin(.metadata, "stat", path)
+        switch disk.tree.entry(path) {
         case nil: return nil
         case .directory(let directory):
             return FileStatus(
@@ -109,26 +124,29 @@ package final class SimulatedFileSystem: FileSystem, @unchecked Sendable {
     }
 
     package func makeDirectory(_ path: String) throws(FileError) {
-        try self.begin(.nameChange, "mkdir", path)
-        var directory = self.disk.tree.root
-        for name in DiskTree.components(path) {
+        let disk = try self.begin(.nameChange, "mkdir", path)
+        var directory = disk.tree.root
+        for name in disk.tree.names(of: path) {
             switch directory.names[name] {
             case .directory(let next): directory = next
             case .file: throw .exists(path: path)
             case nil:
                 let created = DiskDirectory(at: self.now)
-                self.disk.tree.setName(name, in: directory, to: .directory(created))
+                disk.tree.setName(name, in: directory, to: .directory(created))
                 directory = created
             }
         }
     }
 
     package func rename(_ from: String, to: String) throws(FileError) {
-        try self.begin(.nameChange, "rename", from)
-        guard let source = self.disk.tree.parent(of: from),
+        let disk = try self.begin(.nameChange, "rename", from)
+        guard disk === self.mountedDisk(at: to) else {
+            throw .system(call: "rename", path: to, errno: 18)  // EXDEV
+        }
+        guard let source = disk.tree.parent(of: from),
             let entry = source.directory.names[source.name]
         else { throw .notFound(path: from) }
-        guard let target = self.disk.tree.parent(of: to) else { throw .notFound(path: to) }
+        guard let target = disk.tree.parent(of: to) else { throw .notFound(path: to) }
         switch (entry, target.directory.names[target.name]) {
         case (_, nil), (.file, .file): break
         case (.directory, .directory(let replaced)):
@@ -139,51 +157,51 @@ package final class SimulatedFileSystem: FileSystem, @unchecked Sendable {
         case (.file, .directory): throw .system(call: "rename", path: to, errno: 21)  // EISDIR
         case (.directory, .file): throw .system(call: "rename", path: to, errno: 20)  // ENOTDIR
         }
-        self.disk.tree.rename(
+        disk.tree.rename(
             source.name, in: source.directory, to: target.name, in: target.directory)
     }
 
     package func remove(_ path: String) throws(FileError) {
-        try self.begin(.nameChange, "unlink", path)
-        guard let (directory, name) = self.disk.tree.parent(of: path),
+        let disk = try self.begin(.nameChange, "unlink", path)
+        guard let (directory, name) = disk.tree.parent(of: path),
             let entry = directory.names[name]
         else { throw .notFound(path: path) }
         guard case .file = entry else {
             throw .system(call: "unlink", path: path, errno: 21)  // EISDIR
         }
-        self.disk.tree.setName(name, in: directory, to: nil)
+        disk.tree.setName(name, in: directory, to: nil)
     }
 
     package func removeTree(_ path: String) throws(FileError) {
-        try self.begin(.nameChange, "removeTree", path)
-        guard let (directory, name) = self.disk.tree.parent(of: path) else { return }
-        self.disk.tree.removeTree(name, in: directory)
+        let disk = try self.begin(.nameChange, "removeTree", path)
+        guard let (directory, name) = disk.tree.parent(of: path) else { return }
+        disk.tree.removeTree(name, in: directory)
     }
 
     package func syncDirectory(_ path: String) throws(FileError) {
-        try self.begin(.sync(sizeBytes: 0), "fsync", path)
-        guard let directory = self.disk.tree.directory(path) else { throw .notFound(path: path) }
-        if self.disk.drawSyncFailure() { throw Self.deviceError("fsync", path) }
-        self.disk.tree.sync(directory)
+        let disk = try self.begin(.sync(sizeBytes: 0), "fsync", path)
+        guard let directory = disk.tree.directory(path) else { throw .notFound(path: path) }
+        if disk.drawSyncFailure() { throw Self.deviceError("fsync", path) }
+        disk.tree.sync(directory)
     }
 
     package func makeExecutable(_ path: String) throws(FileError) {
-        try self.begin(.metadata, "chmod", path)
-        guard let file = self.disk.tree.file(path) else { throw .notFound(path: path) }
+        let disk = try self.begin(.metadata, "chmod", path)
+        guard let file = disk.tree.file(path) else { throw .notFound(path: path) }
         file.isExecutable = true
     }
 
     package func setModified(_ path: String, to time: Timestamp) throws(FileError) {
-        try self.begin(.metadata, "utimens", path)
-        guard let file = self.disk.tree.file(path) else { throw .notFound(path: path) }
+        let disk = try self.begin(.metadata, "utimens", path)
+        guard let file = disk.tree.file(path) else { throw .notFound(path: path) }
         file.modified = time.milliseconds * 1_000_000
     }
 
     package func space(
         _ path: String
     ) throws(FileError) -> (totalBytes: UInt64, freeBytes: UInt64) {
-        try self.begin(.metadata, "statvfs", path)
-        return (self.disk.sizeBytes, self.disk.freeBytes)
+        let disk = try self.begin(.metadata, "statvfs", path)
+        return (disk.sizeBytes, disk.freeBytes)
     }
 
     /// Records that a file's content has changed.

@@ -19,6 +19,9 @@ package final class SimulatedEnvironment: Environment, @unchecked Sendable {
     private var held: [() -> Void] = []
     /// When each thread finishes its last job, in ascending order; see `WorkDurations`.
     private var busyUntil: [BlockingLane: [Instant]] = [:]
+    /// The number of each lane's threads that wait for a hard or hung disk, and the work that has
+    /// found none free.
+    private var pools: [BlockingLane: (busyCount: Int, queue: [() -> Void])] = [:]
 
     init(_ simulator: Simulator, _ node: SimulatedNode, loopCount: Int, _ random: SeededGenerator) {
         self.simulator = simulator
@@ -51,7 +54,12 @@ package final class SimulatedEnvironment: Environment, @unchecked Sendable {
         let wait = self.node.disk.queueingDelay(lane) + self.occupyThread(of: lane)
         return await withUnsafeContinuation { continuation in
             self.simulator.schedule(after: wait, for: self) {
-                self.whenRunning { self.perform(work, continuation) }
+                self.whenRunning {
+                    self.pools[lane, default: (0, [])].queue.append {
+                        self.perform(work, on: lane, continuation)
+                    }
+                    self.startWork(of: lane)
+                }
             }
         }
     }
@@ -66,19 +74,44 @@ package final class SimulatedEnvironment: Environment, @unchecked Sendable {
         return end - now
     }
 
+    private func startWork(of lane: BlockingLane) {
+        while let pool = self.pools[lane], pool.busyCount < lane.threadCount,
+            let work = pool.queue.first
+        {
+            self.pools[lane]?.queue = Array(pool.queue.dropFirst())
+            work()
+        }
+    }
+
     /// Runs blocking work, and delivers its result after the latency of its disk operations. If the
     /// process dies in between, the effects remain but the result is lost.
     private func perform<Value: Sendable>(
-        _ work: () -> Value, _ continuation: UnsafeContinuation<Value, Never>
+        _ work: () -> Value, on lane: BlockingLane, _ continuation: UnsafeContinuation<Value, Never>
     ) {
-        let disk = self.node.disk
-        disk.beginMetering()
+        let disks = self.node.disks
+        for disk in disks { disk.beginMetering() }
         let value = work()
-        let cost = disk.endMetering()
-        guard self.isAlive else { return }
-        self.simulator.schedule(after: cost, for: self) {
-            self.whenRunning { continuation.resume(returning: value) }
+        var (cost, slowest) = (Duration.zero, SimulatedDisk?.none)
+        for disk in disks {
+            guard let time = disk.endMetering(at: self.simulator.now) else { continue }
+            cost += time
+            if disk.state == .hung || slowest == nil && disk.conditions.seekTime != nil {
+                slowest = disk
+            }
         }
+        guard self.isAlive else { return }
+        let threadCount = slowest == nil ? 0 : 1
+        self.pools[lane]?.busyCount += threadCount
+        let finish = { [cost] in
+            _ = self.simulator.schedule(after: cost, for: self) {
+                self.whenRunning {
+                    continuation.resume(returning: value)
+                    self.pools[lane]?.busyCount -= threadCount
+                    self.startWork(of: lane)
+                }
+            }
+        }
+        if let slowest { slowest.whenResponsive(finish) } else { finish() }
     }
 
     package var files: any FileSystem { self.fileSystem }
@@ -175,6 +208,7 @@ extension SimulatedEnvironment {
     func die() {
         self.isAlive = false
         self.held = []
+        self.pools = [:]
         for loop in self.simulatedLoops { loop.isDead = true }
         self.simulator.loopsDied()
     }

@@ -1,7 +1,7 @@
 import IORuntime
 import Primitives
 
-/// A simulated machine, with an address, clocks, a disk, and at most one running process.
+/// A simulated machine, with an address, clocks, disks, and at most one running process.
 ///
 /// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
 package final class SimulatedNode: @unchecked Sendable {
@@ -15,7 +15,10 @@ package final class SimulatedNode: @unchecked Sendable {
 
     package let name: String
     package let host: String
+    /// The disk of the root file system.
     package let disk: SimulatedDisk
+    package private(set) var chunkDisks: [SimulatedDisk] = []
+    package var disks: [SimulatedDisk] { [self.disk] + self.chunkDisks }
     package var durations = WorkDurations()
     /// Whether the machine has what its sandboxed processes need.
     package var hasTools = true
@@ -78,6 +81,32 @@ package final class SimulatedNode: @unchecked Sendable {
         return self.start()
     }
 
+    /// The directory in which chunk disks are mounted, as 1, 2 and so on.
+    package static let mountDirectory = "/disks"
+
+    /// Mounts an empty disk at the next path.
+    @discardableResult
+    package func addDisk(
+        capacityBytes: UInt64, conditions: DiskConditions = DiskConditions()
+    ) -> SimulatedDisk {
+        let path = "\(Self.mountDirectory)/\(self.chunkDisks.count + 1)"
+        do throws(FileError) {
+            let files = SimulatedFileSystem(self.simulator, self, isExternal: true)
+            try files.makeDirectoryDurably(path)
+        } catch { brokenInvariant("cannot create a mount point: \(error)") }
+        let disk = SimulatedDisk(capacityBytes: capacityBytes, self.generator.branch())
+        (disk.conditions, disk.mountPoint, disk.onError) = (conditions, path, self.disk.onError)
+        self.chunkDisks.append(disk)
+        return disk
+    }
+
+    /// Whether anything was created in a mount point while its disk wasn't mounted.
+    package var hasWrittenToUnmountedPath: Bool {
+        self.chunkDisks.indices.contains {
+            self.disk.tree.directory("\(Self.mountDirectory)/\($0 + 1)")?.names.isEmpty == false
+        }
+    }
+
     /// Opens a folder as another program on the machine, which needs no `Environment.blocking`.
     /// The folder and its open files become unusable when the machine's process dies.
     package func openFolder(_ path: String) throws(FileError) -> SimulatedFolderTree {
@@ -89,7 +118,7 @@ package final class SimulatedNode: @unchecked Sendable {
         self.process?.die()
         self.process = nil
         self.onExitAfterDiskError = {}
-        self.disk.discard()
+        for disk in self.disks { disk.discard() }
     }
 
     @discardableResult
@@ -132,7 +161,7 @@ extension SimulatedNode {
         process.die()
         self.isPaused = false
         self.simulator.network.processDied(process)
-        self.disk.processDied()
+        for disk in self.disks { disk.processDied() }
     }
 
     /// Cuts the power. Peers receive nothing, not even a FIN. A random part of the unsynced data
@@ -145,29 +174,28 @@ extension SimulatedNode {
         self.hasPower = false
         self.powerCutCount += 1
         self.simulator.network.lostPower(self)
-        self.disk.processDied()
-        self.disk.powerCut()
+        for disk in self.disks { disk.processDied() }
+        for disk in self.disks { disk.powerCut() }
     }
 
-    /// Replaces the disk with an empty one. The process must be dead.
+    /// Replaces the disks with empty ones. The process must be dead.
     package func loseDisk() {
         invariant(!self.isRunning, "the process is dead before its disk is lost")
         self.simulator.note(self.name, "disk lost")
-        self.disk.discard()
+        for disk in self.disks { disk.discard() }
     }
 
-    /// Takes an atomic snapshot of the disk. The process may be running.
+    /// Takes an atomic snapshot of the root disk. The process may be running.
     package func snapshotDisk() -> DiskSnapshot {
         self.simulator.note(self.name, "disk snapshot taken")
-        return DiskSnapshot(tree: self.disk.tree.copy())
+        return self.disk.snapshot()
     }
 
     /// Kills the process, and leaves the disk as a kill at the time of `snapshot` would have.
     package func restoreDisk(_ snapshot: DiskSnapshot) {
         self.crash()
         self.simulator.note(self.name, "disk snapshot restored")
-        self.disk.tree = snapshot.tree.copy()
-        self.disk.processDied()
+        self.disk.restore(snapshot)
     }
 
     /// Schedules a crash in the middle of I/O, after `count` more disk operations.
