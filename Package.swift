@@ -137,7 +137,7 @@ let all: [Target] = [
 
     module(
         "Sources/Cluster/ChunkStore",
-        "ChunkProtocol Formats IORuntime OrderedStorage Primitives Telemetry"),
+        "ChunkProtocol Formats Health IORuntime OrderedStorage Primitives Telemetry"),
     module(
         "Sources/Cluster/ClusterClient",
         """

@@ -74,7 +74,7 @@ extension ChunkStore {
     /// could reappear.
     private func reclaimDeadRecords() async -> Bool {
         let (files, index) = (self.files, self.index)
-        let result = await self.environment.blocking(.disk) { () -> HolePunching in
+        let result = await self.lane.run { () -> HolePunching in
             HolePunching(atMost: Self.holesPerRound, files, index)
         }
         if let failure = result.failure { await self.diskFailed(failure) }
@@ -99,7 +99,10 @@ extension ChunkStore {
                     .filter { $0.segment != current && !stuck.contains($0.segment) && $0.isSparse }
                     .min { $0.isSparser($1) }?.segment
             }
-        } catch { await self.diskFailed("index: \(error)") }
+        } catch {
+            await self.diskFailed("index: \(error)")
+            return false
+        }
         guard let victim = sparsest else { return false }
         guard let seen = await self.copyLive(outOf: victim) else { return false }
         switch await self.submit(.beginRemoval(victim)) {
@@ -111,11 +114,13 @@ extension ChunkStore {
         }
         // Flush the index before removing the file, or a crash could leave rows that point into it.
         let files = self.files
-        let removed = await self.environment.blocking(.disk) { () -> Removal in
+        let removed = await self.lane.run { () -> Removal in
             Removal(of: victim, files, index)
         }
         switch removed {
-        case .failed(let reason): await self.diskFailed(reason)
+        case .failed(let reason):
+            await self.diskFailed(reason)
+            return false
         case .postponed: return false
         case .done: break
         }
@@ -130,7 +135,7 @@ extension ChunkStore {
         let (files, index) = (self.files, self.index)
         var compaction: SegmentCompaction
         do throws(FileError) {
-            compaction = try await self.environment.blocking(.disk) { () throws(FileError) in
+            compaction = try await self.lane.run { () throws(FileError) in
                 try SegmentCompaction(segment, files: files, index: index)
             }
         } catch {
@@ -139,7 +144,7 @@ extension ChunkStore {
         }
         while !self.isClosing {
             let before = compaction
-            let step = await self.environment.blocking(.disk) {
+            let step = await self.lane.run {
                 () -> Result<
                     (SegmentCompaction, SegmentCompaction.Batch), SegmentCompaction.Failure
                 >
@@ -171,7 +176,7 @@ extension ChunkStore {
     /// Creates the spare file if it is missing and fits outside the reserve.
     private func ensureSpare() async {
         let (files, settings) = (self.files, self.settings)
-        let failure = await self.environment.blocking(.disk) { () -> String? in
+        let failure = await self.lane.run { () -> String? in
             do throws(FileError) {
                 let needed = settings.reserveBytes + UInt64(settings.spareBytes)
                 guard try files.freeBytes() >= needed else { return nil }

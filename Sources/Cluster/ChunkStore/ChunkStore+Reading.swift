@@ -123,7 +123,7 @@ extension ChunkStore {
                 }
             }
         } catch {
-            // Scrubs and scans would never get past this block. The next start rebuilds the index.
+            // Scrubs and scans would never get past this block. Reopening rebuilds the index.
             if case .corrupt = error { await self.diskFailed("index: \(error)") }
             throw .index("\(error)")
         }
@@ -176,7 +176,7 @@ extension ChunkStore {
     ) async -> Value {
         let index = self.index
         let reader = SegmentReader(files: self.files, bypassesPageCache: fromDevice)
-        return await self.environment.blocking(.disk) {
+        return await self.lane.run { () -> Value in
             do throws(StoreError) {
                 var last: (location: ChunkIndex.Location, found: Value)?
                 for _ in 0..<Self.maxLookups {

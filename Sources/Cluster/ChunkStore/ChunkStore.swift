@@ -1,7 +1,8 @@
 // ChunkStore keeps a node's encrypted chunks in append-only segment files, with an index that can
 // be rebuilt from them. It knows nothing of the cluster; `StoreNode` connects it.
 //
-// Start with `ChunkStore`, the interface. `SegmentWriter` commits changes, `ChunkIndex` locates
+// `DiskSet` is the interface, and has a store for each disk.
+// Start with `ChunkStore`. `SegmentWriter` commits changes, `ChunkIndex` locates
 // records, `SegmentScan` recovers after a crash, and `StoreVerification` checks a store offline.
 
 import ChunkProtocol
@@ -10,19 +11,16 @@ import OrderedStorage
 import Primitives
 import Telemetry
 
-/// Stores one node's encrypted chunks in append-only segment files.
+/// Stores one disk's encrypted chunks in append-only segment files.
 ///
 /// A single writer appends records. Chunks that arrive during a sync share the next one (group
-/// commit), and a put is acknowledged only after its sync. A failed sync ends the process, because
+/// commit), and a put is acknowledged only after its sync. A failed sync stops all writes, because
 /// the disk's contents are then unknown.
 package actor ChunkStore {
     nonisolated let loop: any EventLoop
     package nonisolated var unownedExecutor: UnownedSerialExecutor {
         self.loop.asUnownedSerialExecutor()
     }
-
-    /// The process's exit status after a disk failure.
-    package static let diskFailureStatus: Int32 = 70
 
     /// A job for the writer and its waiting caller.
     private struct QueuedJob {
@@ -35,7 +33,11 @@ package actor ChunkStore {
     let files: SegmentFiles
     let index: ChunkIndex
     private let lock: any File
-    private let end: FatalExit
+    let lane: DiskLane
+    let findings: SegmentScan.Findings
+    private let failed: @Sendable (String) async -> Void
+    /// The error after which the store must be closed, and opened with `bypassesPageCache`.
+    package private(set) var failure: String?
     private let clock: @Sendable () -> Timestamp
 
     private var waiting: [QueuedJob] = []
@@ -50,24 +52,28 @@ package actor ChunkStore {
 
     package nonisolated let counters: Counters
 
-    package nonisolated var directory: String { self.settings.directory }
+    var totals: ChunkIndex.Totals { self.writer.totals }
 
     /// Opens or creates a store, and indexes any records that the index lacks.
     ///
-    /// - Parameter clock: The source of chunk timestamps. Defaults to the wall clock.
+    /// - Parameters:
+    ///   - clock: The source of chunk timestamps. Defaults to the wall clock.
+    ///   - failed: Called once with the `failure`.
     /// - Throws: `ChunkStoreError.inUse` if another process holds the lock; `.file` or `.index`
     ///   after an I/O error.
     package static func open(
         _ settings: ChunkStoreSettings, in environment: any Environment, loop: any EventLoop,
-        stores: any StoreFactory, end: @escaping FatalExit,
-        registry: MetricsRegistry = MetricsRegistry(), clock: (@Sendable () -> Timestamp)? = nil
+        stores: any StoreFactory, lane: DiskLane? = nil,
+        registry: MetricsRegistry = MetricsRegistry(), clock: (@Sendable () -> Timestamp)? = nil,
+        failed: @escaping @Sendable (String) async -> Void = { _ in }
     ) async throws(ChunkStoreError) -> ChunkStore {
-        let opened = try await environment.blocking(.disk) {
+        let lane = lane ?? DiskLane(0, in: environment)
+        let opened = try await environment.blocking(lane.lane) {
             () throws(ChunkStoreError) -> OpenedStore in
             try OpenedStore(settings, environment.files, stores)
         }
         let store = ChunkStore(
-            opened, settings, environment, loop, end, registry,
+            opened, settings, environment, loop, lane, failed, registry,
             clock ?? { environment.wallClock })
         // Finish work that a crash or a full disk interrupted.
         await store.scheduleMaintenance()
@@ -76,12 +82,15 @@ package actor ChunkStore {
 
     private init(
         _ opened: OpenedStore, _ settings: ChunkStoreSettings, _ environment: any Environment,
-        _ loop: any EventLoop, _ end: @escaping FatalExit, _ registry: MetricsRegistry,
+        _ loop: any EventLoop, _ lane: DiskLane, _ failed: @escaping @Sendable (String) async -> Void,
+        _ registry: MetricsRegistry,
         _ clock: @escaping @Sendable () -> Timestamp
     ) {
         self.clock = clock
         self.counters = Counters(registry)
-        self.end = end
+        self.lane = lane
+        self.failed = failed
+        self.findings = opened.findings
         self.environment = environment
         self.loop = loop
         self.settings = settings
@@ -101,6 +110,7 @@ package actor ChunkStore {
     /// Stores an encrypted chunk, and returns `.stored` once it is durable. Idempotent, since chunk
     /// names are never reused.
     package func put(_ request: PutChunkRequest, _ body: [[UInt8]]) async -> PutChunkResponse {
+        if let failure = self.failure { return .device(failure) }
         let bytes = request.sealedBytes
         // Always accept one chunk, however small the budget.
         let isWithin =
@@ -169,10 +179,12 @@ package actor ChunkStore {
         while !self.waiting.isEmpty {
             let group = self.waiting
             self.waiting = []
-            let writer = self.writer
+            let (writer, failure) = (self.writer, self.failure)
             let jobs = group.map(\.job)
-            switch await self.environment.blocking(.disk, { writer.commit(jobs) }) {
-            case .failed(let reason): await self.diskFailed(reason)
+            switch await self.lane.run({ failure.map { .failed($0) } ?? writer.commit(jobs) }) {
+            case .failed(let reason):
+                await self.diskFailed(reason)
+                for intake in group { intake.answer.resume(returning: .device(reason)) }
             case .done(let result):
                 let hasEnded = self.writer.current?.number != result.writer.current?.number
                 self.writer = result.writer
@@ -189,37 +201,10 @@ package actor ChunkStore {
         self.closers = []
     }
 
-    func diskFailed(_ reason: String) async -> Never {
-        await self.end(
-            Self.diskFailureStatus,
-            "chunk store \(self.settings.directory): \(reason); "
-                + "the disk's contents are uncertain and will be verified at the next start")
-    }
-
-    /// Returns whether `bytes` fit outside the reserve. A later put may still find the disk full.
-    package nonisolated func hasFreeSpace(forBytes bytes: UInt64) async -> Bool {
-        let (files, reserve) = (self.files, self.settings.reserveBytes)
-        return await self.environment.blocking(.disk) {
-            do throws(FileError) { return try files.freeBytes() >= reserve + bytes } catch {
-                return false
-            }
-        }
-    }
-
-    /// Returns the store's totals, and the free space outside the reserve, without listing the
-    /// segments. The disk figures are 0 if they cannot be read.
-    package func usage() async -> (
-        chunks: UInt64, sealedBytes: UInt64, usableBytes: UInt64, diskBytes: UInt64
-    ) {
-        let (files, directory) = (self.environment.files, self.settings.directory)
-        let disk = await self.environment.blocking(.disk) {
-            () -> (totalBytes: UInt64, freeBytes: UInt64) in
-            do throws(FileError) { return try files.space(directory) } catch { return (0, 0) }
-        }
-        let usableBytes = disk.freeBytes - min(disk.freeBytes, self.settings.reserveBytes)
-        return (
-            self.writer.totals.chunks, self.writer.totals.sealedBytes, usableBytes, disk.totalBytes
-        )
+    func diskFailed(_ reason: String) async {
+        guard self.failure == nil else { return }
+        (self.failure, self.isClosing) = (reason, true)
+        await self.failed(reason)
     }
 
     /// Returns the store's totals and disk space. The disk figures are 0 if they cannot be read.
@@ -227,7 +212,7 @@ package actor ChunkStore {
         let fileSystem = self.environment.files
         let directory = self.settings.directory
         let files = self.files
-        let (disk, segments) = await self.environment.blocking(.disk) {
+        let (disk, segments) = await self.lane.run {
             () -> ((totalBytes: UInt64, freeBytes: UInt64), Int) in
             do throws(FileError) {
                 return (try fileSystem.space(directory), try files.numbers().count)
@@ -248,9 +233,13 @@ package actor ChunkStore {
             if self.isCommitting { self.closers.append(closer) } else { closer.resume() }
         }
         let (writer, index, lock) = (self.writer, self.index, self.lock)
-        let failure = await self.environment.blocking(.disk) { () -> String? in
+        let hasFailed = self.failure != nil
+        let failure = await self.lane.run { () -> String? in
             var writer = writer
-            let failure = writer.close()
+            let current = writer.current?.file
+            let failure = hasFailed ? nil : writer.close()
+            current?.close()
+            writer.files.closeAll()
             index.store.close()
             lock.close()
             return failure

@@ -2,8 +2,11 @@ import ChunkProtocol
 
 /// The configuration of a chunk store.
 package struct ChunkStoreSettings: Sendable, Equatable {
-    /// The directory that contains `segments/`, `index/` and the lock file.
+    /// The directory that contains `segments/` and the lock file.
     package var directory: String
+    package var indexDirectory: String
+    /// A file without which the directory is not this store's, and is left alone.
+    var marker: String?
     /// The maximum total size of queued chunks. Further puts get `.overloaded`.
     package var intakeBudgetBytes: Int
     /// The free space that chunks must leave for the Raft log and for deletes.
@@ -27,6 +30,7 @@ package struct ChunkStoreSettings: Sendable, Equatable {
     ) {
         self.bypassesPageCache = bypassesPageCache
         self.directory = directory
+        self.indexDirectory = directory + "/index"
         self.intakeBudgetBytes = intakeBudgetBytes
         self.reserveBytes = reserveBytes
         self.segmentBytes = segmentBytes
@@ -45,6 +49,8 @@ package enum ChunkStoreError: Error, Equatable, Sendable {
     /// The disk is too full even for tombstones.
     case full
     case closing
+    /// The disk at this path is failed, hung, absent or still opening.
+    case offline(String)
 }
 
 extension ChunkStoreError: CustomStringConvertible {
@@ -54,6 +60,7 @@ extension ChunkStoreError: CustomStringConvertible {
         case .file(let reason): reason
         case .index(let reason): "chunk index: \(reason)"
         case .full: "the disk is full"
+        case .offline(let path): "the disk \(path) is offline"
         case .closing: "the chunk store is shutting down"
         }
     }

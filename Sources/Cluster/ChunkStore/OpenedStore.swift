@@ -12,20 +12,21 @@ struct OpenedStore: Sendable {
         _ settings: ChunkStoreSettings, _ fileSystem: any FileSystem, _ stores: any StoreFactory
     ) throws(ChunkStoreError) {
         let segments = settings.directory + "/segments"
+        self.files = SegmentFiles(files: fileSystem, directory: segments, marker: settings.marker)
         let isLocked: Bool
         do throws(FileError) {
-            for path in [segments, settings.directory + "/index"] {
+            try self.files.checkMarker()
+            for path in [segments, settings.indexDirectory] {
                 try fileSystem.makeDirectoryDurably(path)
             }
             self.lock = try fileSystem.open(settings.directory + "/lock", .openOrCreate)
             isLocked = try self.lock.tryLock()
             try fileSystem.syncDirectory(segments)
             try fileSystem.syncDirectory(settings.directory)
-            try fileSystem.syncDirectory(settings.directory + "/..")
+            if settings.marker == nil { try fileSystem.syncDirectory(settings.directory + "/..") }
         } catch { throw .file("\(error)") }
         guard isLocked else { throw .inUse(directory: settings.directory) }
-        self.files = SegmentFiles(files: fileSystem, directory: segments)
-        let directory = settings.directory + "/index"
+        let directory = settings.indexDirectory
         do throws(SegmentScan.Failure) {
             do throws(SegmentScan.Failure) {
                 (self.index, self.findings) = try Self.index(

@@ -17,14 +17,26 @@ final class SegmentFiles: Sendable {
     private let files: any FileSystem
     private let directory: String
     private let mode: FileMode
+    private let marker: String?
     private let open = Mutex(Open())
 
     /// - Parameter mode: `.read` for read-only access.
-    init(files: any FileSystem, directory: String, mode: FileMode = .update) {
+    init(files: any FileSystem, directory: String, mode: FileMode = .update, marker: String? = nil) {
+        self.marker = marker
         self.mode = mode
         self.files = files
         self.directory = directory
     }
+
+    /// Precedes each use of a path, which may lead to another disk by now, or to none.
+    func checkMarker() throws(FileError) {
+        guard let marker = self.marker, try self.files.status(marker) == nil else { return }
+        // ENODEV, because `.notFound` would say that a segment is gone.
+        throw .system(call: "stat", path: marker, errno: 19)
+    }
+
+    /// Releases the cached files, so that the disk can be unmounted.
+    func closeAll() { self.open.withLock { $0 = Open() } }
 
     func freeBytes() throws(FileError) -> UInt64 { try self.files.space(self.directory).freeBytes }
 
@@ -38,6 +50,7 @@ final class SegmentFiles: Sendable {
 
     /// Creates a segment file, preallocates `bytes` and syncs the directory.
     func create(_ number: UInt64, bytes: UInt64) throws(FileError) -> any File {
+        try self.checkMarker()
         let file = try self.files.open(self.path(number), .create)
         do throws(FileError) {
             try file.preallocate(0..<bytes)
@@ -54,6 +67,7 @@ final class SegmentFiles: Sendable {
 
     func file(_ number: UInt64) throws(FileError) -> any File {
         if let file = self.open.withLock({ $0.files[number] }) { return file }
+        try self.checkMarker()
         let file = try self.files.open(self.path(number), self.mode)
         self.keep(file, number)
         return file
@@ -61,6 +75,7 @@ final class SegmentFiles: Sendable {
 
     /// Removes a segment durably. Succeeds if it is already gone.
     func remove(_ number: UInt64) throws(FileError) {
+        try self.checkMarker()
         self.open.withLock { open in
             open.files[number] = nil
             open.order.removeAll { $0 == number }
@@ -100,6 +115,7 @@ extension SegmentFiles {
     func createSpare(bytes: Int) throws(FileError) {
         let path = self.directory + "/" + Self.spare
         if try self.files.status(path) != nil { return }
+        try self.checkMarker()
         try self.files.replace(path, with: [UInt8](repeating: 0, count: bytes))
     }
 
@@ -108,6 +124,7 @@ extension SegmentFiles {
     func adoptSpare(_ number: UInt64) throws(FileError) -> (file: any File, bytes: UInt64)? {
         let path = self.directory + "/" + Self.spare
         guard let status = try self.files.status(path) else { return nil }
+        try self.checkMarker()
         try self.files.rename(path, to: self.path(number))
         try self.files.syncDirectory(self.directory)
         return (try self.file(number), status.sizeBytes)

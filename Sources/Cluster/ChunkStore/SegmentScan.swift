@@ -34,6 +34,8 @@ struct SegmentScan {
         var torn = 0
         /// Whether the index was empty or unusable and was rebuilt.
         var isRebuild = false
+        /// Whether the index had chunks that the disk lacks.
+        var hasLostChunks = false
         var nextSegment: UInt64 = 1
         var totals = ChunkIndex.Totals()
         /// The end of the last record.
@@ -68,7 +70,14 @@ struct SegmentScan {
             try self.index.watermark()
         }
         findings.nextSegment = max(numbers.last ?? 0, findings.watermark.segment) + 1
-        if try self.isTruncated(findings.watermark, of: numbers) {
+        // A disk that went back in time lacks the newest segments, and the end of its last one.
+        let last = usages.last { $0.segment == numbers.last && !$0.isRemoving }
+        let end = last.flatMap {
+            $0.segment < findings.watermark.segment
+                ? ChunkIndex.Position(segment: $0.segment, offset: $0.endBytes) : nil
+        }
+        if try self.isTruncated(end ?? findings.watermark, of: numbers) {
+            findings.hasLostChunks = true
             try Failure.onIndex { () throws(StoreError) in try self.index.removeAll() }
             findings.watermark = .start
             usages = []
@@ -106,6 +115,7 @@ struct SegmentScan {
 
     /// Drops the chunks of missing segments from the index.
     private func forget(_ lost: Set<UInt64>, _ findings: inout Findings) throws(Failure) {
+        findings.hasLostChunks = true
         var last: ChunkName?
         repeat {
             var edit = IndexEdit(self.index, totals: findings.totals)

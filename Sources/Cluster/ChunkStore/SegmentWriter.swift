@@ -107,6 +107,10 @@ struct SegmentWriter: Sendable {
         self.totals = findings.totals
     }
 
+    static func conflict(_ name: ChunkName) -> String {
+        "chunk \(name) already exists with different content"
+    }
+
     /// Writes a group of jobs, syncs once and updates the index. Blocking.
     func commit(_ group: [Job]) -> Outcome {
         var result = Result(writer: self)
@@ -239,7 +243,7 @@ extension SegmentWriter.Result {
             let reader = SegmentReader(files: self.writer.files, bypassesPageCache: true)
             guard try reader.isIntact(record.name, at: location) else { return nil }
             guard try reader.record(of: record.name, at: location).frames == record.frames else {
-                return .device("chunk \(record.name) already exists with different content")
+                return .device(SegmentWriter.conflict(record.name))
             }
             return .done
         } catch {

@@ -30,27 +30,31 @@ package struct StoreVerification {
     /// Verifies a store. Blocking.
     ///
     /// - Parameters:
-    ///   - directory: A store's directory, or a node's with a store in `chunks`.
+    ///   - directory: A store's directory.
+    ///   - index: The directory of its index, if that is elsewhere.
     ///   - openIndex: Opens an ordered store read-only.
     ///   - progress: Called before each segment with its position and the total.
     /// - Throws: `Failure` if the store cannot be locked or read. Corruption is reported, not
     ///   thrown.
     package static func run(
-        _ directory: String, _ fileSystem: any FileSystem,
+        _ directory: String, index: String? = nil, _ fileSystem: any FileSystem,
         openIndex: (String, StoreOptions) throws(StoreError) -> any OrderedStore,
         progress: (_ segment: Int, _ of: Int) -> Void = { _, _ in }
     ) throws(Failure) -> StoreReport {
-        let directory = try Self.store(in: directory, fileSystem)
+        let segments = try Failure.onFiles { () throws(FileError) in
+            try fileSystem.status(directory + "/segments")
+        }
+        guard segments?.isDirectory == true else { throw .notAStore(directory: directory) }
+        let path = index ?? directory + "/index"
         let lock = try Self.lock(directory, fileSystem)
         defer { lock?.close() }
         let hasIndex = try Failure.onFiles { () throws(FileError) in
-            let path = directory + "/index"
             guard try fileSystem.status(path) != nil else { return false }
             return try !fileSystem.list(path).isEmpty
         }
         let store = try Failure.onIndex { () throws(StoreError) in
             hasIndex
-                ? try openIndex(directory + "/index", ChunkIndex.options)
+                ? try openIndex(path, ChunkIndex.options)
                 : try MemoryStoreFactory().open("index", ChunkIndex.options)
         }
         defer { store.close() }
@@ -62,18 +66,6 @@ package struct StoreVerification {
         try verification.checkSegments(progress)
         try verification.findSurplusRows()
         return verification.report
-    }
-
-    private static func store(
-        in directory: String, _ files: any FileSystem
-    ) throws(Failure) -> String {
-        for store in [directory + "/chunks", directory] {
-            let status = try Failure.onFiles { () throws(FileError) in
-                try files.status(store + "/segments")
-            }
-            if status?.isDirectory == true { return store }
-        }
-        throw .notAStore(directory: directory)
     }
 
     /// Takes the store's lock. Returns `nil` if no node has created the lock file.

@@ -25,7 +25,7 @@ import Telemetry
 /// Only a group can order a deletion; an edge, a peer or an operator cannot. A faulty store can
 /// harm only its own copies.
 package final class StoreMaintenance: Sendable {
-    let store: ChunkStore
+    let store: DiskSet
     let cluster: ClusterClient
     let environment: any Environment
     let loop: any EventLoop
@@ -39,7 +39,7 @@ package final class StoreMaintenance: Sendable {
     var node: NodeID { self.cluster.node }
 
     package init(
-        _ store: ChunkStore, _ cluster: ClusterClient, _ settings: MaintenanceSettings,
+        _ store: DiskSet, _ cluster: ClusterClient, _ settings: MaintenanceSettings,
         in environment: any Environment, loop: any EventLoop, registry: MetricsRegistry,
         logger: Logger
     ) {
@@ -248,7 +248,8 @@ package final class StoreMaintenance: Sendable {
         return await withTaskGroup(of: NodeID?.self) { group in
             for holder in holders.sorted() {
                 group.addTask {
-                    await cluster.storeStatus(of: holder, by: deadline) == nil ? nil : holder
+                    let status = await cluster.storeStatus(of: holder, by: deadline)
+                    return status?.isComplete == true ? holder : nil
                 }
             }
             return await group.reduce(into: []) { if let holder = $1 { $0.insert(holder) } }

@@ -1,4 +1,4 @@
-// StoreNode is a node's store role. `StoreNode` serves a `ChunkStore` to other nodes, and
+// StoreNode is a node's store role. `StoreNode` serves a `DiskSet` to other nodes, and
 // `StoreMaintenance` keeps its contents in step with the catalog by deleting, repairing and
 // scrubbing chunks. Start with these two. `GarbagePlan`, `RepairPass` and `ScrubStatus` hold the
 // pure decisions.
@@ -14,10 +14,10 @@ import Wire
 /// The node has already checked that the caller may make the call. The store cannot decrypt the
 /// chunks that it holds.
 package struct StoreNode: Sendable {
-    private let store: ChunkStore
+    private let store: DiskSet
     private let maintenance: StoreMaintenance?
 
-    package init(store: ChunkStore, maintenance: StoreMaintenance? = nil) {
+    package init(store: DiskSet, maintenance: StoreMaintenance? = nil) {
         self.store = store
         self.maintenance = maintenance
     }

@@ -99,6 +99,8 @@ public enum StoreCallKind {
     public var freeBytes: UInt64
     /// The total size of the disk, including space used by others.
     public var diskBytes: UInt64
+    /// Whether all chunks that the groups expect of the store are on disks that are online.
+    public var isComplete = true
 }
 
 extension PutChunkResponse: CustomStringConvertible {

@@ -129,9 +129,10 @@ import Wire
         public var usedBytes: UInt64 = 0
         public var usableBytes: UInt64 = 0
         public var capacityBytes: UInt64 = 0
+        @Limit(NodeReport.maxTextBytes) public var id: String = ""
 
         private var isWellFormed: Bool {
-            [self.path, self.cause ?? ""].allSatisfy(NodeReport.isPrintable)
+            [self.path, self.id, self.cause ?? ""].allSatisfy(NodeReport.isPrintable)
         }
     }
 

@@ -40,7 +40,7 @@ package struct StoppedNodes: ExportSource {
         try self.check(directories)
         self.replay(directories.map { $0 + "/meta" }, open)
         guard !self.groups.isEmpty else { throw .noMetadata }
-        for directory in directories { try self.locateChunks(in: directory + "/chunks") }
+        for disk in self.disks(of: directories) { try self.locateChunks(in: disk) }
     }
 
     private mutating func check(_ directories: [String]) throws(ExportError) {
@@ -52,13 +52,13 @@ package struct StoppedNodes: ExportSource {
             do throws(FileError) {
                 names = try files.list(directory)
                 if names.contains("node") { marker = try files.contents(of: directory + "/node") }
-                if try files.status(directory + "/chunks/lock") != nil {
-                    let lock = try files.open(directory + "/chunks/lock", .read)
+                if try files.status(directory + "/index/lock") != nil {
+                    let lock = try files.open(directory + "/index/lock", .read)
                     self.locks.append(lock)
                     isLocked = try !lock.tryLock()
                 }
             } catch { throw .file(error) }
-            guard names.contains("meta") || names.contains("chunks") else {
+            guard ["meta", "chunks", "disks", "segments"].contains(where: names.contains) else {
                 throw .noNode(directory: directory)
             }
             if isLocked { throw .inUse(directory: directory) }
@@ -132,6 +132,24 @@ package struct StoppedNodes: ExportSource {
     }
 
     // MARK: Chunks
+
+    /// Returns the paths that may have segments, and reports the listed disks that are at none.
+    private func disks(of directories: [String]) -> [String] {
+        var listed: [DiskList.Entry] = []
+        for directory in directories {
+            do { listed += try DiskList(of: directory, self.environment.files).entries } catch {
+                self.report(.unreadable("the list of disks", reason: "\(error)"))
+            }
+        }
+        var seen: Set<String> = []
+        let paths = (directories.flatMap { [$0, $0 + "/chunks"] } + listed.map(\.path))
+            .filter { seen.insert($0).inserted }
+        let names = Set(paths.flatMap(self.list))
+        for disk in listed where !names.contains("disk-" + disk.id) {
+            self.report(.unreadable(disk.path, reason: "mount this disk, or pass its new path"))
+        }
+        return paths
+    }
 
     private mutating func locateChunks(in directory: String) throws(ExportError) {
         let store = StoppedStore(directory, self.environment.files)

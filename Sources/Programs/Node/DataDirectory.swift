@@ -10,7 +10,7 @@ package struct DataDirectory: Sendable {
     let identityDirectory: String
     let cluster: ClusterID
     let node: NodeID
-    /// The subdirectories with durable state, one per role. Each may be a separate file system, so
+    /// The subdirectories with state that nothing replaces. Each may be a separate file system, so
     /// each has its own marker.
     let parts: [String]
 
@@ -27,8 +27,6 @@ package struct DataDirectory: Sendable {
 
     private var markerPath: String { self.directory + "/node" }
     private var startedPath: String { self.identityDirectory + "/" + NodeIdentity.File.begun }
-    /// Exists from the loss of the chunks until the groups know of it.
-    var refillPath: String { self.directory + "/chunks/refilling" }
     private var marker: String {
         "cluster \(self.cluster) node \(self.node)" + DirectoryFormat.suffix
     }
@@ -38,12 +36,9 @@ package struct DataDirectory: Sendable {
     /// The data's markers are written before the identity's `begun` file, which lists the marked
     /// parts. After a crash in between, the next start recognizes the data and continues.
     ///
-    /// - Returns: Whether the node has lost its chunks. Unlike a vote, they can be copied from
-    ///   other nodes, so the node starts with an empty store.
     /// - Throws: `NodeError.foreignData` if the data belongs to another node, `.dataGone` if
     ///   metadata that existed is missing, or `.notMounted` if a part's disk is.
-    @discardableResult
-    package func claim(_ files: any FileSystem) throws(NodeError) -> Bool {
+    package func claim(_ files: any FileSystem) throws(NodeError) {
         let found: String?
         let begun: String?
         do throws(FileError) {
@@ -57,19 +52,17 @@ package struct DataDirectory: Sendable {
         do throws(FileError) {
             if found == nil { try files.replace(self.markerPath, with: Array(self.marker.utf8)) }
         } catch { throw .file("\(error)") }
-        var hasLostChunks = false
         var named = known
         for part in self.parts {
-            if try self.claim(part, known: known, files) { hasLostChunks = true }
+            try self.claim(part, known: known, files)
             named.removeAll { $0 == part || $0 == Self.mounted(part) }
             named.append(part)
             if try self.isMounted(part, files) { named.append(Self.mounted(part)) }
         }
-        guard begun == nil || named != known else { return hasLostChunks }
+        guard begun == nil || named != known else { return }
         do throws(FileError) {
             try files.replace(self.startedPath, with: Array(named.joined(separator: "\n").utf8))
         } catch { throw .file("\(error)") }
-        return hasLostChunks
     }
 
     /// Refuses a directory in another format, before its files can be taken for corrupt. Blocks.
@@ -102,31 +95,25 @@ package struct DataDirectory: Sendable {
         } catch { throw .file("\(error)") }
     }
 
-    /// Verifies or creates the marker of one part. Returns whether it replaces a lost one.
+    /// Verifies or creates the marker of one part.
     private func claim(
         _ part: String, known: [String], _ files: any FileSystem
-    ) throws(NodeError) -> Bool {
+    ) throws(NodeError) {
         let directory = self.directory + "/" + part
         let found: String?
         do throws(FileError) { found = try self.text(of: directory + "/node", files) } catch {
             throw .file("\(error)")
         }
         try self.check(found, in: directory)
-        guard found == nil else {
-            do throws(FileError) { return try files.status(self.refillPath) != nil } catch {
-                throw .file("\(error)")
-            }
-        }
+        guard found == nil else { return }
         if known.contains(Self.mounted(part)), try !self.isMounted(part, files) {
             throw .notMounted(directory: directory)
         }
-        if known.contains(part), part != "chunks" { throw .dataGone(directory: directory) }
+        if known.contains(part) { throw .dataGone(directory: directory) }
         do throws(FileError) {
             try files.makeDirectoryDurably(directory)
-            if known.contains(part) { try files.replace(self.refillPath, with: []) }
             try files.replace(directory + "/node", with: Array(self.marker.utf8))
         } catch { throw .file("\(error)") }
-        return known.contains(part)
     }
 
     /// Returns a file's content, or `nil` if it doesn't exist.

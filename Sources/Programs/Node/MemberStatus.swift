@@ -21,19 +21,19 @@ final class MemberStatus: AdminSource {
     private let cluster: ClusterClient
     private let peers: PeerConnections
     private let meta: MetaNode?
-    private let store: ChunkStore?
+    private let store: DiskSet?
     private let maintenance: StoreMaintenance?
     private let readiness: HealthEndpoints
     private let process: ProcessMetrics
     /// The last measurement of the store. Reports don't wait for a disk, which may hang.
     private let space = Mutex<NodeReport.Store?>(nil)
     private let isStopping = Atomic(false)
-    private let isRefilling: Atomic<Bool>
+    private let lossesShownUntil = Mutex<Instant?>(nil)
     let isBackupFailing = Atomic(false)
 
     init(
         _ startup: NodeStartup, cluster: ClusterClient, peers: PeerConnections, meta: MetaNode?,
-        store: ChunkStore?, maintenance: StoreMaintenance?, isRefilling: Bool,
+        store: DiskSet?, maintenance: StoreMaintenance?,
         readiness: HealthEndpoints
     ) {
         self.startup = startup
@@ -42,7 +42,6 @@ final class MemberStatus: AdminSource {
         self.meta = meta
         self.store = store
         self.maintenance = maintenance
-        self.isRefilling = Atomic(isRefilling)
         self.readiness = readiness
         self.process = ProcessMetrics(startup)
     }
@@ -83,22 +82,24 @@ final class MemberStatus: AdminSource {
         return !self.isStopping.load(ordering: .relaxed)
     }
 
-    private func measure(_ store: ChunkStore) async {
-        let usage = await store.usage()
+    private func measure(_ store: DiskSet) async {
         var space = NodeReport.Store()
-        (space.chunks, space.usedBytes) = (usage.chunks, usage.sealedBytes)
-        (space.usableBytes, space.capacityBytes) = (usage.usableBytes, usage.diskBytes)
-        space.isFull = usage.usableBytes < UInt64(self.startup.options.access.chunkBytes)
+        space.disks = await store.reports()
+        for disk in space.disks where disk.state == .online || disk.state == .draining {
+            space.chunks += disk.chunks
+            space.usedBytes += disk.usedBytes
+            space.usableBytes += disk.usableBytes
+            if disk.state == .online { space.capacityBytes += disk.capacityBytes }
+        }
+        let largest = space.disks.filter { $0.state == .online }.map(\.usableBytes).max()
+        space.isFull = largest ?? .max < UInt64(self.startup.options.access.chunkBytes)
         space.badChunks = self.maintenance?.scrubStatus.badChunks ?? 0
         self.space.withLock { $0 = space }
-        guard self.isRefilling.load(ordering: .relaxed),
-            self.maintenance?.hasCheckedHoldings == true
-        else { return }
-        let (files, path) = (self.startup.environment.files, self.startup.data.refillPath)
-        // The next period's report has the pending copies. A leftover file only repeats the check.
-        guard await self.pause() else { return }
-        await self.startup.environment.blocking(.disk) { do { try files.remove(path) } catch {} }
-        self.isRefilling.store(false, ordering: .relaxed)
+        // For one more period, after which the leaders' reports have the pending copies.
+        if store.hasUnreportedLosses {
+            let until = self.startup.loop.now + ReportTable.period * 2
+            self.lossesShownUntil.withLock { $0 = until }
+        }
     }
 
     // MARK: - Reports
@@ -127,7 +128,9 @@ final class MemberStatus: AdminSource {
         }
         report.tenants = self.startup.meter.heaviest
         report.isBackupFailing = self.isBackupFailing.load(ordering: .relaxed)
-        report.hasLostChunks = self.isRefilling.load(ordering: .relaxed)
+        report.hasLostChunks =
+            self.store?.hasUnreportedLosses == true
+            || self.lossesShownUntil.withLock { $0 }.map { self.startup.loop.now < $0 } == true
         report.store = self.space.withLock { $0 }
         report.clockOffsetMilliseconds = self.cluster.clock.verdict.offset.map {
             $0.wholeNanoseconds / 1_000_000

@@ -28,7 +28,7 @@ package final class Node: Sendable {
     package let cluster: ClusterClient
     package let access: ObjectAccess
     package let meta: MetaNode?
-    package let store: ChunkStore?
+    package let store: DiskSet?
     package let maintenance: StoreMaintenance?
     /// 1 if this process recovered from a disk failure at startup, otherwise 0.
     package let diskFailureRecoveries: Counter
@@ -67,7 +67,7 @@ package final class Node: Sendable {
         let recoveries = startup.registry.counter(
             "holdfast_disk_failure_recoveries_total",
             help: "Automatic recoveries from a disk failure at startup.")
-        let (failure, hasLostChunks) = try await startup.openDataDirectory()
+        let failure = try await startup.openDataDirectory()
 
         let router = PeerRouter(startup.configuration, registry: startup.registry)
         let peers = startup.makePeerConnections(router)
@@ -88,7 +88,7 @@ package final class Node: Sendable {
             recoveries.add()
         }
 
-        let maintenance = store.map { startup.makeMaintenance($0, cluster, refills: hasLostChunks) }
+        let maintenance = store.map { startup.makeMaintenance($0, cluster) }
         if let store { access.useLocalStore { await store.read($0) } }
         router.serve(
             meta: meta, store: store.map { StoreNode(store: $0, maintenance: maintenance) },
@@ -103,7 +103,7 @@ package final class Node: Sendable {
         let status = MemberStatus(
             startup, cluster: cluster, peers: peers, meta: meta, store: store,
             maintenance: maintenance,
-            isRefilling: hasLostChunks, readiness: edge?.health ?? HealthEndpoints(cluster))
+            readiness: edge?.health ?? HealthEndpoints(cluster))
         router.serve(status: status)
         self.admin = try await startup.startAdmin(status) { await access.blocks.purge() }
         (self.maintenance, self.status) = (maintenance, status)
@@ -141,6 +141,7 @@ package final class Node: Sendable {
         await self.meta?.flushStates()
         await self.peers.shutDown(by: deadline)
         await self.admin.drain(by: deadline)
+        self.store?.beginShutdown()
         await self.maintenance?.stop()
         await self.store?.close()
         self.logger.info("stopped")

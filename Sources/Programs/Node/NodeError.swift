@@ -43,7 +43,7 @@ package enum NodeError: Error, Equatable, Sendable, CustomStringConvertible {
                 + "mounted. Don't restore an older copy. \(Self.replacement)"
         case .notMounted(let directory):
             "\(directory) is empty, and the disk that it was on isn't mounted. Mount that disk, or "
-                + "a new one if it has failed"
+                + "replace the node if it has failed"
         case .damaged(let directory, let reason):
             "\(directory) is damaged (\(reason)). This node may have lost a Raft vote, so it "
                 + "must not rejoin under its ID. \(Self.replacement)"

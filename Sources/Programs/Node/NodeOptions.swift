@@ -42,6 +42,8 @@ package struct NodeOptions: Sendable {
     package var memoryBytes = 1 << 30 { didSet { self.divideMemory() } }
     package var maintenance = MaintenanceSettings()
     package var backups = BackupSchedule()
+    /// The chunk disks of the first start.
+    package var disks: [String] = []
     /// The size at which the chunk store starts a new segment.
     package var segmentBytes = SegmentFormat.segmentBytes
     /// The disk space that chunks leave free for the Raft log and for deletes. It must be at least

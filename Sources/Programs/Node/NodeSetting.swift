@@ -143,6 +143,20 @@ package struct NodeSetting: Sendable {
         }
     }
 
+    static func directories(_ name: String, _ path: Path<[String]>, _ help: String) -> Self {
+        Self(
+            name, "DIR,…", "absolute paths", path, help,
+            format: { $0.isEmpty ? "none" : $0.joined(separator: ",") }
+        ) { sources throws(SettingsError) in
+            guard let found = sources.find(name), found.value != "none" else { return nil }
+            let paths = SettingSources.list(found.value).map { String($0.withoutTrailingSlash) }
+            for path in paths where !path.hasBytePrefix("/") {
+                throw .malformed(found.origin, value: path, expected: "an absolute path")
+            }
+            return paths
+        }
+    }
+
     static func url(_ name: String, _ path: Path<PublicURL?>, _ help: String) -> Self {
         Self(name, "URL", "a URL without a path", path, help, format: { $0?.description ?? "none" })
         {

@@ -133,6 +133,8 @@ package struct NodeSettingGroup: Sendable {
     private static let storage = Self(
         topic: "node-storage", title: "Disk space, Raft logs and repair",
         settings: [
+            .directories(
+                "disks", \.disks, "The chunk disks of the first start. Later, use holdfast disk."),
             .mebibytes(
                 "reserve-mib", 1...1_048_576, \.reserveBytes,
                 "Disk space that chunks leave free for metadata and deletes. Must be at least "

@@ -19,7 +19,7 @@ package struct NodeSetup: Sendable {
     private static let markerFile = "incomplete"
     /// Files of which a node has at least one once it has stored anything.
     private static let dataFiles = [
-        "node", "meta/node", "meta/raft", "chunks/node", "chunks/index",
+        "node", "meta/node", "meta/raft", "disks", "chunks/segments",
     ]
     private static let identityFiles = [
         NodeIdentity.File.nodeKey, NodeIdentity.File.masterKeys, NodeIdentity.File.begun,

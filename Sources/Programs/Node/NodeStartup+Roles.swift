@@ -60,41 +60,24 @@ extension NodeStartup {
 
     func openStore(
         clock: ClockView, isAfterDiskFailure: Bool
-    ) async throws(NodeError) -> ChunkStore? {
+    ) async throws(NodeError) -> DiskSet? {
         guard self.configuration.roles.contains(.store) else { return nil }
-        let directory = self.options.dataDirectory + "/chunks"
-        try await self.makeDirectory(directory)
-        let settings = ChunkStoreSettings(
-            directory: directory, reserveBytes: self.options.reserveBytes,
+        let store = ChunkStoreSettings(
+            directory: self.options.dataDirectory, reserveBytes: self.options.reserveBytes,
             segmentBytes: self.options.segmentBytes, bypassesPageCache: isAfterDiskFailure)
-        do throws(ChunkStoreError) {
-            let store = try await ChunkStore.open(
+        let settings = DiskSet.Settings(
+            store: store, firstDisks: self.options.disks,
+            absenceTimeout: self.options.placement.storeTimeout)
+        do {
+            return try await DiskSet(
                 settings, in: self.environment, loop: self.loop, stores: self.stores,
-                end: self.end, registry: self.registry, clock: { clock.time })
-            let damaged = store.counters.recordsTorn.value
-            if damaged > 0 {
-                self.logger.component("store").warning(
-                    "found corrupt chunks; they will be read from other replicas",
-                    ["chunks": damaged])
-            }
-            return store
-        } catch {
-            switch error {
-            case .inUse(let directory):
-                throw .store("\(directory) is in use by another process")
-            case .file(let reason), .index(let reason): throw .store(reason)
-            case .full: throw .store("no space left in \(directory)")
-            case .closing: throw .store("\(directory) is being closed")
-            }
-        }
+                registry: self.registry, logger: self.logger.component("store"),
+                clock: { clock.time })
+        } catch { throw .store("\(error)") }
     }
 
-    func makeMaintenance(_ store: ChunkStore, _ cluster: ClusterClient, refills: Bool)
-        -> StoreMaintenance
-    {
+    func makeMaintenance(_ store: DiskSet, _ cluster: ClusterClient) -> StoreMaintenance {
         var settings = self.options.maintenance
-        // Until the check has reported them, the groups count the lost chunks as copies.
-        if refills { settings.firstHoldingsCheck = .seconds(1) }
         // The disk counts as full when another segment wouldn't fit beside the reserve.
         settings.lowSpaceBytes = self.options.reserveBytes + self.options.segmentBytes
         return StoreMaintenance(

@@ -47,8 +47,7 @@ struct NodeStartup: Sendable {
         self.data = DataDirectory(
             directory: options.dataDirectory, identityDirectory: options.identityDirectory,
             cluster: configuration.cluster, node: configuration.node,
-            parts: (configuration.roles.contains(.meta) ? ["meta"] : [])
-                + (configuration.roles.contains(.store) ? ["chunks"] : []))
+            parts: configuration.roles.contains(.meta) ? ["meta"] : [])
     }
 
     var configuration: NodeConfiguration { self.identity.configuration }
@@ -57,31 +56,27 @@ struct NodeStartup: Sendable {
 
     /// Checks that the data directory belongs to this node, and loads the known peers.
     ///
-    /// - Returns: The disk failure that stopped the previous process, if there was one, and whether
-    ///   the chunk directory was lost.
-    func openDataDirectory() async throws(NodeError) -> (DiskFailureRecord?, hasLostChunks: Bool) {
+    /// - Returns: The disk failure that stopped the previous process, if there was one.
+    func openDataDirectory() async throws(NodeError) -> DiskFailureRecord? {
         let files = self.environment.files
-        let (failure, hasLostChunks) = try await self.environment.blocking(.disk) {
-            () throws(NodeError) -> (DiskFailureRecord?, Bool) in
+        let failure = try await self.environment.blocking(.disk) {
+            () throws(NodeError) -> DiskFailureRecord? in
             let failure = try self.data.pendingFailure(at: self.environment.wallClock, files)
-            let hasLostChunks = try self.data.claim(files)
+            try self.data.claim(files)
             try self.security.known.read(from: self.options.identityDirectory, files)
-            return (failure, hasLostChunks)
+            return failure
         }
         guard !self.security.known.removed.contains(self.configuration.node) else {
             throw .cannotJoin(
                 "node \(self.configuration.node) was removed. To use this machine again, add it as "
                     + "a new node with `holdfast node add`")
         }
-        if hasLostChunks {
-            self.logger.warning("the chunk directory is empty: refilling it from the other nodes")
-        }
         if let failure {
             self.logger.warning(
                 "recovering from a disk failure: verifying Raft logs and rescanning segments",
                 ["reason": failure.reason])
         }
-        return (failure, hasLostChunks)
+        return failure
     }
 
     func markRecovered(from failure: DiskFailureRecord) async throws(NodeError) {

@@ -49,6 +49,7 @@ struct Subcommand: Sendable {
         ServerCommand.subcommand,
         InitCommand.subcommand,
         NodeCommand.subcommand,
+        DiskCommand.subcommand,
         CacheCommand.subcommand,
         UpgradeCommand.subcommand,
         LayoutCommand.subcommand,

@@ -13,54 +13,75 @@ enum VerifyCommand {
             Usage: holdfast verify DIR [--json]
 
             Check the chunks of a stopped node without changing anything. DIR is the node's
-            data directory, or its chunks subdirectory. Verifies the checksum of every
+            data directory, or one of its disks. Verifies the checksum of every
             record and frame, which needs no key, and cross-checks the index and segments.
 
             Exit status:
               0  everything is intact
               1  corrupt chunks were found and listed. The node repairs each from another
-                 replica at its next start, or when the chunk is read
+                 replica at its next start, or when the chunk is read. Or a disk is missing
               2  invalid arguments, no chunk store in DIR, or DIR is in use
 
-              --json             print the result as one JSON object, without progress
+              --json             print one JSON object for each disk, without progress
               --quiet            don't show progress
 
             """,
         parser: OptionParser(flags: ["json", "quiet"], operands: 1...1, operandName: "DIR"),
         run: { options, environment in
             let directory = options.operands[0]
-            let isQuiet = options.flag("quiet") || options.flag("json")
             let files = environment.files
             do throws(NodeError) {
                 try await environment.blocking(.disk) { () throws(NodeError) in
                     try DataDirectory.checkFormat(of: directory, files)
                 }
             } catch { throw CommandError.usage("\(error)") }
-            let report: StoreReport
-            do throws(StoreVerification.Failure) {
-                report = try await environment.blocking(.disk) {
-                    () throws(StoreVerification.Failure) in
-                    let factory = RocksStoreFactory()
-                    let bar = VerifyProgress(isQuiet: isQuiet)
-                    defer { bar.end() }
-                    return try StoreVerification.run(
-                        directory, files, openIndex: factory.openReadOnly, progress: bar.show)
+            return try await environment.blocking(.disk) {
+                let list = try DiskList(of: directory, files)
+                guard !list.entries.isEmpty else {
+                    return try Self.verify(directory, index: nil, options, files) ? 0 : 1
                 }
-            } catch {
-                switch error {
-                case .notAStore(let directory):
-                    throw CommandError.usage("no chunk store found in \(directory)")
-                case .inUse(let directory):
-                    throw CommandError.usage(
-                        "\(directory) is in use; stop the node first")
-                case .file(let failure): throw CommandError.failed("\(failure)")
-                case .index(let failure): throw CommandError.failed("index: \(failure)")
+                var unverified = list.entries
+                for path in list.entries.map(\.path) {
+                    do throws {
+                        guard let id = try DiskList.id(at: path, files),
+                            unverified.contains(where: { $0.id == id })
+                        else { throw CommandError.failed("\(path) is not mounted") }
+                        if list.entries.count > 1, !options.flag("json") { OutputLine.write(path) }
+                        let index = list.indexDirectory + "/" + id
+                        if try Self.verify(path, index: index, options, files) {
+                            unverified.removeAll { $0.id == id }
+                        }
+                    } catch {
+                        if CommandError(error).exitStatus == ExitStatus.usage { throw error }
+                        ErrorLine.write("\(error)")
+                    }
                 }
+                return unverified.isEmpty ? 0 : 1
             }
-            let text = options.flag("json") ? report.json : report.table
-            guard Terminal.write(text, to: .output) else { return 1 }
-            return report.isIntact ? 0 : 1
         })
+
+    /// Prints the report on one disk, and returns whether it is intact. Blocking.
+    private static func verify(
+        _ path: String, index: String?, _ options: ParsedOptions, _ files: any FileSystem
+    ) throws -> Bool {
+        let report: StoreReport
+        do throws(StoreVerification.Failure) {
+            let factory = RocksStoreFactory()
+            let bar = VerifyProgress(isQuiet: options.flag("quiet") || options.flag("json"))
+            defer { bar.end() }
+            report = try StoreVerification.run(
+                path, index: index, files, openIndex: factory.openReadOnly, progress: bar.show)
+        } catch {
+            switch error {
+            case .notAStore: throw CommandError.usage("no chunk store found in \(path)")
+            case .inUse: throw CommandError.usage("\(path) is in use; stop the node first")
+            case .file(let failure): throw CommandError.failed("\(failure)")
+            case .index(let failure): throw CommandError.failed("index: \(failure)")
+            }
+        }
+        let text = options.flag("json") ? report.json : report.table
+        return Terminal.write(text, to: .output) && report.isIntact
+    }
 }
 
 /// Shows progress on standard error: one updating line on a terminal, otherwise a line every 10 %.

@@ -122,6 +122,7 @@ extension BlockingLane {
     var name: String {
         switch self {
         case .disk: "disk"
+        case .chunkDisk(let number): "chunks\(number)"
         case .cache: "cache"
         case .metadata: "metadata"
         case .lookup: "lookup"
@@ -135,7 +136,7 @@ extension BlockingLane {
 
     public var threadCount: Int {
         switch self {
-        case .disk, .cache: Self.diskThreads
+        case .disk, .chunkDisk, .cache: Self.diskThreads
         case .metadata, .lookup: Self.metadataThreads
         case .scan: Self.scanThreads
         case .search: 1

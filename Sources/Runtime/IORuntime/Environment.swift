@@ -75,9 +75,16 @@ public typealias FatalExit = @Sendable (_ status: Int32, _ reason: String) async
 
 /// The queues for blocking work. A lane has several threads, so a caller that needs ordering must
 /// wait for each job before submitting the next.
-public enum BlockingLane: Int, Sendable, CaseIterable {
-    /// I/O on files and chunks.
+public enum BlockingLane: Hashable, Sendable, CaseIterable {
+    /// The lanes that every process has.
+    public static let allCases: [Self] = [
+        .disk, .cache, .metadata, .lookup, .scan, .search, .handshake, .log, .compute,
+    ]
+
+    /// I/O on files, but never on a running node's chunk disks.
     case disk
+    /// I/O on one chunk disk, which may hang without harm to the others.
+    case chunkDisk(Int)
     /// I/O on the disk cache, whose device may hang without harm to anything else.
     case cache
     /// I/O on metadata, which must not queue behind chunks on a slow disk.

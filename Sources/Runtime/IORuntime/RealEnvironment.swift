@@ -11,7 +11,7 @@ public final class RealEnvironment: Environment {
     private static let logLineBytes = 4096
 
     private let epollLoops: [EpollLoop]
-    private let pools: [BlockingPool]
+    private let pools = Mutex<[BlockingLane: BlockingPool]>([:])
     private let computeThreads = FairBudget(
         capacity: BlockingLane.computeThreads, reserve: BlockingLane.reserveComputeThreads)
     private let listeners = ListenerRegistry()
@@ -25,16 +25,24 @@ public final class RealEnvironment: Environment {
         // Writing to a closed connection should fail the call, not kill the process.
         _ = holdfast_ignore_signal(SIGPIPE)
         self.epollLoops = (0..<loopCount).map { EpollLoop(name: "loop-\($0)") }
-        self.pools = BlockingLane.allCases.map { lane in
-            let count = max(lane.threadCount, lane == .handshake ? loopCount : 0)
-            return BlockingPool(name: lane.name, threadCount: count)
+        for lane in BlockingLane.allCases { _ = self.pool(of: lane) }
+    }
+
+    /// Returns a lane's pool, whose threads start on first use.
+    private func pool(of lane: BlockingLane) -> BlockingPool {
+        self.pools.withLock { pools in
+            if let pool = pools[lane] { return pool }
+            let count = max(lane.threadCount, lane == .handshake ? self.epollLoops.count : 0)
+            let pool = BlockingPool(name: lane.name, threadCount: count)
+            pools[lane] = pool
+            return pool
         }
     }
 
     /// Closes all sockets and stops all threads. Tasks never resume, so use this only in tests.
     public func stop() {
         for loop in self.epollLoops { loop.stop() }
-        for pool in self.pools { pool.stop() }
+        for pool in self.pools.withLock({ $0 }).values { pool.stop() }
     }
 
     public var now: Instant { Instant(nanoseconds: holdfast_monotonic_time()) }
@@ -71,7 +79,7 @@ public final class RealEnvironment: Environment {
     public func blocking<Value: Sendable>(
         _ lane: BlockingLane, _ work: @escaping @Sendable () -> Value
     ) async -> Value {
-        let pool = self.pools[lane.rawValue]
+        let pool = self.pool(of: lane)
         if lane == .compute { return await pool.run(work, within: self.computeThreads) }
         return await pool.run(work)
     }

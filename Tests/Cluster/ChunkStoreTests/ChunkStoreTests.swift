@@ -89,18 +89,15 @@ struct ChunkStoreTests {
         }
     }
 
-    @Test func `a failed sync ends the process and acknowledges nothing`() {
+    @Test func `nothing is acknowledged from a failed sync on`() {
         let machine = StoreMachine()
-        machine.simulator.allowsTermination = true
-        let answers = Notes<PutChunkResponse>()
         machine.run { store in
             #expect(await store.put(TestChunk(1)) == .stored)
             machine.node.disk.failingSync = 0
-            answers.add(await store.put(TestChunk(2)))
+            let answers = [await store.put(TestChunk(2)), await store.put(TestChunk(3))]
+            let failure = try #require(await store.failure)
+            #expect(answers == [.device(failure), .device(failure)])
         }
-        #expect(answers.all == [])
-        #expect(machine.node.terminations.map(\.status) == [ChunkStore.diskFailureStatus])
-        #expect(ChunkStore.diskFailureStatus == 70)
     }
 
     @Test func `a repeated put stores the chunk once`() {

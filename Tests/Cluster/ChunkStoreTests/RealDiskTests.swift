@@ -38,8 +38,7 @@ struct RealDiskTests {
         let settings = ChunkStoreSettings(
             directory: directory, reserveBytes: 0, segmentBytes: segmentBytes)
         return try await ChunkStore.open(
-            settings, in: environment, loop: environment.loops[0], stores: stores
-        ) { status, reason in environment.terminate(status: status, reason: reason) }
+            settings, in: environment, loop: environment.loops[0], stores: stores)
     }
 
     @Test func `chunks on RocksDB are there after a restart, and after the index was lost`()

@@ -93,7 +93,6 @@ struct RecoveryTests {
     private func losses(readingDevice: Bool) -> Int {
         (1...40 as ClosedRange<UInt64>).count { seed in
             let machine = self.machine(seed: seed)
-            machine.simulator.allowsTermination = true
             var taking = machine
             taking.settings.bypassesPageCache = readingDevice
             let chunk = Self.chunks[4]
@@ -101,8 +100,8 @@ struct RecoveryTests {
                 #expect(await store.put(Self.chunks[0]) == .stored)
                 machine.node.disk.failingSync = 0
                 _ = await store.put(chunk)
+                #expect(await store.failure != nil)
             }
-            #expect(machine.node.terminations.count == 1)
             taking.run { store in #expect(await store.put(chunk) == .stored) }
             machine.node.powerCut()
             let isThere = Notes<Bool>()

@@ -30,8 +30,7 @@ struct StoreMachine: Sendable {
         let environment = self.node.environment
         return try await ChunkStore.open(
             self.settings, in: environment, loop: environment.simulatedLoops[0],
-            stores: SimulatedStoreFactory(self.node)
-        ) { status, reason in await environment.terminate(status: status, reason: reason) }
+            stores: SimulatedStoreFactory(self.node))
     }
 
     /// Opens the store, runs `work` and closes it. Restarts a crashed process first.

@@ -178,7 +178,7 @@ def test_a_flipped_bit_in_an_applied_entry_costs_nothing(operator):
     operator.cluster.kill(1, signal.SIGTERM)
     operator.cluster.processes[1].wait()
     flip_bit(operator.data / "meta/raft", ".log", b"& <more>")
-    shutil.rmtree(operator.data / "chunks/index")
+    shutil.rmtree(operator.data / "index")
     operator.follow("A single node is damaged", status=1)
     assert operator.exported() == FILES
 

@@ -20,13 +20,13 @@ import Testing
         return disk
     }
 
-    private var ours: String { "cluster \(Hex.encode(Self.clusterBytes)) node 1 format 3" }
+    private var ours: String { "cluster \(Hex.encode(Self.clusterBytes)) node 1 format 4" }
 
     private func withParts() throws -> DataDirectory {
         DataDirectory(
             directory: "/data", identityDirectory: "/identity",
             cluster: try #require(ClusterID(bytes: Self.clusterBytes)), node: NodeID(1),
-            parts: ["meta", "chunks"])
+            parts: ["meta"])
     }
 
     @Test func `missing metadata is not mistaken for a first start`() throws {
@@ -39,24 +39,13 @@ import Testing
         #expect(throws: NodeError.dataGone(directory: "/data/meta")) { try data.claim(disk.files) }
     }
 
-    @Test func `a lost chunk directory is replaced, and reported until it is refilled`() throws {
-        let disk = try self.disk()
-        let data = try self.withParts()
-        #expect(try !data.claim(disk.files))
-        try disk.files.removeTree("/data/chunks")
-        #expect(try data.claim(disk.files))
-        #expect(try data.claim(disk.files))
-        try disk.files.remove("/data/chunks/refilling")
-        #expect(try !data.claim(disk.files))
-    }
-
-    @Test func `chunks are not refilled into the mount point of a missing disk`() throws {
+    @Test func `an unmounted metadata disk is not taken for a lost one`() throws {
         let disk = try self.disk()
         let data = try self.withParts()
         try data.claim(disk.files)
-        try disk.files.replace("/identity/begun", with: Array("meta\nchunks\nchunks mounted".utf8))
-        try disk.files.remove("/data/chunks/node")
-        #expect(throws: NodeError.notMounted(directory: "/data/chunks")) {
+        try disk.files.replace("/identity/begun", with: Array("meta\nmeta mounted".utf8))
+        try disk.files.remove("/data/meta/node")
+        #expect(throws: NodeError.notMounted(directory: "/data/meta")) {
             try data.claim(disk.files)
         }
     }
@@ -79,9 +68,7 @@ import Testing
 
         try self.withParts().claim(disk.files)
         disk.powerCut()
-        for part in ["meta", "chunks"] {
-            #expect(try disk.files.contents(of: "/data/\(part)/node") == Array(self.ours.utf8))
-        }
+        #expect(try disk.files.contents(of: "/data/meta/node") == Array(self.ours.utf8))
         try self.withParts().claim(disk.files)
         try disk.files.removeTree("/data/meta")
         #expect(throws: NodeError.dataGone(directory: "/data/meta")) {
@@ -108,7 +95,7 @@ import Testing
         case gone
     }
 
-    private static let foreign = "cluster 00 node 1 format 3"
+    private static let foreign = "cluster 00 node 1 format 4"
 
     @Test(arguments: [
         // A first start, a later start, and a start after a crash between the two markers.

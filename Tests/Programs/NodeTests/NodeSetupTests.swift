@@ -68,7 +68,7 @@ import Testing
     }
 
     @Test(arguments: [
-        "/data/node", "/data/chunks/node", "/data/identity/master.keys", "/data/identity/begun",
+        "/data/node", "/data/chunks/segments", "/data/identity/master.keys", "/data/identity/begun",
     ])
     func `no cluster is created over data or beside an identity`(path: String) throws {
         let machine = Machine()

@@ -114,7 +114,7 @@ extension RareEvent {
         holder.crash()
         holder.restart()
         let files = holder.environment.files
-        let directory = SimulatedCluster.dataDirectory + "/chunks/index"
+        let directory = SimulatedCluster.dataDirectory + "/index"
         let error: FileError?? = await testbed.cluster.run(on: holder) {
             await holder.environment.blocking(.disk) { () -> FileError? in
                 do throws(FileError) {

@@ -1,0 +1,209 @@
+import ChunkProtocol
+import IORuntime
+import OrderedStorage
+import Primitives
+import Synchronization
+
+/// The interface of `ChunkStore`, over all online disks.
+extension DiskSet {
+    /// Returns the online disks that may have a chunk, responsive ones first. Reads only indexes.
+    func holders(of name: ChunkName) async -> [ChunkDisk] {
+        let disks = self.onlineDisks
+        guard disks.count > 1 else { return disks }
+        let holders = await self.environment.blocking(.disk) {
+            disks.filter { disk in
+                let index = disk.state.withLock { $0.store?.index }
+                do { return try index?.location(of: name) != nil } catch { return true }
+            }
+        }
+        let stalled = holders.filter { $0.state.withLock { $0.isStalled } }
+        return holders.filter { disk in !stalled.contains { $0 === disk } } + stalled
+    }
+
+    // MARK: Writing
+
+    /// Stores a chunk on one disk, and tries the others if that one is full, busy, slow or failing.
+    package func put(_ request: PutChunkRequest, _ body: [[UInt8]]) async -> PutChunkResponse {
+        var holder = await self.holders(of: request.name).first { !$0.isDraining }
+        var rest = self.onlineDisks.filter { !$0.isDraining }
+        var refusal = PutChunkResponse.device("no chunk disk is online")
+        while let disk = holder.take() ?? self.choose(among: rest) {
+            rest.removeAll { $0 === disk }
+            let hasAlternative = rest.contains { self.weight(of: $0) > 1 }
+            let isAccepted = disk.state.withLock { state in
+                state.puts += 1
+                return !state.entry.isDraining
+            }
+            defer { disk.state.withLock { $0.puts -= 1 } }
+            guard isAccepted,
+                let answer = await disk.run(
+                    leavesOnStall: hasAlternative, { await $0.put(request, body) })
+            else { continue }
+            switch answer {
+            case .stored, .checksumMismatch: return answer
+            case .device(SegmentWriter.conflict(request.name)): return answer
+            case .device: disk.state.withLock { $0.needsWriteProbe = true }
+            case .full, .overloaded: break
+            }
+            // A store with a busy disk isn't full.
+            if refusal != .overloaded { refusal = answer }
+        }
+        return refusal
+    }
+
+    /// Returns a disk's usable bytes, plus 1 to try a full disk before a stalled one.
+    private func weight(of disk: ChunkDisk) -> UInt64 {
+        let reserve = self.settings.store.reserveBytes
+        return disk.state.withLock { state in
+            guard state.isOnline, !state.isStalled else { return 0 }
+            return max(state.status?.freeBytes ?? 0, reserve) - reserve + 1
+        }
+    }
+
+    /// Draws a disk by its free space, so that all fill up together. Each queued put divides its
+    /// chance by four, which keeps all disks busy under load.
+    private func choose(among disks: [ChunkDisk]) -> ChunkDisk? {
+        guard disks.count > 1 else { return disks.first }
+        let loads = disks.map { (weight: self.weight(of: $0), puts: $0.state.withLock { $0.puts }) }
+        let shortest = loads.filter { $0.weight > 1 }.map(\.puts).min() ?? 0
+        let weights = loads.map { min($0.weight, 1 << 56) >> (2 * max(0, $0.puts - shortest)) }
+        var point = self.environment.randomNumber() % max(1, weights.reduce(0, +))
+        for (disk, weight) in zip(disks, weights) {
+            if point < weight { return disk }
+            point -= weight
+        }
+        return disks.first
+    }
+
+    package func hasFreeSpace(forBytes bytes: UInt64) async -> Bool {
+        self.disks.contains { !$0.isDraining && self.weight(of: $0) > bytes }
+    }
+
+    /// Deletes chunks from all online disks. The orphan scan finds those on a disk that returns.
+    ///
+    /// - Throws: The first error of any disk, after all have been tried.
+    package func delete(_ names: [ChunkName]) async throws(ChunkStoreError) {
+        defer { self.state.withLock { $0.moving.subtract(names) } }
+        let disks = self.onlineDisks
+        var failure = disks.isEmpty ? self.awaitedDisk.map { ChunkStoreError.offline($0.path) } : nil
+        for disk in disks {
+            do throws(ChunkStoreError) {
+                try await disk.attempt { store throws(ChunkStoreError) in
+                    try await store.delete(names)
+                }
+            } catch { failure = failure ?? error }
+        }
+        if let failure { throw failure }
+    }
+
+    package func maintenanceFinished() async {
+        for disk in self.onlineDisks { await disk.run { await $0.maintenanceFinished() } }
+    }
+
+    // MARK: Reading
+
+    private enum Quality { case missing, bad, intact }
+
+    /// Returns an intact answer if any disk has one, or else a bad one.
+    private func best<Value: Sendable>(
+        of name: ChunkName, _ read: @escaping @Sendable (ChunkStore) async -> Value,
+        quality: (Value) -> Quality
+    ) async -> Value? {
+        var bad: Value?
+        // The chunk may move to another disk between the lookup and the read.
+        for _ in 0..<min(2, self.disks.count) where bad == nil {
+            for disk in await self.holders(of: name) {
+                guard let answer = await disk.run(read) else { continue }
+                switch quality(answer) {
+                case .intact: return answer
+                case .bad: bad = bad ?? answer
+                case .missing: break
+                }
+            }
+        }
+        return bad
+    }
+
+    /// Why a chunk that wasn't found must not be reported as missing yet.
+    private var doubt: String? { self.awaitedDisk.map { "\(ChunkStoreError.offline($0.path))" } }
+
+    package func read(_ request: ReadChunkRequest) async -> (ReadChunkResponse, [UInt8]) {
+        let found = await self.best(of: request.name) {
+            await $0.read(request)
+        } quality: {
+            if case .found(_, let lengths) = $0.0, !lengths.contains(0) { return .intact }
+            return $0.0 == .missing ? .missing : .bad
+        }
+        return found ?? (self.doubt.map { .device($0) } ?? .missing, [])
+    }
+
+    /// - Parameter fromDevice: Verifies the copy for a repair, which needs it on an online disk.
+    package func copy(
+        of name: ChunkName, fromDevice: Bool = false
+    ) async -> (CopyChunkResponse, [UInt8]) {
+        let found = await self.best(of: name) {
+            await $0.copy(of: name, fromDevice: fromDevice)
+        } quality: {
+            if case .found(_, let bad) = $0.0, bad.isEmpty { return .intact }
+            return $0.0 == .missing ? .missing : .bad
+        }
+        return found ?? ((fromDevice ? nil : self.doubt).map { .device($0) } ?? .missing, [])
+    }
+
+    package func check(_ name: ChunkName) async -> ChunkCheck {
+        let found = await self.best(of: name) {
+            await $0.check(name)
+        } quality: {
+            if case .intact = $0 { return .intact }
+            return $0 == .missing ? .missing : .bad
+        }
+        return found ?? .missing
+    }
+
+    /// Returns up to `limit` chunks after `name`, in name order, each with its newest time.
+    package func inventory(
+        after name: ChunkName?, limit: Int
+    ) async throws(ChunkStoreError) -> [InventoryRow] {
+        var rows: [InventoryRow] = []
+        for disk in self.onlineDisks {
+            rows += try await disk.attempt { store throws(ChunkStoreError) in
+                try await store.inventory(after: name, limit: limit)
+            }
+        }
+        rows.sort { ($0.name, $1.storedAt) < ($1.name, $0.storedAt) }
+        var seen: Set<ChunkName> = []
+        return Array(rows.filter { seen.insert($0.name).inserted }.prefix(limit))
+    }
+
+    /// Returns the chunks that no online disk has.
+    ///
+    /// - Throws: `ChunkStoreError.offline` if they may be on a disk that isn't lost yet.
+    package func missing(among names: [ChunkName]) async throws(ChunkStoreError) -> Set<ChunkName> {
+        var missing = Set(names)
+        let (awaited, disks) = (self.awaitedDisk, self.onlineDisks)
+        // In the direction in which chunks move, so that none slips through.
+        for disk in disks.filter(\.isDraining) + disks.filter({ !$0.isDraining })
+        where !missing.isEmpty {
+            let rest = names.filter(missing.contains)
+            missing = try await disk.attempt { store throws(ChunkStoreError) in
+                try await store.missing(among: rest)
+            }
+        }
+        if let awaited, !missing.isEmpty { throw .offline(awaited.path) }
+        return missing
+    }
+}
+
+extension ChunkDisk {
+    /// Like `run`, for calls that throw.
+    package func attempt<Value: Sendable>(
+        _ work: @escaping @Sendable (ChunkStore) async throws(ChunkStoreError) -> Value
+    ) async throws(ChunkStoreError) -> Value {
+        let result = await self.run { store -> Result<Value, ChunkStoreError> in
+            do throws(ChunkStoreError) { return .success(try await work(store)) } catch {
+                return .failure(error)
+            }
+        }
+        return try (result ?? .failure(.offline(self.path))).get()
+    }
+}

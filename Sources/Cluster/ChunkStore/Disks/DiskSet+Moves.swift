@@ -1,0 +1,88 @@
+import ChunkProtocol
+import IORuntime
+import Primitives
+import Synchronization
+import Telemetry
+
+/// Empties draining disks, and rids a disk that has returned of the chunks that were restored on
+/// the others meanwhile.
+///
+/// A chunk is deleted only after its copy on another disk has been read back, so a crash leaves one
+/// or two. One task does both jobs, or two disks could each rely on the other's copy.
+extension DiskSet {
+    private static let chunksPerMove = 8
+    private static let moveRetryDelay = Duration.seconds(10)
+
+    func moveChunks() async {
+        while await self.pause(Self.probePeriod) {
+            for disk in self.onlineDisks {
+                let (isDraining, isSuspect) = disk.state.withLock {
+                    ($0.entry.isDraining, $0.isSuspect)
+                }
+                guard isDraining || isSuspect else { continue }
+                let store = disk.state.withLock { $0.store }
+                guard await self.clear(disk, isDraining: isDraining) else {
+                    _ = await self.pause(Self.moveRetryDelay)
+                    continue
+                }
+                let isCleared = disk.state.withLock { state in
+                    // Unless it has failed again.
+                    if state.store === store, store != nil { state.isSuspect = false }
+                    return isSuspect && !state.isSuspect
+                }
+                if isCleared { await self.setFlag(disk.id + Self.suspectSuffix, to: false) }
+            }
+        }
+    }
+
+    /// Passes over a disk's chunks once, and returns whether nothing is left to do.
+    private func clear(_ disk: ChunkDisk, isDraining: Bool) async -> Bool {
+        guard self.disks.count > 1 else { return true }
+        var (last, left): (ChunkName?, Int) = (nil, 0)
+        do throws(ChunkStoreError) {
+            while !Task.isCancelled, disk.isDraining == isDraining {
+                let rows = try await disk.attempt { [last] store throws(ChunkStoreError) in
+                    try await store.inventory(after: last, limit: Self.chunksPerMove)
+                }
+                guard !rows.isEmpty else {
+                    guard isDraining, left > 0 else { return self.awaitedDisk == nil }
+                    throw .file("\(left) chunks are corrupt, or no other disk takes them")
+                }
+                last = rows.last?.name
+                self.state.withLock { $0.moving = Set(rows.map(\.name)) }
+                await withTaskGroup(of: Void.self) { group in
+                    for row in rows {
+                        group.addTask {
+                            if await self.secure(row, from: disk, copies: isDraining) { return }
+                            self.state.withLock { _ = $0.moving.remove(row.name) }
+                        }
+                    }
+                }
+                let safe = self.state.withLock { $0.moving }.sorted()
+                left += rows.count - safe.count
+                try await disk.attempt { store throws(ChunkStoreError) in
+                    try await store.delete(safe)
+                }
+            }
+        } catch {
+            self.logger.warning("cannot move chunks", ["path": disk.path, "reason": "\(error)"])
+        }
+        return false
+    }
+
+    /// Returns whether another disk has an intact copy, after making one if `copies` is set.
+    private func secure(_ row: InventoryRow, from disk: ChunkDisk, copies: Bool) async -> Bool {
+        if copies, await self.hasFreeSpace(forBytes: UInt64(row.sealedBytes)),
+            case (.found(let frames, let bad), let body)? = await disk.run({
+                await $0.copy(of: row.name)
+            }), bad.isEmpty
+        {
+            let request = PutChunkRequest(name: row.name, slot: row.slot, frames: frames)
+            guard await self.put(request, [body]) == .stored else { return false }
+        }
+        for other in await self.holders(of: row.name) where other !== disk && !other.isDraining {
+            if case .intact? = await other.run({ await $0.check(row.name) }) { return true }
+        }
+        return false
+    }
+}

@@ -1,0 +1,174 @@
+import ChunkProtocol
+import IORuntime
+import Primitives
+import Synchronization
+import Telemetry
+
+/// Opens a disk's store whenever the disk is there and works, probes it, and closes it when it
+/// fails. It may hang with its disk, so nothing waits for it without a deadline.
+struct DiskSupervisor: Sendable {
+    let disk: ChunkDisk
+    let set: DiskSet
+
+    /// A disk that was frozen or remounted read-only still answers reads.
+    private static let writeProbePeriod = Duration.seconds(20)
+    private static let maxRetryDelay = Duration.seconds(600)
+
+    private var files: any FileSystem { self.set.environment.files }
+    private var indexPath: String { self.set.directory + "/" + self.disk.id }
+
+    /// Runs until it is cancelled.
+    func run() async {
+        var delay = DiskSet.probePeriod
+        var (isFirst, retry) = (true, self.set.loop.now)
+        repeat {
+            let path = await self.locate(isFirst: isFirst)
+            isFirst = false
+            guard let path else {
+                // The operator is working on it.
+                (delay, retry) = (DiskSet.probePeriod, self.set.loop.now)
+                continue
+            }
+            guard self.set.loop.now >= retry, await self.probe(path, writes: true) else { continue }
+            let began = self.set.loop.now
+            if let store = await self.open(path) { await self.serve(store, at: path) }
+            if self.set.loop.now - began > Self.maxRetryDelay { delay = DiskSet.probePeriod }
+            retry = self.set.loop.now + delay
+            delay = min(delay * 2, Self.maxRetryDelay)
+        } while await self.set.pause(DiskSet.probePeriod)
+        self.disk.state.withLock { $0.isClosed = true }
+    }
+
+    /// Looks at the disk's listed path, and returns where any supervisor has last seen the disk.
+    private func locate(isFirst: Bool) async -> String? {
+        let (listed, id) = (self.disk.state.withLock { $0.entry.path }, self.disk.id)
+        var (found, failure): (String?, String?)
+        do {
+            found = try await self.disk.lane.run {
+                if isFirst { try self.recreateIfDeleted(listed) }
+                return try DiskList.id(at: listed, self.files)
+            }
+        } catch { failure = "\(error)" }
+        let path = self.set.state.withLock { state in
+            state.sightings[listed] = found
+            return found == id ? listed : state.sightings.filter { $0.value == id }.keys.min()
+        }
+        self.disk.state.withLock { $0.path = path ?? listed }
+        if path == nil { self.disk.takeOffline(failure ?? "not mounted", isBroken: failure != nil) }
+        return path
+    }
+
+    /// Replaces the default directory if it has been deleted, and was never a disk of its own.
+    private func recreateIfDeleted(_ path: String) throws(FileError) {
+        let data = self.set.settings.store.directory
+        guard path == data + "/chunks", try self.files.kind(path) == nil,
+            try self.files.status(self.indexPath + ".mounted") == nil
+        else { return }
+        self.set.logger.warning("the chunk directory is gone: refilling it from the other nodes")
+        self.set.noteLoss()
+        try self.files.makeDirectory(path + ".new")
+        try self.files.replace(
+            DiskList.marker(of: self.disk.id, at: path + ".new"),
+            with: self.files.contents(of: data + "/node"))
+        try self.files.rename(path + ".new", to: path)
+        try self.files.syncDirectory(data)
+    }
+
+    /// Checks the marker, and takes the disk offline if that fails. A write changes no byte, and
+    /// creates no file, so it can't reach the file system under a mount point.
+    private func probe(_ path: String, writes: Bool) async -> Bool {
+        let marker = DiskList.marker(of: self.disk.id, at: path)
+        do throws(FileError) {
+            try await self.disk.lane.run { () throws(FileError) in
+                let file = try self.files.open(marker, .update)
+                defer { file.close() }
+                guard writes else { return }
+                try file.write(Array("cluster".utf8), at: 0)
+                try file.sync()
+            }
+            return true
+        } catch {
+            switch error {
+            case .full: return true
+            case .notFound: self.disk.takeOffline("not mounted", isBroken: false)
+            case .exists, .system: self.disk.takeOffline("\(error)", isBroken: true)
+            }
+            return false
+        }
+    }
+
+    private func open(_ path: String) async -> ChunkStore? {
+        let (set, disk) = (self.set, self.disk)
+        var settings = set.settings.store
+        (settings.directory, settings.indexDirectory) = (path, self.indexPath)
+        settings.marker = DiskList.marker(of: disk.id, at: path)
+        disk.state.withLock { state in
+            (state.cause, state.isBroken) = (nil, false)
+            if state.isSuspect { settings.bypassesPageCache = true }
+        }
+        // Rebuilding an index takes hours, so only probes can tell it from a hang.
+        let probes = set.loop.spawn {
+            while await set.pause(Self.writeProbePeriod), await self.probe(path, writes: true) {}
+        }
+        var store: ChunkStore?
+        do throws(ChunkStoreError) {
+            store = try await ChunkStore.open(
+                settings, in: set.environment, loop: set.loop, stores: set.stores, lane: disk.lane,
+                registry: set.registry, clock: set.clock
+            ) { reason in
+                disk.takeOffline(reason, isBroken: true)
+                disk.state.withLock { $0.isSuspect = true }
+                await set.setFlag(disk.id + DiskSet.suspectSuffix, to: true)
+            }
+        } catch {
+            disk.takeOffline("\(error)", isBroken: true)
+            disk.state.withLock { $0.isSuspect = true }
+        }
+        probes.cancel()
+        await probes.finished()
+        return store
+    }
+
+    /// Keeps a store in service until it fails or the task is cancelled, and closes it.
+    private func serve(_ store: ChunkStore, at path: String) async {
+        if store.findings.hasLostChunks { self.set.noteLoss() }
+        if store.findings.torn > 0 {
+            self.set.logger.warning(
+                "found corrupt chunks; they will be read from other replicas",
+                ["path": path, "chunks": store.findings.torn])
+        }
+        let isSeparate = await self.disk.lane.run { () -> Bool in
+            do {
+                return try self.files.status(path)?.device
+                    != self.files.status(self.set.directory)?.device
+            } catch { return true }
+        }
+        if isSeparate { await self.set.setFlag(self.disk.id + ".mounted", to: true) }
+        await self.measure(store)
+        self.disk.state.withLock { if $0.cause == nil { $0.store = store } }
+        var due = self.set.loop.now + Self.writeProbePeriod
+        while await self.set.pause(DiskSet.probePeriod) {
+            let (isOpen, isWanted) = self.disk.state.withLock { state in
+                defer { state.needsWriteProbe = false }
+                return (state.store != nil, state.needsWriteProbe)
+            }
+            let writes = isWanted || isSeparate && self.set.loop.now >= due
+            if writes { due = self.set.loop.now + Self.writeProbePeriod }
+            guard isOpen, await self.probe(path, writes: writes) else { break }
+            await self.measure(store)
+        }
+        self.disk.state.withLock { $0.store = nil }
+        // In a task of its own, because a cancelled one can't sleep.
+        await self.set.loop.spawn {
+            while self.disk.state.withLock({ $0.calls > 0 }) {
+                _ = await self.set.pause(.milliseconds(50))
+            }
+            await store.close()
+        }.finished()
+    }
+
+    private func measure(_ store: ChunkStore) async {
+        let status = await store.status()
+        self.disk.state.withLock { $0.status = status }
+    }
+}

@@ -1,0 +1,215 @@
+import ChunkStore
+import FileClient
+import Health
+import IORuntime
+import Node
+import Primitives
+import Settings
+
+/// `holdfast disk`: edits the `DiskList` of this machine's node, and watches the node follow it.
+struct DiskCommand: Sendable {
+    static let subcommand = Subcommand(
+        name: "disk", summary: NodeCommand.subcommand.summary,
+        help: """
+            \(Self.verbs.usage(of: "disk"))
+
+            Manage the chunk disks of this machine's node while it runs. A DISK is a path
+            or an ID.
+
+            \(Self.verbs.summaries)
+
+              --force       accept a PATH that isn't empty, or shares its file system
+              --lost        remove it with its chunks, which other nodes then restore
+              --data DIR    the node's data directory (default: \(Self.packagedDirectory))
+              --admin ADDR  its admin address, or --dir DIR for its identity, if unusual
+
+            """,
+        verbs: Self.verbs, shared: ["data", "dir", "admin", "config"])
+
+    private static let packagedDirectory = "/var/lib/holdfast"
+    /// How often a change is looked for in the node's report, twice a second.
+    private static let maxPolls = 30
+
+    private static let verbs: [Verb] = [
+        Verb("list", "[--json]", help: "show each disk's state and space") {
+            try await Self($0).list()
+        },
+        Verb(
+            "add", "PATH… [--force]",
+            help: "use the disk that is mounted at PATH, take one back, or cancel its drain"
+        ) { try await Self($0).add() },
+        Verb(
+            "drain", "DISK",
+            help: "move its chunks to the node's other disks, and wait. The node continues if "
+                + "you interrupt the command"
+        ) { try await Self($0).drain() },
+        Verb("remove", "DISK [--lost]", help: "stop using a drained disk; nothing is erased") {
+            try await Self($0).remove()
+        },
+    ]
+
+    private let call: Invocation
+    private let directory: String
+
+    private init(_ call: Invocation) {
+        let sources = SettingSources(options: call.options, variables: ProgramEnvironment.variables)
+        self.call = call
+        self.directory = Self.path(sources.find("data")?.value ?? Self.packagedDirectory)
+    }
+
+    private static func path(_ text: String) -> String {
+        String(InitCommand.absolute(text).withoutTrailingSlash)
+    }
+
+    private func list() async throws {
+        let header = ["ID", "PATH", "STATE", "CHUNKS", "USED", "FREE", "SIZE", ""]
+        let disks = try await self.reports()
+        let status = ListedRows.write(disks, self.call.options, header: header, json: { $0 }) {
+            let sizes = [$0.usedBytes, $0.usableBytes, $0.capacityBytes]
+            return [$0.id, $0.path, $0.state.rawValue, $0.capacityBytes > 0 ? "\($0.chunks)" : "-"]
+                + sizes.map { TransferText.size($0) } + [$0.cause ?? ""]
+        }
+        try ExitStatus.check(status)
+    }
+
+    private func add() async throws {
+        let environment = self.call.environment
+        let ids = try await self.edit { list in
+            try self.call.operands.map(Self.path).compactMap { path in
+                try list.add(
+                    path, random: environment.randomNumber(),
+                    isForced: self.call.options.flag("force"), environment.files)
+                return try DiskList.id(at: path, environment.files)
+            }
+        }
+        try await self.wait(for: "added") { disks in
+            ids.allSatisfy { id in
+                disks.contains { $0.id == id && [.online, .opening].contains($0.state) }
+            }
+        }
+        OutputLine.write(
+            "More disks add space, but no safety: a node keeps one copy of each chunk. If it is\n"
+                + "your only node, use RAID or ZFS instead.")
+    }
+
+    private func drain() async throws {
+        let disks = try await self.reports()
+        let id = try await self.edit { list in
+            let id = try self.operand(in: list).id
+            let needed = disks.first { $0.id == id }?.usedBytes ?? 0
+            let free = disks.filter { $0.id != id }.reduce(0) { $0 + $1.usableBytes }
+            try list.drain(id)
+            guard needed <= free else {
+                throw CommandError.failed(
+                    "the other disks lack \(TransferText.size(needed - free)); add one first")
+            }
+            return id
+        }
+        var (fewest, idlePolls) = (UInt64.max, 0)
+        while let disk = try await self.reports().first(where: { $0.id == id }), disk.cause == nil {
+            if disk.state == .draining, disk.chunks == 0 {
+                return OutputLine.write("drained; now run `holdfast disk remove \(disk.path)`")
+            }
+            if disk.chunks < fewest {
+                ErrorLine.note("\(disk.chunks) chunks left, \(TransferText.size(disk.usedBytes))")
+                (fewest, idlePolls) = (disk.chunks, 0)
+            }
+            idlePolls += 1
+            if idlePolls == Self.maxPolls {
+                ErrorLine.note(
+                    "no progress; see the node's log. `holdfast scrub` replaces corrupt chunks")
+            }
+            try await self.call.environment.loops[0].sleep(for: .seconds(2))
+        }
+        throw CommandError.failed("the disk is offline; see `holdfast disk list`")
+    }
+
+    private func remove() async throws {
+        let isLost = self.call.options.flag("lost")
+        let disks = isLost ? [] : try await self.reports()
+        let id = try await self.edit { list in
+            let entry = try self.operand(in: list)
+            let disk = disks.first { $0.id == entry.id }
+            guard isLost || entry.isDraining && disk?.state == .draining && disk?.chunks == 0 else {
+                throw CommandError.failed(
+                    "\(entry.path) may hold chunks. Drain it first, or give them up with --lost")
+            }
+            try list.remove(entry.id)
+            return entry.id
+        }
+        try await self.wait(for: "removed") { !$0.contains { $0.id == id } }
+    }
+
+    private func operand(in list: DiskList) throws -> DiskList.Entry {
+        let name = self.call.operands[0]
+        return try list.entries.first { $0.id == name }
+            ?? list.entries[list.position(of: Self.path(name))]
+    }
+
+    // MARK: The node
+
+    /// Changes the list as the node's user, who must be able to write to the disks.
+    private func edit<Value: Sendable>(
+        _ change: @escaping @Sendable (inout DiskList) throws -> Value
+    ) async throws -> Value {
+        let files = self.call.environment.files
+        _ = try await self.node()
+        let disks = await self.reportsIfRunning() ?? []
+        ProgramEnvironment.keepNewFilesPrivate()
+        try ProgramEnvironment.becomeOwner(of: self.directory)
+        return try await self.call.environment.blocking(.disk) {
+            let lock = try files.open(self.directory + "/disks.lock", .openOrCreate)
+            defer { lock.close() }
+            guard try lock.tryLock() else { throw CommandError.failed("the list is being changed") }
+            var list = try DiskList(of: self.directory, files)
+            // Disks that have swapped paths go by their current ones.
+            let paths = list.entries.map(\.path)
+            for (position, entry) in list.entries.enumerated() {
+                let found = disks.first { $0.id == entry.id && $0.cause == nil }?.path
+                if let found, paths.contains(found) { list.entries[position].path = found }
+            }
+            let value = try change(&list)
+            try list.save(files)
+            return value
+        }
+    }
+
+    /// Returns the node's ID. Its marker reads "cluster ID node ID format N".
+    private func node() async throws -> UInt32? {
+        let files = self.call.environment.files
+        return try await self.call.environment.blocking(.disk) {
+            try DataDirectory.checkFormat(of: self.directory, files)
+            guard try files.status(self.directory + "/index") != nil else {
+                throw CommandError.usage("no store has run in \(self.directory); see --data")
+            }
+            let words = try files.contents(of: self.directory + "/node").split(separator: 0x20)
+            return words.dropFirst(3).first.flatMap { UInt32(String(decoding: $0, as: UTF8.self)) }
+        }
+    }
+
+    private func reports() async throws -> [NodeReport.ChunkDisk] {
+        let (environment, node) = (self.call.environment, try await self.node())
+        let addresses = try await self.call.options.adminAddresses(in: environment)
+        let client = StatusClient(environment, loop: environment.loops[0])
+        for case .success(let report) in await client.reports(at: addresses)
+        where report.node == node {
+            if let store = report.store { return store.disks }
+        }
+        throw CommandError.failed("the node isn't responding; start it, or pass --admin")
+    }
+
+    private func reportsIfRunning() async -> [NodeReport.ChunkDisk]? {
+        do { return try await self.reports() } catch { return nil }
+    }
+
+    private func wait(for change: String, _ isDone: ([NodeReport.ChunkDisk]) -> Bool) async throws {
+        for _ in 0..<Self.maxPolls {
+            guard let disks = await self.reportsIfRunning() else {
+                return OutputLine.write("\(change), but the node isn't responding to confirm it")
+            }
+            if isDone(disks) { return OutputLine.write(change) }
+            try await self.call.environment.loops[0].sleep(for: .milliseconds(500))
+        }
+        throw CommandError.failed("\(change), but without effect; see `holdfast disk list`")
+    }
+}
