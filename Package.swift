@@ -262,8 +262,8 @@ let all: [Target] = [
         "Sources/Programs/holdfast",
         """
         APIDocuments Backup CThumbnail Catalog ChunkStore ClusterClient Cryptography DriveAccess
-        EdgeNode Export FileClient Formats Gateway Health IORuntime Node OrderedStorage Primitives
-        RocksStore Settings Signing StoreNode SyncAgent SyncPlan Telemetry
+        EdgeNode Export FileClient Formats Gateway Health IORuntime Node OrderedStorage Placement
+        Primitives RocksStore Settings Signing StoreNode SyncAgent SyncPlan Telemetry
         """),
 
     module(
@@ -374,9 +374,9 @@ let all: [Target] = [
     tests(
         "Tests/Cluster/MetaNodeTests",
         """
-        Catalog CatalogSupport ClusterClient Consensus Cryptography Health IORuntime MetaNode
-        OrderedStorage PeerTransport Placement Primitives SimulatedRuntime Telemetry TestSupport
-        Wire
+        Catalog CatalogSupport ChunkProtocol ClusterClient Consensus Cryptography Health IORuntime
+        MetaNode OrderedStorage PeerTransport Placement Primitives SimulatedRuntime Telemetry
+        TestSupport Wire
         """),
     tests(
         "Tests/Edge/CacheNodeTests",

@@ -128,10 +128,12 @@ start_node() {
 # The options go to `holdfast node add`. A cache node gets its own address, because browsers send a
 # cookie to all ports of a host.
 add_node() {
-    local first edge port host=127.0.0.1 invitation
+    local first next edge port host=127.0.0.1 invitation
     first=$(all_nodes | head -n 1)
     edge=$(setting "$first" edge)
-    port=$((${edge##*:} - first + $(all_nodes --removed | tail -n 1) + 1))
+    next=$(($(all_nodes --removed | tail -n 1) + 1))
+    port=$((${edge##*:} - first + next))
+    [[ " $* " == *" --zone"* ]] || set -- "$@" --zone "node-$next"
     if [[ " $* " == *" cache "* ]]; then
         host=127.0.0.2
         set -- "$@" --url "http://$host:$port"

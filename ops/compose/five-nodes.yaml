@@ -47,7 +47,8 @@ services:
         for node in node2 node3 node4 node5; do
             [ ! -s $$node ] || continue
             curl -fs --retry 60 --retry-delay 1 --retry-all-errors http://127.0.0.1:9101/readyz
-            command=$$(holdfast node add)
+            # The containers stand for separate machines.
+            command=$$(holdfast node add --zone "node-$${node#node}")
             echo "$${command##* }" >$$node
         done
 

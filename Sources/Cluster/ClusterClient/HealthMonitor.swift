@@ -71,9 +71,13 @@ package struct HealthMonitor: Sendable {
         let cluster = self.cluster
         var status = ClusterStatus(node: cluster.node.rawValue)
         status.nodes = cluster.nodes.filter(\.isPeer).sorted { $0.id < $1.id }.map { record in
-            ClusterStatus.Member(
+            var member = ClusterStatus.Member(
                 id: record.id.rawValue, zone: record.descriptor.zone, address: record.address,
                 roles: record.roles.names, isDraining: record.descriptor.state == .draining)
+            member.pausedSeconds = record.pause(at: cluster.clock.time).map {
+                UInt64(clamping: $0.components.seconds)
+            }
+            return member
         }
         let contacts = cluster.settings.metaNodes
         if status.nodes.isEmpty {
@@ -89,6 +93,7 @@ package struct HealthMonitor: Sendable {
         }
         if let layout = cluster.layout {
             status.copies = layout.minCopies
+            status.soleZones = Self.soleZones(of: layout, cluster.nodes)
             status.toleratedLosses = Self.toleratedLosses(groups, layout)
         }
         status.clusterVersion = cluster.versions.map { table in
@@ -104,6 +109,13 @@ package struct HealthMonitor: Sendable {
                 maxAgeSeconds: UInt64(clamping: maxAge.components.seconds))
         }
         return status
+    }
+
+    /// Takes the zones from the records, because the layout may not have followed them yet.
+    private static func soleZones(of layout: Layout, _ records: [NodeRecord]) -> [String] {
+        let zones = Dictionary(records.map { ($0.id, $0.descriptor.zone) }) { first, _ in first }
+        let spreads = layout.homeSets.map { homes in Set(homes.compactMap { zones[$0] }) }
+        return Set(spreads.filter { $0.count == 1 }.joined()).sorted()
     }
 
     /// Returns how many nodes can fail without losing acknowledged metadata or chunks.

@@ -5,7 +5,8 @@ import Primitives
 ///
 /// A chunk is durable once enough *distinct nodes* store it: its homes, or the next nodes in the
 /// partition's handoff order if a home refuses, fails or is slow. A slow home is not abandoned. The
-/// first responses count, and a surplus copy is harmless.
+/// first responses count, and a surplus copy is harmless. The holders must also satisfy the
+/// `ZoneRule`.
 public struct ChunkWrite: Sendable {
     /// The nodes to which the caller must send the encrypted chunk.
     public typealias Sends = [NodeID]
@@ -33,17 +34,19 @@ public struct ChunkWrite: Sendable {
     /// The slow nodes for which a replacement was already started.
     private var late: [NodeID] = []
     private var holders: [NodeID] = []
-    /// The number of nodes that refused because their disk is full.
-    private var fullCount = 0
+    /// The nodes that refused because their disk is full.
+    private var full: [NodeID] = []
+    private var zones: ZoneRule?
 
     /// Creates a write.
     ///
     /// - Parameters:
     ///   - set: The nodes to write to. One copy is required for each of `set.nodes`.
     ///   - homes: The partition's homes in the layout.
-    public init(_ set: WriteSet, homes: [NodeID]) {
+    public init(_ set: WriteSet, homes: [NodeID], zones: ZoneRule? = nil) {
         invariant(!set.nodes.isEmpty, "a write needs at least one copy")
         self.homes = homes
+        self.zones = zones
         self.first = set.nodes
         self.copies = set.nodes.count
         self.untried = set.spares.filter { !set.nodes.contains($0) }.reversed()
@@ -72,14 +75,14 @@ public struct ChunkWrite: Sendable {
         guard self.waiting.contains(node) else { return [] }
         self.waiting.removeAll { $0 == node }
         let wasReplaced = self.late.contains(node)
-        let sends = wasReplaced ? [] : self.takeSpares(1)
+        let sends = wasReplaced ? [] : self.takeSpare()
         self.decide()
         return sends
     }
 
     /// Records that `node` refused because its disk is full.
     public mutating func refusedFull(_ node: NodeID) -> Sends {
-        if self.waiting.contains(node) { self.fullCount += 1 }
+        if self.waiting.contains(node) { self.full.append(node) }
         return self.failed(node)
     }
 
@@ -87,11 +90,20 @@ public struct ChunkWrite: Sendable {
     public mutating func markLate(_ node: NodeID) -> Sends {
         guard self.waiting.contains(node), !self.late.contains(node) else { return [] }
         self.late.append(node)
-        return self.takeSpares(1)
+        return self.takeSpare()
     }
 
+    /// Records that group 0 has changed which stores are down.
+    public mutating func zonesChanged(to zones: ZoneRule) {
+        self.zones = zones
+        self.decide()
+    }
+
+    /// Whether there are enough copies, but all in one zone.
+    public var lacksZone: Bool { self.holders.count >= self.copies && !self.suffice(self.holders) }
+
     /// The number of copies that aren't durable yet.
-    var missingCount: Int { self.copies - self.holders.count }
+    var missingCount: Int { max(1, self.copies - self.holders.count) }
 
     /// Returns whether `failed` or `markLate` would send another copy in place of this node's.
     func canReplace(_ node: NodeID) -> Bool {
@@ -99,26 +111,33 @@ public struct ChunkWrite: Sendable {
             && !self.untried.isEmpty
     }
 
-    private mutating func takeSpares(_ count: Int) -> Sends {
-        guard self.outcome == .undecided else { return [] }
-        var sends: [NodeID] = []
-        while sends.count < count, let node = self.untried.popLast() { sends.append(node) }
-        self.waiting += sends
-        return sends
+    private func suffice(_ nodes: [NodeID]) -> Bool {
+        nodes.count >= self.copies && self.zones?.allows(nodes) != false
+    }
+
+    /// Takes the next spare, from a second zone if the write needs one.
+    private mutating func takeSpare() -> Sends {
+        guard self.outcome == .undecided, !self.untried.isEmpty else { return [] }
+        let expected = self.holders + self.waiting.filter { !self.late.contains($0) }
+        let place = self.untried.lastIndex { self.zones?.allows(expected + [$0]) != false }
+        let node = self.untried.remove(at: place ?? self.untried.count - 1)
+        self.waiting.append(node)
+        return [node]
     }
 
     private mutating func decide() {
         guard self.outcome == .undecided else { return }
-        let holders = self.holders.sorted()
-        let possible = holders.count + self.waiting.count + self.untried.count
-        if holders.count >= self.copies
+        // While it waits for a zone, a write may collect more copies than a manifest can list.
+        let holders = self.holders.suffix(Layout.replicaLimit).sorted()
+        let possible = holders + self.waiting + self.untried
+        if self.suffice(holders)
             || !holders.isEmpty && PlantedBug.acknowledgeOneCopy.isPlanted
         {
             self.outcome = .durable(
                 holders: holders, standIns: holders.filter { !self.homes.contains($0) })
-        } else if possible < self.copies {
+        } else if possible.count < self.copies || self.waiting.isEmpty {
             self.outcome =
-                possible + self.fullCount >= self.copies
+                self.suffice(possible + self.full)
                 ? .diskFull(holders: holders) : .unavailable(holders: holders)
         }
     }

@@ -103,8 +103,11 @@ extension ClusterStatus {
         let repairs = self.repairs
         guard repairs.copiesPending > 0 else { return [] }
         let single = repairs.chunksWithOneCopy
+        let confined = repairs.chunksInOneZone
+        let zones = ["all copies are in one zone for at least \(Self.counted(confined, "chunk"))"]
         return ["repair has yet to create " + Self.counted(repairs.copiesPending, "copy", "copies")]
             + (single == 0 ? [] : ["only one copy is left of \(Self.counted(single, "chunk"))"])
+            + (confined == 0 ? [] : zones)
     }
 
     private static func fullDisks(_ report: NodeReport) -> [String] {

@@ -13,6 +13,8 @@ public struct ClusterStatus: Codable, Equatable, Sendable {
     public var copies: Int?
     /// How many nodes can fail while all are healthy, or `nil` if it is not known yet.
     public var toleratedLosses: Int?
+    /// The zones to which the layout assigns all copies of some chunks, or `nil` without a layout.
+    public var soleZones: [String]?
     /// The last complete backup, or `nil` if there has been none.
     public var backup: Backup?
     /// The cluster's version, or `nil` if it is not known yet.
@@ -45,6 +47,8 @@ public struct ClusterStatus: Codable, Equatable, Sendable {
         public var report: NodeReport?
         /// The age of the report if the node missed the latest request for one, otherwise `nil`.
         public var staleSeconds: UInt64?
+        /// What is left of the pause during which the node keeps its chunks.
+        public var pausedSeconds: UInt64?
 
         public init(id: UInt32, zone: String, address: String, roles: [String], isDraining: Bool) {
             self.id = id

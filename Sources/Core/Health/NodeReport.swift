@@ -82,12 +82,15 @@ import Wire
         public var chunksWithoutCopy: UInt64 = 0
         /// The time to create them at the recent rate, or `nil` if that is unknown.
         public var secondsLeft: UInt64?
+        /// A lower bound of the chunks with several copies, all in the same of several zones.
+        public var chunksInOneZone: UInt64 = 0
 
         /// Adds another group's counts. Groups repair in parallel, so the slowest sets the time.
         mutating func add(_ other: Repairs) {
             self.isCounting = self.isCounting || other.isCounting
             self.copiesPending &+= other.copiesPending
             self.bytesPending &+= other.bytesPending
+            self.chunksInOneZone &+= other.chunksInOneZone
             self.chunksWithOneCopy &+= other.chunksWithOneCopy
             self.chunksWithoutCopy &+= other.chunksWithoutCopy
             self.secondsLeft = [self.secondsLeft, other.secondsLeft].compactMap { $0 }.max()

@@ -88,6 +88,8 @@ public struct Layout: Equatable, Sendable {
         self.positions = positions
     }
 
+    public var hasSilentNodes: Bool { self.nodes.contains { $0.state == .silent } }
+
     public func partition(of chunk: ChunkName) -> Partition {
         chunk.partition(partitionBits: self.partitionBits)
     }

@@ -25,6 +25,22 @@ import Wire
     /// Returns the name of a zone that contains only `node`.
     public static func ownZone(of node: NodeID) -> String { "node-\(node)" }
 
+    /// Whether the zone stands for a rack or a site, and isn't just named after a node.
+    public var hasNamedZone: Bool { !self.zone.hasPrefix("node-") }
+
+    /// What `isZone` accepts, for messages.
+    public static let zoneSyntax = "up to 64 lowercase letters, digits, '.', '_' and '-'"
+
+    /// Returns whether an operator may use this name. No two such names look alike.
+    public static func isZone(_ name: String) -> Bool {
+        (1...Self.zoneLimitBytes).contains(name.utf8.count)
+            && name.utf8.allSatisfy("abcdefghijklmnopqrstuvwxyz0123456789._-".utf8.contains)
+    }
+
+    public func with(zone: String) -> NodeDescriptor {
+        NodeDescriptor(id: self.id, zone: zone, weight: self.weight, state: self.state)
+    }
+
     /// Returns a copy with a different state.
     public func with(_ state: NodeState) -> NodeDescriptor {
         NodeDescriptor(id: self.id, zone: self.zone, weight: self.weight, state: state)

@@ -8,8 +8,6 @@ public import Primitives
     /// The nodes to try next, in order, if one of `nodes` refuses the chunk, disconnects or is
     /// slow.
     public let spares: [NodeID]
-    /// The number of distinct zones among `nodes`.
-    public let zoneCount: Int
     /// Whether too few nodes are live for full replication, as in a three-node cluster with one
     /// node down. The chunk then survives fewer failures until it is repaired.
     public let isReduced: Bool
@@ -48,7 +46,6 @@ extension Layout {
         return .write(
             WriteSet(
                 nodes: nodes, spares: Array(order.dropFirst(handoffCount)),
-                zoneCount: Set(nodes.map { self.zone(of: $0) }).count,
                 isReduced: nodes.count < self.replicaCount))
     }
 
@@ -82,6 +79,11 @@ extension Layout {
 
     private static func handoffWeight(of node: NodeID, for partition: Partition) -> UInt64 {
         StableHash.mix(StableHash.mix(UInt64(node.rawValue)) &+ UInt64(partition.rawValue))
+    }
+
+    /// Returns the zones of those of the nodes that are in the layout.
+    public func zones(of nodes: [NodeID]) -> Set<String> {
+        Set(nodes.compactMap { self.descriptor(of: $0)?.zone })
     }
 
     private func zone(of node: NodeID) -> String {

@@ -48,16 +48,21 @@ struct AddressBook: Sendable {
     /// Corrects this node's own record, retrying until it has the node's address.
     func announce(to cluster: ClusterClient) async {
         let (node, address) = (self.configuration.node, self.configuration.address.description)
-        while cluster.nodes.contains(where: { $0.id == node && $0.address != address }) {
+        let bootID = self.configuration.bootID
+        while let own = cluster.nodes.first(where: { $0.id == node }),
+            own.address != address || own.bootID != bootID
+        {
             let deadline = self.environment.now + cluster.settings.callTimeout
             do throws(ClusterError) {
                 let outcome = try await cluster.submitIdempotent(
-                    SetNodeAddress(address, of: node), deadline: deadline)
+                    SetNodeAddress(address, of: node, bootID: bootID), deadline: deadline)
                 guard outcome == .nodeAddressSet else {
                     return self.logger.error(
                         "the cluster refused this node's address", ["address": address])
                 }
-                self.logger.info("announced a new address", ["address": address])
+                if own.address != address {
+                    self.logger.info("announced a new address", ["address": address])
+                }
                 return try await cluster.refreshTables(by: deadline)
             } catch {
                 do { try await self.loop.sleep(for: Self.retryInterval) } catch { return }

@@ -26,12 +26,16 @@ package struct AddressSettings: Equatable, Sendable {
     var http = Override()
     var admin = Override()
     var adminHosts: [String] = []
+    /// The zone of a node that creates a cluster.
+    var zone: String?
+    package var bootID: String?
 
     /// Returns the configuration to run with.
     ///
     /// - Parameter machine: The machine's name. Peers dial it if nothing else names a host.
     package func applied(to stored: NodeConfiguration, machine: String) -> NodeConfiguration {
         var configuration = stored
+        configuration.bootID = self.bootID
         configuration.https = self.https.applied(to: stored.https)
         configuration.peer = self.peer.applied(to: stored.peer)
         configuration.edge = self.http.applied(to: stored.edge)

@@ -40,13 +40,18 @@ extension ClusterOperator {
         let layout = try await self.currentLayout()
         let records = self.cluster.nodes
         var stores: [NodeID: StoreStatus] = [:]
+        var sizes: [NodeID: UInt64] = [:]
         for record in records where record.roles.contains(.store) && !record.isRemoved {
             stores[record.id] = await self.cluster.storeStatus(
                 of: record.id, by: self.environment.now + self.cluster.settings.attemptTimeout)
+            guard let status = stores[record.id], status.diskBytes > 0 else { continue }
+            let weight = LayoutPlan.capacity(
+                after: record.descriptor.weight, of: status, shareBytes: 0)
+            sizes[record.id] = UInt64(weight) << 30
         }
         guard
             let nodes = LayoutPlan.nodes(
-                after: layout, for: records, diskBytes: stores.mapValues(\.diskBytes), silent: [])
+                after: layout, for: records, diskBytes: sizes, silent: [])
         else { return nil }
         let next: Layout
         let change: LayoutChange
@@ -89,6 +94,26 @@ extension ClusterOperator {
     }
 
     // MARK: - Changes
+
+    /// Changes the zones or pauses of nodes, all or none. Voters and copies then follow.
+    package func update(_ updates: [NodeID: NodeUpdate]) async throws(OperatorError) {
+        let layout = try await self.currentLayout()
+        for (node, update) in updates.sorted(by: { $0.key < $1.key }) {
+            _ = try Self.find(node, in: self.cluster.nodes)
+            if case .pause = update, layout.descriptor(of: node)?.state != .active {
+                throw .refused("node \(node) has no chunks to keep; see `holdfast layout show`")
+            }
+        }
+        guard try await self.proposeToSystem(UpdateNodes(updates)) == .nodesUpdated else {
+            throw .refused("a node was removed concurrently; see `holdfast node list`")
+        }
+    }
+
+    /// Returns the racks or sites that the operator has named.
+    package func namedZones() async throws(OperatorError) -> [String] {
+        let named = try await self.nodes().filter { $0.isPeer && $0.descriptor.hasNamedZone }
+        return Set(named.map(\.descriptor.zone)).sorted()
+    }
 
     /// Replaces the current layout, and waits until all chunks are fully replicated.
     ///

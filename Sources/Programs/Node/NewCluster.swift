@@ -83,7 +83,6 @@ package struct NewCluster: Sendable {
     package static let defaultDataGroups = 4
     /// Every voter runs every group, and each costs a few megabytes.
     package static let dataGroupsRange = 1...64
-    package static let zoneLimitBytes = NodeDescriptor.zoneLimitBytes
 
     /// Returns the Raft groups of a new cluster: the system group and the data groups.
     package static func groups(dataGroups: Int = Self.defaultDataGroups) -> [GroupID] {

@@ -38,6 +38,8 @@ import Primitives
     package var voters: [NodeID]
     package var groups: [GroupID]
     package var routes: [NodeID: SocketAddress] = [:]
+    /// The ID of the running kernel. It is not stored.
+    package var bootID: String?
 
     /// The address at which the other nodes dial this one.
     package var address: SocketAddress { self.peers[self.node] ?? self.peer.local }

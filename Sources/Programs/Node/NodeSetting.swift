@@ -1,5 +1,6 @@
 import Gateway
 import IORuntime
+import Placement
 import Primitives
 import Settings
 import Signing
@@ -204,6 +205,18 @@ package struct NodeSetting: Sendable {
     }
 
     /// A comma-separated list of IP addresses and CIDR blocks.
+    static func zone(_ name: String, _ path: Path<String?>, _ help: String) -> Self {
+        Self(name, "ZONE", "a name", path, help, format: { $0 ?? "auto" }) {
+            sources throws(SettingsError) -> String?? in
+            guard let found = sources.find(name), found.value != "auto" else { return .none }
+            guard NodeDescriptor.isZone(found.value) else {
+                throw .malformed(
+                    found.origin, value: found.value, expected: NodeDescriptor.zoneSyntax)
+            }
+            return found.value
+        }
+    }
+
     static func networks(_ name: String, _ path: Path<[IPNetwork]>, _ help: String) -> Self {
         Self(
             name, "CIDR,…", "addresses or networks", path, help,

@@ -68,6 +68,10 @@ package struct NodeSettingGroup: Sendable {
             .hostNames(
                 "admin-hosts", \.addresses.adminHosts,
                 "Names of the admin port, besides IP addresses, --host and names without a dot."),
+            .zone(
+                "zone", \.addresses.zone,
+                "The rack or site of a node that creates a cluster. "
+                    + "Later, use holdfast node set-zone."),
         ])
 
     private static let edge = Self(

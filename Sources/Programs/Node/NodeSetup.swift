@@ -132,7 +132,8 @@ package struct NodeSetup: Sendable {
         }
         // The stored addresses are the defaults, so that a setting ends when it is removed.
         var stored = NodeConfiguration(
-            cluster: placeholder, node: node, zone: NodeDescriptor.ownZone(of: node), roles: .all,
+            cluster: placeholder, node: node,
+            zone: self.options.addresses.zone ?? NodeDescriptor.ownZone(of: node), roles: .all,
             peers: [:], voters: [node], groups: NewCluster.groups())
         let current = self.options.addresses.applied(to: stored, machine: self.machine)
         var plan = NewCluster.NodePlan(
@@ -161,12 +162,15 @@ package struct NodeSetup: Sendable {
         guard let token = JoinToken(text: text) else {
             throw .cannotJoin("invalid join token; copy all of it from `holdfast node add`")
         }
+        guard self.options.addresses.zone == nil else {
+            throw .cannotJoin("the token sets the zone; pass --zone to `holdfast node add` instead")
+        }
         let bare = NodeConfiguration(
             cluster: token.cluster, node: token.node, zone: "", roles: .all, peers: [:], voters: [],
             groups: [])
         let own = self.options.addresses.applied(to: bare, machine: self.machine)
         try await JoiningNode(token, identityDirectory: self.directory, in: self.environment)
-            .join(address: own.address, serverNames: own.serverNames)
+            .join(address: own.address, serverNames: own.serverNames, bootID: own.bootID)
     }
 
     func path(_ name: String) -> String { self.directory + "/" + name }

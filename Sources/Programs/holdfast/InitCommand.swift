@@ -3,6 +3,7 @@ import Cryptography
 import DriveAccess
 import IORuntime
 import Node
+import Placement
 import Primitives
 import Settings
 
@@ -28,7 +29,7 @@ struct InitCommand {
               --host HOST,…      the name or IP address of each node, or one for all
                                  (default 127.0.0.1). HTTP and admin stay on loopback
               --zones ZONE,…     the failure domain of each node, such as a rack or a site
-                                 (default: one per node). With three zones, each stores a
+                                 (default: one per host). With three zones, each stores a
                                  copy of everything, so give them equal capacity
               --plain-http       also serve unencrypted HTTP on --host; anyone on the
                                  network path can read signatures and data
@@ -86,10 +87,7 @@ struct InitCommand {
             throw CommandError.usage(
                 "--zones has \(zones.count) zones for \(count) nodes; pass one per node")
         }
-        for zone in zones ?? [] where zone.utf8.count > NewCluster.zoneLimitBytes {
-            throw CommandError.usage(
-                "--zones: \(zone) is longer than \(NewCluster.zoneLimitBytes) bytes")
-        }
+        for zone in zones ?? [] { try NodeCommand.check(zone: zone) }
         self.directory = Self.absolute(directory)
         self.dataGroups = dataGroups ?? NewCluster.defaultDataGroups
         self.plans = Self.plans(
@@ -155,9 +153,15 @@ extension InitCommand {
         exposesAdmin: Bool
     ) -> [NewCluster.NodePlan] {
         let hosts = (0..<count).map { hosts[$0 % hosts.count] }
+        let machines = hosts.map { SocketAddress(host: $0, port: 0).isLoopback ? "localhost" : $0 }
+        let zones =
+            zones
+            ?? machines.map {
+                NodeDescriptor.ownZone(of: NodeID(UInt32(machines.firstIndex(of: $0) ?? 0) + 1))
+            }
         return (1...count).map { number in
             NewCluster.NodePlan(
-                node: NodeID(UInt32(number)), zone: zones?[number - 1],
+                node: NodeID(UInt32(number)), zone: zones[number - 1],
                 host: hosts[number - 1], base: basePort,
                 position: hosts.prefix(number).count { $0 == hosts[number - 1] },
                 exposesHTTP: exposesHTTP,

@@ -5,6 +5,7 @@ import FileClient
 import Gateway
 import IORuntime
 import Node
+import Placement
 import Primitives
 import Settings
 import Signing
@@ -20,8 +21,7 @@ enum NodeCommand {
 
             \(Self.verbs.summaries)
 
-              --zone ZONE      add: the failure domain (default: the zone with the fewest
-                               nodes, or a new one if every node has its own)
+              --zone ZONE      add: the rack or site (default: one zone per machine)
               --expires TIME   add: how long the token works (default 15m, at most 7d)
               --roles LIST     add: any of meta,store,edge (default: all three), or cache
               --url URL        add: the URL of a cache node; see holdfast help cache
@@ -47,19 +47,38 @@ enum NodeCommand {
             help: "print the command with which one new node can join. It becomes a voter if "
                 + "a group needs one", run: Self.add),
         Verb(
-            "drain", "ID [--dir DIR] [OPTIONS]", also: "[--force]",
+            "set-zone", "ID=ZONE… [--dir DIR]",
+            help: "change the zones of nodes; voters and copies follow", run: Self.setZones),
+        Verb(
+            "drain", "ID [OPTIONS]", also: "[--dir DIR] [--force]",
             help: "move the node's votes and chunks away while it serves, and wait", run: Self.drain
         ),
-        Verb("undrain", "ID [--dir DIR] [OPTIONS]", help: "cancel a drain") { call in
+        Verb("undrain", "ID [OPTIONS]", also: "[--dir DIR]", help: "cancel a drain") { call in
             let node = try call.node()
             try await call.cluster().undrain(node)
             OutputLine.write("node \(node) is active again")
         },
         Verb(
-            "remove", "ID [--dir DIR] [OPTIONS]", also: "[--lost] [--accept-loss N]",
+            "pause", "ID [OPTIONS]", also: "--for TIME [--dir DIR]",
+            help: "let it be down --for TIME, up to 7d, without moving its chunks"
+        ) { call in
+            let (node, limit) = (try call.node(), NodeRecord.maxPause.components.seconds)
+            let seconds = try call.settings.seconds("for", in: 1...limit) ?? 0
+            let end = call.environment.wallClock + .seconds(seconds)
+            try await call.cluster().update([node: .pause(until: end)])
+            let span = TransferText.span(seconds: UInt64(seconds))
+            OutputLine.write("node \(node) keeps its chunks for \(span), even if it is down")
+        },
+        Verb("resume", "ID [OPTIONS]", also: "[--dir DIR]") { call in
+            let node = try call.node()
+            try await call.cluster().update([node: .resume])
+            OutputLine.write("node \(node) is no longer paused")
+        },
+        Verb(
+            "remove", "ID [OPTIONS]", also: "[--dir DIR] [--lost] [--accept-loss N]",
             help: "remove a node permanently and revoke its certificate", run: Self.remove),
         Verb(
-            "ok-to-stop", "ID [--dir DIR] [OPTIONS]", also: "[--admin LIST]",
+            "ok-to-stop", "ID [OPTIONS]", also: "[--dir DIR] [--admin LIST]",
             help: "exit with 1 if stopping the node now would make data unavailable",
             run: StatusCommand.checkStop),
     ]
@@ -81,17 +100,16 @@ enum NodeCommand {
         }
         if url == nil, roles == .cache { throw CommandError.usage("--roles cache requires --url") }
         let zone = options.value("zone")
-        if let zone,
-            !(1...NewCluster.zoneLimitBytes).contains(zone.utf8.count)
-                || zone.contains(where: \.isWhitespace)
-        {
-            throw CommandError.usage(
-                "--zone must be one word of at most \(NewCluster.zoneLimitBytes) bytes")
-        }
+        if let zone { try Self.check(zone: zone) }
         let seconds =
             try call.options.lifetime(in: Self.tokenSecondsRange, from: call.environment.wallClock)
             ?? Self.defaultTokenSeconds
         let (cluster, identity) = try await call.connect()
+        let named = zone == nil && roles != .cache ? try await cluster.namedZones() : []
+        guard named.isEmpty else {
+            throw CommandError.usage(
+                "missing option '--zone': the cluster has " + named.joined(separator: ", "))
+        }
         let authority = try OperatorAuthority(cluster, root: identity.authority)
         let token = try await authority.invite(
             roles: roles, zone: zone, url: url, lifetime: .seconds(seconds))
@@ -99,6 +117,24 @@ enum NodeCommand {
         Terminal.write(
             "To add node \(token.node), run this on its machine within \(span):\n", to: .errors)
         OutputLine.write("holdfast server --data DIR --join \(token.text)")
+    }
+
+    static func check(zone: String) throws {
+        guard !NodeDescriptor.isZone(zone) else { return }
+        throw CommandError.usage("invalid zone '\(zone)': expected \(NodeDescriptor.zoneSyntax)")
+    }
+
+    private static func setZones(_ call: Invocation) async throws {
+        var updates: [NodeID: NodeUpdate] = [:]
+        for operand in call.operands {
+            let parts = operand.splitBytes(separator: "=").map { String($0) }
+            guard parts.count == 2, let id = UInt32(parts[0]),
+                updates.updateValue(.zone(parts[1]), forKey: NodeID(id)) == nil
+            else { throw CommandError.usage("'\(operand)': expected ID=ZONE, once for each node") }
+            try Self.check(zone: parts[1])
+        }
+        try await call.cluster().update(updates)
+        OutputLine.write("changed the zones; `holdfast status` shows when voters and copies follow")
     }
 
     private static func remove(_ call: Invocation) async throws {

@@ -60,6 +60,7 @@ struct ServerCommand {
         let identity = sources.find("identity")?.value ?? data + "/identity"
         var options = NodeOptions(
             identityDirectory: InitCommand.absolute(identity), dataDirectory: data)
+        options.addresses.bootID = ProgramEnvironment.bootID
         options.commit = buildCommit
         try options.read(sources)
         self.options = options

@@ -51,6 +51,15 @@ public enum ProgramEnvironment {
             .lowercased()
     }
 
+    /// The ID of the running kernel, which all containers of a machine share.
+    public static var bootID: String? {
+        let file = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC)
+        guard file >= 0 else { return nil }
+        defer { close(file) }
+        var text = [UInt8](repeating: 0, count: 36)
+        return read(file, &text, 36) == 36 ? String(decoding: text, as: UTF8.self) : nil
+    }
+
     public static var processID: Int32 { getpid() }
 
     /// The CPU time used by all threads of the process.

@@ -75,6 +75,7 @@ package actor ProcessCluster: TestCluster {
                 arguments: [
                     "init", "--dir", plan.directory, "--nodes", "\(plan.nodeCount)",
                     "--base-port", "\(base)",
+                    "--zones", (1...plan.nodeCount).map { "node-\($0)" }.joined(separator: ","),
                 ],
                 output: .discarded, errors: .captured(limitBytes: Self.outputLimitBytes)),
             environment)

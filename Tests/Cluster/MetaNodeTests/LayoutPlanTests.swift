@@ -1,4 +1,5 @@
 import Catalog
+import ChunkProtocol
 import MetaNode
 import Placement
 import Primitives
@@ -144,5 +145,57 @@ struct LayoutPlanTests {
         }
         #expect([.silent, .removed].allSatisfy(isUrgent))
         #expect(!isUrgent(.draining) && !isUrgent(.active))
+    }
+
+    @Test func `a returning store gets its old partitions, unless something else changed`() throws {
+        let former = try Self.layout(Self.six)
+        let without = try LayoutPlan.layout(
+            after: former, for: former.nodes.dropLast() + [former.nodes[5].with(.silent)])
+        #expect(LayoutPlan.canRestore(former, for: former.nodes, after: without))
+        let next = try LayoutPlan.layout(after: without, for: former.nodes, restoring: former)
+        #expect(next.version == LayoutVersion(3))
+        #expect(next.homeSets == former.homeSets && next.assignment == former.assignment)
+        let grown = former.nodes + [Self.record(7).descriptor]
+        for nodes in [without.nodes, grown, former.nodes.map { $0.with(zone: "a") }] {
+            #expect(!LayoutPlan.canRestore(former, for: nodes, after: without))
+        }
+    }
+
+    @Test(arguments: ["aaabbb", "abbabb", "abbbbb", "aabbcc", "abcccc"])
+    func `copies follow a change of zones`(zones: String) throws {
+        let before = try Self.layout(Self.six)
+        let nodes = zip(before.nodes, zones).map { $0.with(zone: "\($1)") }
+        let after = try LayoutPlan.layout(after: before, for: nodes)
+        #expect(after.homeSets.allSatisfy { after.zones(of: $0).count == Set(zones).count })
+    }
+
+    @Test(
+        arguments: [(100, 84, 120), (100, 86, 100), (140, 86, 140)] as [(UInt64, UInt64, UInt32)])
+    func `a store keeps its weight while its other disks can take the refill`(
+        size: UInt64, share: UInt64, expected: UInt32
+    ) {
+        let status = StoreStatus(
+            chunks: 1, sealedBytes: 70 << 30, segments: 1, freeBytes: (size - 70) << 30,
+            diskBytes: size << 30)
+        let weight = LayoutPlan.capacity(after: 120, of: status, shareBytes: Double(share << 30))
+        #expect(weight == expected)
+    }
+
+    @Test func `absence doesn't count during a pause, or while the whole zone is absent`() {
+        var (plan, records) = (OutagePlan(), (1...6).map { Self.record($0) })
+        records[1] = NodeRecord(
+            descriptor: records[1].descriptor, address: "h:2", roles: .all,
+            pausedUntil: Timestamp(milliseconds: 100_000))
+        func overdue(_ absent: [UInt32], at seconds: Int64) -> [UInt32] {
+            plan.overdue(
+                among: records, absent: Set(absent.map { NodeID($0) }), for: .seconds(10),
+                at: Instant(nanoseconds: 0) + .seconds(seconds),
+                date: Timestamp(milliseconds: seconds * 1_000)
+            ).map(\.rawValue).sorted()
+        }
+        #expect(overdue([1, 2, 3], at: 0) == [])
+        #expect(overdue([1, 2, 3, 4], at: 50) == [3], "nodes 1 and 4 are a zone")
+        #expect(overdue([1, 2], at: 100) == [])
+        #expect(overdue([1, 2], at: 110) == [1, 2])
     }
 }

@@ -110,4 +110,32 @@ struct VoterPlanTests {
         let plan = Self.plan(Self.table([1, 2, 3, 4, 5], leader: 1), nodes)
         #expect(plan?.leaders == [2, 3, 4])
     }
+
+    @Test(
+        arguments: [
+            ([1, 2, 3, 4, 5], "aaabbbc", [], [1, 2, 4, 5, 7]),
+            ([1, 2, 3, 4, 5], "aaaaabbc", [], [1, 2, 6, 7, 8]),
+            ([1, 2, 3], "aabc", [], [1, 3, 4]),
+            ([1, 2, 3, 4, 5], "aaabbb", [], nil),
+            // A node that may be down gets no vote, and is the first to lose one.
+            ([1, 2, 3, 4, 5], "aaabbbc", [7], nil),
+            ([1, 2, 3, 4, 5], "aaabbbc", [1], [2, 3, 4, 5, 7]),
+        ] as [([UInt32], String, [UInt32], [UInt32]?)])
+    func `voters are spread over the zones`(
+        voters: [UInt32], zones: String, unseen: [UInt32], expected: [UInt32]?
+    ) {
+        let (nodes, table) = (Self.nodes(zones), Self.table(voters, leader: 1))
+        let seen = Set(nodes.map(\.id).filter { !unseen.contains($0.rawValue) })
+        let next = VoterPlan.next(after: table, for: nodes, seen: seen)
+        #expect(next?.groups[0].voters.map(\.rawValue) == expected)
+        #expect(VoterPlan.next(after: next ?? table, for: nodes, seen: seen) == nil)
+    }
+
+    @Test func `a witness is no preferred leader`() {
+        let witness = NodeRecord(
+            descriptor: NodeDescriptor(id: NodeID(5), zone: "c"), address: "h:5", roles: .meta)
+        let plan = Self.plan(
+            Self.table([1, 2, 3, 4, 5], leader: 5), Self.nodes("aabb") + [witness])
+        #expect(plan?.leaders == [1, 2, 3])
+    }
 }

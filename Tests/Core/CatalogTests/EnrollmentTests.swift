@@ -81,4 +81,31 @@ import Testing
         try self.group.apply(operation: RegisterNode(founder.with(.removed)))
         #expect(try !self.enrolls(founder.id, key: 7, secret: nil))
     }
+
+    @Test(
+        arguments: [
+            ("one", nil, "zone-1"), ("two", nil, "node-6"), (nil, nil, "node-6"), ("one", "z", "z"),
+        ] as [(String?, String?, String)])
+    func `nodes on one machine share a zone unless the token names one`(
+        bootID: String?, zone: String?, expected: String
+    ) throws {
+        try self.group.apply(operation: SetNodeAddress("a:1", of: NodeID(1), bootID: "one"))
+        let secret = Self.hash(1)
+        let node = try self.invite(
+            JoinOffer(secret: secret, expires: Self.offer(1).expires, roles: .all, zone: zone))
+        try self.group.apply(
+            operation: EnrollNode(
+                node: node, key: secret, secret: secret, address: "b:1", bootID: bootID))
+        #expect(try self.group.view.node(node)?.descriptor.zone == expected)
+    }
+
+    @Test func `nodes are updated all or none, and a drain keeps the updates`() throws {
+        let first = self.founders[0]
+        try self.group.apply(operation: UpdateNodes([first.id: .zone("x"), NodeID(9): .resume]))
+        #expect(try self.group.view.nodes() == self.founders)
+        try self.group.apply(operation: UpdateNodes([first.id: .weight(7)]))
+        try self.group.apply(operation: RegisterNode(first.with(.draining)))
+        let expected = first.descriptor.with(weight: 7).with(.draining)
+        #expect(try self.group.view.node(first.id)?.descriptor == expected)
+    }
 }

@@ -8,11 +8,11 @@ import Testing
 
     private func write(homes: [NodeID], spares: [NodeID]) -> ChunkWrite {
         ChunkWrite(
-            WriteSet(nodes: homes, spares: spares, zoneCount: 1, isReduced: false), homes: homes)
+            WriteSet(nodes: homes, spares: spares, isReduced: false), homes: homes)
     }
 
     @Test func `a stand-in for a home that is known to be down is used from the start`() {
-        let set = WriteSet(nodes: nodes(1, 2, 4), spares: [], zoneCount: 2, isReduced: false)
+        let set = WriteSet(nodes: nodes(1, 2, 4), spares: [], isReduced: false)
         var write = ChunkWrite(set, homes: nodes(1, 2, 3))
         #expect(write.start() == nodes(1, 2, 4))
         for node in nodes(1, 2, 4) { _ = write.stored(by: node) }
@@ -147,6 +147,38 @@ import Testing
             #expect(Set(found) == holders && found.count < 3)
             #expect(full > 0)
         case .undecided: Issue.record("every node has answered and nothing is decided")
+        }
+    }
+
+    @Test(arguments: ["answers", "is down", "fails", "is full"])
+    func `three copies in one zone wait for the other`(which: String) throws {
+        let stores = nodes(1, 2, 3, 4, 5).map {
+            NodeDescriptor(id: $0, zone: $0.rawValue < 4 ? "a" : "b")
+        }
+        let layout = try LayoutBuilder.build(
+            version: LayoutVersion(1), nodes: stores, partitionBits: 4)
+        var write = ChunkWrite(
+            WriteSet(nodes: nodes(1, 2, 4), spares: nodes(3, 5), isReduced: false),
+            homes: nodes(1, 2, 4), zones: ZoneRule(layout, down: []))
+        _ = write.start()
+        #expect(write.failed(NodeID(4)) == nodes(5))
+        #expect(write.markLate(NodeID(5)) == nodes(3))
+        for node in nodes(1, 2, 3) { _ = write.stored(by: node) }
+        write.zonesChanged(to: ZoneRule(layout, down: Set(nodes(1, 2, 3))))
+        #expect(write.outcome == .undecided && write.lacksZone)
+        switch which {
+        case "answers":
+            _ = write.stored(by: NodeID(5))
+            #expect(write.outcome == .durable(holders: nodes(1, 2, 3, 5), standIns: nodes(3, 5)))
+        case "is down":
+            write.zonesChanged(to: ZoneRule(layout, down: Set(nodes(4, 5))))
+            #expect(write.outcome == .durable(holders: nodes(1, 2, 3), standIns: nodes(3)))
+        case "fails":
+            _ = write.failed(NodeID(5))
+            #expect(write.outcome == .unavailable(holders: nodes(1, 2, 3)) && write.lacksZone)
+        default:
+            _ = write.refusedFull(NodeID(5))
+            #expect(write.outcome == .diskFull(holders: nodes(1, 2, 3)))
         }
     }
 }

@@ -151,4 +151,22 @@ struct HealthCheckTests {
         let forged = NodeReport(node: 1, version: "\u{1b}[2J", ready: true)
         #expect(throws: FormatError.self) { try NodeReport(decoding: forged.encoded) }
     }
+
+    @Test(
+        arguments: [
+            ("aabbc", [], "any one of the 3 may be lost"),
+            ("aabbc", ["a"], "b or c may be lost; losing a loses data"),
+            ("aaabb", [], "b may be lost; losing a loses the quorum"),
+            ("aaaaa", ["a"], "all nodes are in a, which may not be lost"),
+        ] as [(String, [String], String)])
+    func `the status says which zones may be lost`(zones: String, sole: [String], text: String) {
+        var cluster = Cluster()
+        cluster.known.soleZones = sole
+        cluster.known.nodes = zip(cluster.known.nodes, zones).map {
+            .init(id: $0.id, zone: "\($1)", address: "a", roles: $0.roles, isDraining: false)
+        }
+        let status = cluster.check()
+        #expect(status.zoneSummary(isIntact: true) == text)
+        #expect(status.zoneSummary(isIntact: false)?.contains("may be lost") == false)
+    }
 }

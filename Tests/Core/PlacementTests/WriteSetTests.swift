@@ -38,7 +38,7 @@ import Testing
             #expect(Set(set.nodes).count == 3)
             #expect(homes.isSubset(of: set.nodes))
             #expect(set.nodes.allSatisfy { live.contains($0) })
-            #expect(set.zoneCount == best)
+            #expect(layout.zones(of: set.nodes).count == best)
             #expect(Set(set.nodes + set.spares) == Set(live))
             #expect(set.nodes.count + set.spares.count == live.count)
             #expect(!set.isReduced)
@@ -76,7 +76,7 @@ import Testing
             layout.chooseWriteSet(for: Partition(0)) { $0 != NodeID(2) }
                 == .write(
                     WriteSet(
-                        nodes: [NodeID(1), NodeID(3)], spares: [], zoneCount: 2, isReduced: true)))
+                        nodes: [NodeID(1), NodeID(3)], spares: [], isReduced: true)))
         #expect(
             layout.chooseWriteSet(for: Partition(0)) { $0 == NodeID(2) }
                 == .refused(liveCount: 1, neededCount: 2))

@@ -111,6 +111,28 @@ def test_one_command_starts_a_service_that_survives_a_restart(servers):
 
 
 @pytest.mark.long
+def test_nodes_on_one_machine_are_one_zone_until_the_operator_says_otherwise(servers):
+    first, *others = servers
+
+    def wait_for_status(text):
+        wait_for(text, lambda: text in subprocess.run(
+            [PROGRAM, "status", "--dir", first.data], capture_output=True, text=True, timeout=20).stdout, seconds=60)
+    first.start("--zone", "rack-a")
+    assert "zone rack-a" in first.admin("node", "list")
+    with pytest.raises(AssertionError, match="--zone"):
+        first.admin("node", "add")
+    first.admin("node", "set-zone", "1=node-1")
+    for other in others:
+        first.add(other)
+    wait_for_status("zones: all nodes are in node-1")
+    first.admin("node", "set-zone", "1=a", "2=b", "3=c")
+    wait_for_status("zones: any one of the 3 may be lost")
+    first.admin("node", "pause", "2", "--for", "4h")
+    wait_for_status("node 2: paused")
+    first.admin("node", "resume", "2")
+
+
+@pytest.mark.long
 def test_a_server_grows_to_three_and_its_files_survive_without_it(servers):
     first, *others = servers
     token = first.create()

@@ -73,7 +73,8 @@ class Cluster:
 
     def __enter__(self):
         if not (self.directory / "node-1").exists():
-            self.admin("init", "--nodes", str(len(self.nodes)), "--base-port", str(free_base_port()))
+            self.admin("init", "--nodes", str(len(self.nodes)), "--base-port", str(free_base_port()),
+                       "--zones", ",".join(f"node-{node}" for node in self.nodes))
         try:
             self.start(*self.nodes)
         except BaseException:
@@ -130,7 +131,8 @@ class Cluster:
         """Prepares the next node, which joins when it is started. `options` go to `holdfast node add`."""
         port = int(self.setting(1, "edge").rpartition(":")[2]) - 1 + node
         url = ("--url", f"http://{host}:{port}") if "cache" in options else ()
-        words = ["--join", self.admin("node", "add", *options, *url).split()[-1]]
+        zone = () if "--zone" in options else ("--zone", f"node-{node}")
+        words = ["--join", self.admin("node", "add", *options, *zone, *url).split()[-1]]
         for name, offset in (("http", 0), ("admin", 100), ("peer", 200), ("https", 400)):
             words += [f"--{name}-listen", f"{host}:{port + offset}"]
         (self.directory / f"node-{node}").mkdir()

@@ -24,7 +24,7 @@ extension ClusterTests {
                 _ = try await fixture.node(["remove", "5"])
             }
             _ = try await fixture.node(["remove", "5", "--lost"])
-            try await fixture.join(new)
+            try await fixture.join(new, ["--zone", "node-6"])
             #expect(try await fixture.node(["list"]).contains("node 6: active, zone node-6"))
             let all = try await fixture.groups(ofNode: 1)
             try await fixture.untilNode(6, votesIn: all)

@@ -75,6 +75,7 @@ struct RepairScenarioTests {
             let objects = try await testbed.putLarge(6)
             let away = testbed[4]
             let number = testbed.cluster.nodeID(of: away)
+            let former = try #require(try testbed.node(0).cluster.layout)
             away.crash()
             // The store stays in the layout for longer than a reboot takes.
             try await testbed.simulator.loop.sleep(for: .seconds(570))
@@ -84,7 +85,7 @@ struct RepairScenarioTests {
             try await testbed.expect(objects)
             testbed.cluster.restart(away)
             try await testbed.awaitRepair { layout in
-                layout.homeSets.joined().contains(number)
+                layout.homeSets == former.homeSets && layout.assignment == former.assignment
             }
             try await testbed.expect(objects)
         }
@@ -285,7 +286,7 @@ extension Testbed {
     }
 
     /// Waits for a layout that satisfies `isWanted`, and until every chunk is on its homes.
-    fileprivate func awaitRepair(
+    func awaitRepair(
         by isWanted: @escaping @Sendable (Layout) -> Bool = { _ in true }
     ) async throws {
         try await self.wait("the layout follows") { testbed in

@@ -87,9 +87,9 @@ package struct StatusTable: Sendable {
         let voiding: [HealthCheck] = [
             .noQuorum, .dataLost, .nodeDown, .linkBroken, .copiesMissing, .replicaDamaged,
         ]
-        if let losses = status.toleratedLosses, status.hasCountedCopies,
-            !status.problems.contains(where: { voiding.contains($0.check) })
-        {
+        let isIntact =
+            status.hasCountedCopies && !status.problems.contains { voiding.contains($0.check) }
+        if let losses = status.toleratedLosses, isIntact {
             let events = [
                 "a power cut, not the loss of a node", "the loss of any one node",
                 "the loss of any two nodes",
@@ -97,6 +97,11 @@ package struct StatusTable: Sendable {
             let event =
                 events.indices.contains(losses) ? events[losses] : "the loss of any \(losses) nodes"
             lines.append("durability: an acknowledged write survives " + event)
+        }
+        if let zones = status.zoneSummary(isIntact: isIntact) { lines.append("zones: " + zones) }
+        for node in status.nodes {
+            guard let left = node.pausedSeconds else { continue }
+            lines.append("node \(node.id): paused for another \(TransferText.span(seconds: left))")
         }
         let age = status.backup.map {
             TransferText.span(seconds: $0.ageSeconds.magnitude)

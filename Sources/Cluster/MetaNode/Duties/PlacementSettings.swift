@@ -19,10 +19,13 @@ package struct PlacementSettings: Sendable, Equatable {
     /// How long a store may be unreachable before its chunks are reassigned. Much longer than a
     /// reboot, because all of them must then be copied.
     package var storeTimeout: Duration = .seconds(600)
-    /// A store is added to the layout only if it was seen within this time.
+    /// The silence after which a store is absent: two of its clock requests. With an election, it
+    /// must fit into the deadline of a write that waits for a second zone.
+    package var absenceTimeout: Duration = .milliseconds(4_500)
+    /// A spare takes the vote of a running node only if it was seen within this time.
     package var livenessTimeout: Duration = .seconds(10)
     /// How long a store's reported disk size is cached.
-    package var diskSizeLifetime: Duration = .seconds(600)
+    package var diskSizeLifetime: Duration = .seconds(60)
     /// How long a layout change waits at most for the previous one to complete.
     package var changeTimeout: Duration = .seconds(3_600)
 

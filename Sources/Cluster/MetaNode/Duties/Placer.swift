@@ -17,6 +17,9 @@ struct Placer: LeaderDuty {
     private var periods: JitteredPeriods
     private var scan: PlacementPlan.Scan?
     private var repairRate = RepairRate()
+    private var inOneZone: (count: Int, at: Instant)?
+    /// How many of the chunks that lack a copy are checked for being in one zone.
+    private static let zoneSampleSize = 1_000
 
     private var settings: PlacementSettings { self.lead.settings.placement }
 
@@ -41,6 +44,7 @@ struct Placer: LeaderDuty {
             try PlacementPlan(of: view, by: layout, after: scan, at: time, settings)
         }
         guard let plan = found else { return nil }
+        try await self.sampleZones(after: plan, by: layout)
         self.note(plan, at: time)
         guard !plan.operations.isEmpty else {
             self.scan = plan.scan
@@ -52,13 +56,38 @@ struct Placer: LeaderDuty {
         return self.settings.busyPause
     }
 
+    /// Rows don't name zones, so the ledger can't count the chunks that are in only one.
+    private mutating func sampleZones(
+        after plan: PlacementPlan, by layout: Layout
+    ) async throws(StoreError) {
+        let stores = layout.nodes.filter { $0.state == .active }.map(\.id)
+        guard plan.ledger.count.copiesPending > 0, layout.zones(of: stores).count > 1 else {
+            self.inOneZone = nil
+            return
+        }
+        if let last = self.inOneZone, self.lead.now - last.at < self.settings.period { return }
+        let count = try await self.lead.read { (view) throws(StoreError) -> Int in
+            var count = 0
+            let end = Timestamp(milliseconds: .max)
+            for key in try view.oldest(
+                in: .underReplicated, through: end, limit: Self.zoneSampleSize)
+            {
+                let holders = try view.chunk(key.name, in: key.slot)?.holders ?? []
+                if holders.count > 1, layout.zones(of: holders).count == 1 { count += 1 }
+            }
+            return count
+        }
+        self.inOneZone = (count ?? 0, self.lead.now)
+    }
+
     private mutating func note(_ plan: PlacementPlan, at time: Timestamp) {
         self.repairRate.observe(plan.ledger.bytesMade, at: self.lead.now)
         self.lead.reports.noteRepairs(
             RepairProgress(
                 ledger: plan.ledger, isCounting: plan.isCounting,
                 oldest: plan.underReplicatedSince.map { max(.zero, time - $0) },
-                bytesPerSecond: self.repairRate.bytesPerSecond),
+                bytesPerSecond: self.repairRate.bytesPerSecond,
+                chunksInOneZone: self.inOneZone?.count ?? 0),
             of: self.lead.group)
     }
 }
@@ -72,6 +101,7 @@ struct Placer: LeaderDuty {
     package let oldest: Duration?
     /// The recent repair rate.
     package let bytesPerSecond: UInt64
+    package var chunksInOneZone: Int = 0
 }
 
 /// A moving average of the repair rate.

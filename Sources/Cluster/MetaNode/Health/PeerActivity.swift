@@ -8,8 +8,6 @@ final class PeerActivity: Sendable {
     private let lastSeen = Mutex<[NodeID: Instant]>([:])
     /// The latest heartbeat that each node has echoed, and when that echo first arrived.
     private let echoes = Mutex<[NodeID: (stamp: Instant, received: Instant)]>([:])
-    /// The disk sizes that stores have reported, and when.
-    private let diskSizes = Mutex<[NodeID: (bytes: UInt64, time: Instant)]>([:])
     /// When stores last reported a full disk.
     private let fullStores = Mutex<[NodeID: Instant]>([:])
 
@@ -46,14 +44,6 @@ final class PeerActivity: Sendable {
     }
 
     // MARK: Disks of stores
-
-    func diskSize(of store: NodeID) -> (bytes: UInt64, time: Instant)? {
-        self.diskSizes.withLock { $0[store] }
-    }
-
-    func note(diskSize bytes: UInt64, of store: NodeID, at time: Instant) {
-        self.diskSizes.withLock { $0[store] = (bytes, time) }
-    }
 
     /// Records the disk state that a store sent with its request for deletions.
     func storeAsked(_ store: NodeID, isDiskFull: Bool, at time: Instant) {

@@ -33,6 +33,7 @@ extension NodeReport.Repairs {
         self.isCounting = progress.isCounting
         self.copiesPending = count.copiesPending
         self.bytesPending = count.bytesPending
+        self.chunksInOneZone = UInt64(progress.chunksInOneZone)
         self.chunksWithOneCopy = count.chunksWithOneCopy
         self.chunksWithoutCopy = count.chunksWithoutCopy
         if count.bytesPending > 0, progress.bytesPerSecond > 0 {

@@ -1,4 +1,5 @@
 import Catalog
+import ChunkProtocol
 import Placement
 import Primitives
 
@@ -56,13 +57,38 @@ package enum LayoutPlan {
         return Self.isNear(weighed, to: layout.nodes) ? nil : weighed
     }
 
+    /// Returns the capacity in GiB to plan with. A store that has lost a disk keeps its capacity
+    /// while its share leaves the others below 85 %, so that replacing the disk moves no data.
+    ///
+    /// - Parameter shareBytes: The size of the chunks that the layout assigns to the store.
+    package static func capacity(
+        after planned: UInt32, of status: StoreStatus, shareBytes: Double
+    ) -> UInt32 {
+        let size = Self.weight(ofBytes: status.diskBytes)
+        let refill = max(0, shareBytes - Double(status.sealedBytes))
+        let fits = Double(status.freeBytes) - refill > 0.15 * Double(status.diskBytes)
+        return fits ? max(planned, size) : size
+    }
+
+    private static func weight(ofBytes bytes: UInt64) -> UInt32 {
+        min(max(UInt32(clamping: bytes >> 30), 1), NodeDescriptor.weightLimit)
+    }
+
+    /// Returns whether a silent store has returned, and nothing but silence has changed since
+    /// `former`. A layout that is derived from `former` then gives it the chunks that it still has.
+    package static func canRestore(
+        _ former: Layout, for nodes: [NodeDescriptor], after layout: Layout
+    ) -> Bool {
+        nodes.contains { $0.state == .active && layout.descriptor(of: $0.id)?.state == .silent }
+            && Self.isNear(
+                nodes.map { $0.state == .silent ? $0.with(.active) : $0 }, to: former.nodes)
+    }
+
     /// Weights the nodes by disk size in GiB. A node of unknown size keeps its relative weight.
     private static func weighed(
         _ nodes: [NodeDescriptor], after layout: Layout, diskBytes: [NodeID: UInt64]
     ) -> [NodeDescriptor] {
-        let sizes = diskBytes.mapValues { bytes in
-            min(max(UInt32(clamping: bytes >> 30), 1), NodeDescriptor.weightLimit)
-        }
+        let sizes = diskBytes.mapValues(Self.weight(ofBytes:))
         let known = layout.nodes.filter { sizes[$0.id] != nil }
         let weight = known.reduce(0) { $0 + UInt64($1.weight) }
         let size = known.reduce(0) { $0 + UInt64(sizes[$1.id] ?? 0) }
@@ -100,18 +126,20 @@ package enum LayoutPlan {
     /// Builds the layout for these nodes. If too few remain to hold all copies, chunks keep their
     /// homes, and the lost copies stay pending until another store joins.
     ///
+    /// - Parameter former: A layout for which `canRestore` holds.
     /// - Throws: `LayoutError` if the nodes are invalid.
     package static func layout(
-        after layout: Layout, for nodes: [NodeDescriptor]
+        after layout: Layout, for nodes: [NodeDescriptor], restoring former: Layout? = nil
     ) throws(LayoutError) -> Layout {
-        do throws(LayoutError) {
-            return try LayoutBuilder.rebuild(from: layout, nodes: nodes)
-        } catch {
-            guard error == .twoNodes || error == .noNodes else { throw error }
-            return try Layout(
-                version: layout.version.next, replicaCount: layout.replicaCount,
-                partitionBits: layout.partitionBits, nodes: nodes, homeSets: layout.homeSets,
-                assignment: layout.assignment)
+        var table = former ?? layout
+        if former == nil || nodes.contains(where: { $0.state == .silent }) {
+            do throws(LayoutError) {
+                table = try LayoutBuilder.rebuild(from: table, nodes: nodes)
+            } catch { guard error == .twoNodes || error == .noNodes else { throw error } }
         }
+        return try Layout(
+            version: layout.version.next, replicaCount: table.replicaCount,
+            partitionBits: table.partitionBits, nodes: nodes, homeSets: table.homeSets,
+            assignment: table.assignment)
     }
 }

@@ -2,6 +2,7 @@ import Catalog
 import ChunkProtocol
 import ClusterClient
 import Consensus
+import Health
 import IORuntime
 import Placement
 import Primitives
@@ -11,7 +12,7 @@ import Telemetry
 /// group 0.
 ///
 /// The layout changes one step at a time, so that no chunk is copied to a home that is already
-/// obsolete. Only a change after a loss of copies does not wait.
+/// obsolete. Only a change after a loss of copies, or one that undoes it, does not wait.
 final class SystemPlanner {
     /// A longer gap between checks means that the machine was stalled.
     private static let maxPause: Duration = .seconds(5)
@@ -23,6 +24,9 @@ final class SystemPlanner {
     private let repair: RepairGauges
 
     private var isInProgress = false
+    private var isMarkingZones = false
+    private var outages = OutagePlan()
+    private var statuses: [NodeID: (status: StoreStatus, time: Instant)] = [:]
     /// Since when this node has observed its peers as the leader of group 0, and its last check.
     private var listening: (since: Instant, last: Instant)?
     /// Since when a layout change has been waiting.
@@ -54,15 +58,60 @@ final class SystemPlanner {
         let hasListened = self.listening.map { now - $0.last <= Self.maxPause } ?? false
         let since = hasListened ? self.listening?.since ?? now : now
         self.listening = (since, last: now)
+        if !hasListened { self.outages = OutagePlan() }
+        let (records, placement) = (self.cluster.nodes, self.settings.placement)
+        let unheard = self.silent(
+            among: records.map(\.id), for: placement.absenceTimeout, listeningSince: since)
+        let overdue = self.outages.overdue(
+            among: records,
+            absent: unheard.union(self.stores { $0.allSatisfy { $0.state == .offline } }),
+            for: placement.storeTimeout - placement.absenceTimeout, at: now,
+            date: self.cluster.clock.time)
+        self.markZones(of: records, unheard: unheard, on: meta)
         guard !self.isInProgress else { return }
         self.isInProgress = true
-        meta.spawn { meta in await meta.systemPlanner.plan(listeningSince: since, on: meta) }
+        meta.spawn { meta in await meta.systemPlanner.plan(since, overdue, on: meta) }
     }
 
-    private func plan(listeningSince since: Instant, on meta: isolated MetaNode) async {
+    private func plan(_ since: Instant, _ overdue: Set<NodeID>, on meta: isolated MetaNode) async {
         await self.planVoters(listeningSince: since, meta)
-        await self.planLayout(listeningSince: since, meta)
+        await self.planLayout(without: overdue, meta)
         self.isInProgress = false
+    }
+
+    /// Returns the stores whose disks met a condition in their last reports.
+    private func stores(where matches: ([NodeReport.ChunkDisk]) -> Bool) -> [NodeID] {
+        (HealthMonitor(self.cluster).latest?.nodes ?? []).compactMap { node in
+            let disks = node.report?.store?.disks ?? []
+            return !disks.isEmpty && matches(disks) ? NodeID(node.id) : nil
+        }
+    }
+
+    /// Commits which zones are down. Writes wait for this, so it doesn't wait for a layout.
+    private func markZones(
+        of records: [NodeRecord], unheard: Set<NodeID>, on meta: isolated MetaNode
+    ) {
+        guard !self.isMarkingZones, let layout = self.services.layout() else { return }
+        let heard = self.seen(within: self.settings.placement.absenceTimeout)
+        // A new leader keeps its predecessor's verdict until it hears from the zone.
+        let absent = unheard.union(Set(records.filter(\.isZoneDown).map(\.id)).subtracting(heard))
+            .union(self.stores { !$0.contains { $0.state == .online } })
+        let down = OutagePlan.downStores(of: layout, absent: absent)
+        let changed = records.filter { !$0.isRemoved && $0.isZoneDown != down.contains($0.id) }
+        guard !changed.isEmpty else { return }
+        self.isMarkingZones = true
+        self.logger.info("reachable zones changed", ["down": "\(down.sorted())"])
+        let updates = changed.map { ($0.id, NodeUpdate.zoneDown(!$0.isZoneDown)) }
+        meta.spawn { meta in
+            await meta.systemPlanner.update(Dictionary(uniqueKeysWithValues: updates), meta)
+            meta.systemPlanner.isMarkingZones = false
+        }
+    }
+
+    private func update(_ updates: [NodeID: NodeUpdate], _ meta: MetaNode) async {
+        guard !updates.isEmpty else { return }
+        _ = await meta.propose(UpdateNodes(updates), in: .system)
+        await self.refreshTables()
     }
 
     /// Returns the other nodes that have not been seen for `timeout`.
@@ -83,7 +132,9 @@ final class SystemPlanner {
         else { return }
         let silent = self.silent(
             among: nodes.map(\.id), for: self.settings.voterTimeout, listeningSince: since)
-        guard let next = VoterPlan.next(after: table, for: nodes, silent: silent) else { return }
+        let seen = self.seen(within: self.settings.placement.livenessTimeout)
+        guard let next = VoterPlan.next(after: table, for: nodes, silent: silent, seen: seen)
+        else { return }
         let set = SetGroupTable(expected: table.version, table: next)
         if case .groupTableSet(let version) = await meta.propose(set, in: .system) {
             self.logger.info(
@@ -98,24 +149,25 @@ final class SystemPlanner {
 
     // MARK: Layout
 
-    private func planLayout(listeningSince since: Instant, _ meta: MetaNode) async {
+    private func planLayout(without overdue: Set<NodeID>, _ meta: MetaNode) async {
         let records = self.cluster.nodes
         guard let layout = self.services.layout(), !records.isEmpty else { return }
-        let stores = records.filter { $0.roles.contains(.store) && !$0.isRemoved }.map(\.id)
-        let diskBytes = await self.diskBytes(of: self.recentlySeen.intersection(stores))
+        let diskBytes = await self.capacities(of: records, in: layout, meta)
         let now = self.environment.now
         let wanted = LayoutPlan.nodes(
-            after: layout, for: records, diskBytes: diskBytes,
-            silent: self.silent(
-                among: records.map(\.id), for: self.settings.placement.storeTimeout,
-                listeningSince: since))
+            after: layout, for: records, diskBytes: diskBytes, silent: overdue)
         guard let nodes = wanted else {
             self.layoutWantedSince = nil
             return
         }
         let waitingSince = self.layoutWantedSince ?? now
         self.layoutWantedSince = waitingSince
-        if !LayoutPlan.isUrgent(nodes, after: layout),
+        let stored =
+            layout.hasSilentNodes ? await meta.query(FormerLayoutQuery(), of: .system, .local) : nil
+        let former = stored.flatMap {
+            LayoutPlan.canRestore($0, for: nodes, after: layout) ? $0 : nil
+        }
+        if former == nil, !LayoutPlan.isUrgent(nodes, after: layout),
             now - waitingSince < self.settings.placement.changeTimeout,
             await !self.isSettled(by: layout.version)
         {
@@ -124,7 +176,7 @@ final class SystemPlanner {
         let next: Layout
         do throws(LayoutError) {
             next = try await self.environment.blocking(.compute) { () throws(LayoutError) in
-                try LayoutPlan.layout(after: layout, for: nodes)
+                try LayoutPlan.layout(after: layout, for: nodes, restoring: former)
             }
         } catch {
             return self.logger.error(
@@ -145,7 +197,11 @@ final class SystemPlanner {
                 "stores": next.nodes.filter { $0.state == .active }.map { "\($0.id)" }
                     .joined(separator: ","),
             ])
-        // Refresh so that the next check sees the new layout. Otherwise its command is a no-op.
+        await self.refreshTables()
+    }
+
+    /// Lets the next check see a change. Otherwise it repeats the command.
+    private func refreshTables() async {
         do throws(ClusterError) {
             try await self.cluster.refreshTables(
                 by: self.environment.now + self.cluster.settings.attemptTimeout)
@@ -167,26 +223,50 @@ final class SystemPlanner {
         return true
     }
 
-    /// Returns the stores' disk sizes, cached where possible. Omits stores that never reported one.
-    private func diskBytes(of stores: Set<NodeID>) async -> [NodeID: UInt64] {
-        var sizes: [NodeID: UInt64] = [:]
-        for store in stores.sorted() {
-            let known = self.activity.diskSize(of: store)
-            sizes[store] = known?.bytes
+    /// Records and returns the capacities in bytes of the running stores whose disks are open.
+    private func capacities(
+        of records: [NodeRecord], in layout: Layout, _ meta: MetaNode
+    ) async -> [NodeID: UInt64] {
+        let placement = self.settings.placement
+        let ready = self.seen(within: placement.absenceTimeout)
+            .subtracting(self.stores { $0.contains { $0.state == .opening } })
+            .subtracting(self.stores { $0.allSatisfy { $0.state == .offline } })
+        let stores = records.filter {
+            $0.roles.contains(.store) && !$0.isRemoved && ready.contains($0.id)
+        }
+        self.statuses = self.statuses.filter { ready.contains($0.key) }
+        var hasMeasured = false
+        for store in stores.map(\.id) {
             let now = self.environment.now
-            if let known, now - known.time < self.settings.placement.diskSizeLifetime { continue }
+            if let last = self.statuses[store], now - last.time < placement.diskSizeLifetime {
+                continue
+            }
             let status = await self.cluster.storeStatus(
                 of: store, by: now + self.cluster.settings.attemptTimeout)
-            guard let bytes = status?.diskBytes, bytes > 0 else { continue }
-            self.activity.note(diskSize: bytes, of: store, at: now)
-            sizes[store] = bytes
+            guard let status, status.diskBytes > 0 else { continue }
+            self.statuses[store] = (status, now)
+            hasMeasured = true
         }
-        return sizes
+        let total = stores.reduce(0.0) {
+            $0 + Double(self.statuses[$1.id]?.status.sealedBytes ?? 0)
+        }
+        let partitionBytes = total / Double(layout.replicaCount * layout.partitionCount)
+        let copies = hasMeasured ? layout.copies : []
+        var (bytes, updates) = ([NodeID: UInt64](), [NodeID: NodeUpdate]())
+        for store in stores.map(\.descriptor) {
+            guard let status = self.statuses[store.id]?.status else { continue }
+            let count = copies.first { $0.node == store.id }?.partitionCount ?? 0
+            let weight = LayoutPlan.capacity(
+                after: store.weight, of: status, shareBytes: Double(count) * partitionBytes)
+            bytes[store.id] = UInt64(weight) << 30
+            if weight != store.weight { updates[store.id] = .weight(weight) }
+        }
+        await self.update(updates, meta)
+        return bytes
     }
 
-    /// The nodes seen recently, including this one.
-    private var recentlySeen: Set<NodeID> {
-        let lifetime = self.settings.placement.livenessTimeout
-        return self.activity.nodes(heardSince: self.environment.now - lifetime).union([self.node])
+    /// Returns the nodes seen recently, including this one.
+    private func seen(within lifetime: Duration) -> Set<NodeID> {
+        self.activity.nodes(heardSince: self.environment.now - lifetime).union([self.node])
     }
 }

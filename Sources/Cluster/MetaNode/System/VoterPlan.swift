@@ -8,32 +8,44 @@ import Primitives
 /// its least represented zone, and never loses its last. An even number of voters is kept, since it
 /// is no worse than one fewer. A voter that has long been unreachable is replaced if a reachable
 /// spare exists. When groups gain voters, their leaderships are spread over them.
+///
+/// A spare replaces a voter whose zone has two more than its own, which gives three zones 2, 2 and
+/// 1. A *witness*, the only voter in a zone without stores, is never a preferred leader.
 package enum VoterPlan {
     /// Five voters tolerate two failures. More would slow down every write.
     package static let maxVoters = 5
 
     /// Returns the next group table, or `nil` if no change is needed.
     ///
-    /// - Parameter silent: The nodes that have been unreachable for long.
+    /// - Parameters:
+    ///   - silent: The nodes that have been unreachable for long.
+    ///   - seen: The nodes seen recently. A new leader doesn't know yet which others are silent.
     package static func next(
-        after table: GroupTable, for nodes: [NodeRecord], silent: Set<NodeID> = []
+        after table: GroupTable, for nodes: [NodeRecord], silent: Set<NodeID> = [],
+        seen: Set<NodeID> = []
     ) -> GroupTable? {
         let able = nodes.filter { $0.roles.contains(.meta) && $0.descriptor.state == .active }
             .sorted { $0.id < $1.id }
         guard !able.isEmpty else { return nil }
+        let stores = nodes.filter { $0.roles.contains(.store) && !$0.isRemoved }
+        let sites = Set(stores.map(\.descriptor.zone))
         var leaderships: [NodeID: Int] = [:]
         for leader in table.groups.compactMap(\.preferredLeader) {
             leaderships[leader, default: 0] += 1
         }
         let groups = table.groups.map { group in
-            let voters = Self.voters(after: group.voters, of: able, silent)
+            let voters = Self.voters(after: group.voters, of: able, silent, seen)
+            let remote = able.filter {
+                voters.contains($0.id) && !sites.contains($0.descriptor.zone)
+            }
+            let leaders = voters.filter { voters.count == 1 || remote.map(\.id) != [$0] }
             var leader = group.preferredLeader
-            let idlest = voters.min {
+            let idlest = leaders.min {
                 (leaderships[$0, default: 0], $0) < (leaderships[$1, default: 0], $1)
             }
             if let former = leader, let idlest {
                 let surplus = leaderships[former, default: 0] - leaderships[idlest, default: 0]
-                if !voters.contains(former) || (voters.count > group.voters.count && surplus > 1) {
+                if !leaders.contains(former) || (voters.count > group.voters.count && surplus > 1) {
                     leader = idlest
                     leaderships[former, default: 0] -= 1
                     leaderships[idlest, default: 0] += 1
@@ -46,7 +58,7 @@ package enum VoterPlan {
     }
 
     private static func voters(
-        after voters: [NodeID], of able: [NodeRecord], _ silent: Set<NodeID>
+        after voters: [NodeID], of able: [NodeRecord], _ silent: Set<NodeID>, _ seen: Set<NodeID>
     ) -> [NodeID] {
         var chosen = able.filter { voters.contains($0.id) }
         let spares = able.filter { !voters.contains($0.id) && !silent.contains($0.id) }
@@ -64,6 +76,21 @@ package enum VoterPlan {
             }
             guard let next else { break }
             chosen.append(next)
+        }
+        let candidates = able.filter { seen.contains($0.id) && !silent.contains($0.id) }
+        // Each exchange lowers the sum of the squares of the zones' counts, so this ends.
+        while true {
+            let inZone = Dictionary(grouping: chosen, by: \.descriptor.zone).mapValues(\.count)
+            func votes(_ node: NodeRecord) -> Int { inZone[node.descriptor.zone, default: 0] }
+            func rank(_ node: NodeRecord) -> (Int, Int, NodeID) {
+                (votes(node), seen.contains(node.id) ? 0 : 1, node.id)
+            }
+            let waiting = candidates.filter { !chosen.contains($0) }
+            guard let entrant = waiting.min(by: { rank($0) < rank($1) }),
+                let leaver = chosen.max(by: { rank($0) < rank($1) }),
+                votes(leaver) - votes(entrant) >= 2
+            else { break }
+            chosen = chosen.filter { $0.id != leaver.id } + [entrant]
         }
         return chosen.map(\.id).sorted()
     }

@@ -146,6 +146,7 @@ public enum CommandTable {
         Bootstrap.self,
         FinishBootstrap.self,
         RegisterNode.self,
+        UpdateNodes.self,
         CreateJoinToken.self,
         EnrollNode.self,
         SetEdgePorts.self,

@@ -98,6 +98,7 @@ public enum QueryTable {
         NodesQuery.self,
         EnrollmentQuery.self,
         GroupTableQuery.self,
+        FormerLayoutQuery.self,
     ]
 
     /// Returns the query type with this tag, or `nil` if this release has none.

@@ -17,6 +17,7 @@ import Wire
     public let secret: TokenHash?
     /// The peer address of a new node.
     @Limit(CatalogLimits.addressBytes) public let address: String
+    @Limit(NodeRecord.bootIDBytes) public private(set) var bootID: String?
 
     public enum Outcome: UInt8, CommandOutcome {
         case nodeEnrolled = 155
@@ -32,29 +33,19 @@ import Wire
             enrollment?.admits(key: self.key, secret: self.secret, at: entry.now) ?? (record != nil)
         else { return .enrollmentRefused }
         if case .invited(let offer) = enrollment {
-            let neighbors = try entry.view.nodes().filter {
-                offer.cacheSite == nil && $0.cacheSite == nil
+            // Nodes on one machine fail together.
+            let neighbor = try entry.view.nodes().first {
+                offer.cacheSite == nil && $0.isPeer && $0.bootID != nil && $0.bootID == self.bootID
             }
+            let zone = neighbor?.descriptor.zone ?? NodeDescriptor.ownZone(of: self.node)
             let record = NodeRecord(
-                descriptor: NodeDescriptor(
-                    id: self.node, zone: offer.zone ?? self.zone(among: neighbors)),
-                address: self.address, roles: offer.roles, cacheSite: offer.cacheSite)
+                descriptor: NodeDescriptor(id: self.node, zone: offer.zone ?? zone),
+                address: self.address, roles: offer.roles, cacheSite: offer.cacheSite,
+                bootID: self.bootID)
             entry.put(Tables.nodes[self.node], record)
             try entry.system.countNodesChange()
         }
         entry.put(key, Enrollment.enrolled(key: self.key))
         return .nodeEnrolled
-    }
-
-    /// Returns the zone with the fewest active nodes, breaking ties by name. If every node has its
-    /// own zone, so does the new one.
-    private func zone(among nodes: [NodeRecord]) -> String {
-        let own = NodeDescriptor.ownZone(of: self.node)
-        if nodes.allSatisfy({ $0.descriptor.zone == NodeDescriptor.ownZone(of: $0.id) }) {
-            return own
-        }
-        let counts = Dictionary(grouping: nodes, by: \.descriptor.zone)
-            .mapValues { $0.count { $0.descriptor.state == .active } }
-        return counts.min { ($0.value, $0.key) < ($1.value, $1.key) }?.key ?? own
     }
 }

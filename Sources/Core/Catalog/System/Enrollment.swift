@@ -27,7 +27,7 @@ import Wire
     public let secret: TokenHash
     public let expires: Timestamp
     public let roles: NodeRoles
-    /// The node's zone, or `nil` to choose one when it joins.
+    /// The node's zone, or `nil` for that of its machine.
     @Limit(NodeDescriptor.zoneLimitBytes) public private(set) var zone: String?
     /// The settings of a cache node, or `nil` for any other node.
     public private(set) var cacheSite: CacheSite?

@@ -4,7 +4,11 @@ import Wire
 
 /// A node's row in group 0.
 @Wire public struct NodeRecord: WireMessage, Equatable {
-    public private(set) var descriptor: NodeDescriptor
+    public static let bootIDBytes = 64
+    public static let maxPause: Duration = .seconds(7 * 86_400)
+
+    /// A store's weight is the capacity in GiB that layouts plan with.
+    public internal(set) var descriptor: NodeDescriptor
     /// The node's peer address, as `host:port`. A cache node doesn't listen on it.
     @Limit(CatalogLimits.addressBytes) public internal(set) var address: String
     public let roles: NodeRoles
@@ -12,6 +16,12 @@ import Wire
     public internal(set) var edgePorts: EdgePorts?
     /// The settings of a cache node, or `nil` for any other node.
     public var cacheSite: CacheSite?
+    /// The boot ID of the kernel on which the node last started, if it is known.
+    @Limit(Self.bootIDBytes) public internal(set) var bootID: String?
+    /// Until when the node keeps its chunks, however long it is unreachable.
+    public internal(set) var pausedUntil: Timestamp?
+    /// Whether writes have stopped waiting for this store's zone.
+    public internal(set) var isZoneDown = false
 
     public var id: NodeID { self.descriptor.id }
 
@@ -20,6 +30,13 @@ import Wire
 
     /// Whether other nodes call this one. Nobody calls a cache node.
     public var isPeer: Bool { !self.isRemoved && !self.roles.contains(.cache) }
+
+    /// Returns what is left of the node's pause. One that a wrong clock has dated doesn't count.
+    public func pause(at now: Timestamp) -> Duration? {
+        guard let end = self.pausedUntil, now < end, end <= now + Self.maxPause + .seconds(60)
+        else { return nil }
+        return end - now
+    }
 
     /// Returns the scheme and host of the node's edge, or `nil` if it has never run one.
     public func edgeURL(prefersHTTPS: Bool) -> String? {

@@ -22,14 +22,15 @@ import Wire
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         var record = self.record
         if let known = try entry.view.node(record.id) {
-            // The edge may have changed its ports since the operator read the record.
-            record.edgePorts = known.edgePorts
-            guard record != known else { return .nodeRegistered }
-            guard known.descriptor.state != .removed else { return .nodeRemoved }
+            // The other fields may have changed since the operator read the record.
+            record = known.with(self.record.descriptor.state)
+            record.cacheSite = self.record.cacheSite
+            guard !known.isRemoved || record == known else { return .nodeRemoved }
             // Two operators adding nodes concurrently may have picked the same ID.
-            var changed = known.with(record.descriptor.state)
-            changed.cacheSite = record.cacheSite
-            guard record == changed else { return .nodeIdentityUsed }
+            guard known.address == self.record.address, known.roles == self.record.roles,
+                known.descriptor.zone == self.record.descriptor.zone
+            else { return .nodeIdentityUsed }
+            guard record != known else { return .nodeRegistered }
         } else {
             guard record.id > (try entry.view.maxNodeID()) else { return .nodeIdentityUsed }
             entry.system.setMaxNodeID(record.id)

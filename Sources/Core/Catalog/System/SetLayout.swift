@@ -20,6 +20,9 @@ import Wire
         guard version == self.expected, self.layout.version > version else {
             return .layoutChanged(current: version)
         }
+        if let current, !current.hasSilentNodes, self.layout.hasSilentNodes {
+            entry.put(Tables.formerLayout.key, current)
+        }
         entry.put(Tables.layout.key, self.layout)
         return .layoutSet(self.layout.version)
     }

@@ -10,6 +10,7 @@ import Wire
     /// The address, as `host:port` or `[IPv6]:port`.
     @Label("_") @Limit(CatalogLimits.addressBytes) public let address: String
     @Label("of") public let node: NodeID
+    @Limit(NodeRecord.bootIDBytes) public private(set) var bootID: String?
 
     public enum Outcome: UInt8, CommandOutcome {
         case nodeAddressSet = 150
@@ -23,8 +24,10 @@ import Wire
         guard self.isAddressValid, var record = try entry.view.node(self.node), record.isPeer else {
             return .nodeAddressRefused
         }
-        guard record.address != self.address else { return .nodeAddressSet }
-        record.address = self.address
+        guard record.address != self.address || record.bootID != self.bootID else {
+            return .nodeAddressSet
+        }
+        (record.address, record.bootID) = (self.address, self.bootID)
         entry.put(Tables.nodes[self.node], record)
         try entry.system.countNodesChange()
         return .nodeAddressSet

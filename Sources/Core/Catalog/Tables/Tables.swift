@@ -34,6 +34,7 @@ enum Tables {
             }
         })
     static let layout = Table<NoKey, Layout>(0x05)
+    static let formerLayout = Table<NoKey, Layout>(0x0d)
     static let groupTable = Table<NoKey, GroupTable>(0x06)
     static let versionTable = Table<NoKey, VersionTable>(0x0c)
     static let maxNodeID = Table<NoKey, StoredCount>(0x07)

@@ -19,9 +19,12 @@ package final class ChunkWriter: Sendable {
     /// late.
     private let scores = SizeClass.allCases.map { _ in StoreScores() }
     private let extraCopies = Mutex(ExtraCopies())
+    private let lastRefresh = Mutex<Instant?>(nil)
 
     /// How often a write asks again for an extra copy that it was denied.
     private static let retryInterval: Duration = .milliseconds(50)
+    /// How often writes that lack a second zone start over, and ask group 0 whether it is down.
+    private static let zoneInterval: Duration = .milliseconds(500)
 
     private enum SizeClass: Int, CaseIterable {
         case small
@@ -89,11 +92,52 @@ package final class ChunkWriter: Sendable {
     package func store(
         _ chunk: PutChunkRequest, _ sealed: [[UInt8]], on loop: any EventLoop, deadline: Instant
     ) async throws -> (holders: [NodeID], placedBy: LayoutVersion) {
+        while true {
+            if let stored = try await self.attempt(chunk, sealed, on: loop, deadline: deadline) {
+                return stored
+            }
+            guard self.environment.now + Self.zoneInterval < deadline else {
+                throw AccessError.unavailable("no store in a second zone accepted a chunk")
+            }
+            self.refreshZones()
+            do { try await loop.sleep(for: Self.zoneInterval) } catch {
+                throw AccessError.unavailable("the request was cancelled")
+            }
+        }
+    }
+
+    private func zones(of layout: Layout) -> ZoneRule {
+        ZoneRule(layout, down: Set(self.cluster.nodes.lazy.filter(\.isZoneDown).map(\.id)))
+    }
+
+    /// Fetches group 0's tables in the background, once for all waiting writes.
+    private func refreshZones() {
+        let (now, cluster) = (self.environment.now, self.cluster)
+        let isDue = self.lastRefresh.withLock { last in
+            if let last, now - last < Self.zoneInterval { return false }
+            last = now
+            return true
+        }
+        guard isDue else { return }
+        cluster.loop.spawn {
+            do throws(ClusterError) {
+                try await cluster.refreshTables(by: now + cluster.settings.callTimeout)
+            } catch {}
+        }
+    }
+
+    /// Returns `nil` if only one zone could store the chunk.
+    private func attempt(
+        _ chunk: PutChunkRequest, _ sealed: [[UInt8]], on loop: any EventLoop, deadline: Instant
+    ) async throws -> (holders: [NodeID], placedBy: LayoutVersion)? {
         let (layout, partition, set) = try self.place(chunk)
+        let (zones, began) = (self.zones(of: layout), self.environment.now)
+        guard zones.allows(set.nodes) else { return nil }
         let homes = layout.homes(of: partition)
         let scores = self.scores(of: chunk)
         var state = RunningWrite(
-            write: ChunkWrite(set, homes: homes), attempt: .init(at: self.environment.now))
+            write: ChunkWrite(set, homes: homes, zones: zones),
+            attempt: .init(at: self.environment.now))
         self.extraCopies.withLock { $0.writeBegan() }
         await withTaskGroup(of: SendOutcome.self) { group in
             func send(to nodes: [NodeID]) {
@@ -113,7 +157,14 @@ package final class ChunkWriter: Sendable {
             while Self.isOpen(state, in: layout), let outcome = await group.next() {
                 send(to: self.apply(outcome, to: &state, scores))
                 send(to: self.replaceLagging(in: &state))
-                guard !state.lagging.isEmpty, !state.isRetryScheduled, !Task.isCancelled else {
+                if self.environment.now - began >= Self.zoneInterval, state.holders.count > 1,
+                    !zones.allows(state.holders)
+                {
+                    self.refreshZones()
+                    state.write.zonesChanged(to: self.zones(of: layout))
+                }
+                let mustPoll = !state.lagging.isEmpty || state.write.lacksZone
+                guard mustPoll, !state.isRetryScheduled, !Task.isCancelled else {
                     continue
                 }
                 state.isRetryScheduled = true
@@ -125,6 +176,12 @@ package final class ChunkWriter: Sendable {
             // Stores that haven't responded may end up with a surplus copy, which is harmless.
             group.cancelAll()
         }
+        return try self.result(of: state, in: layout)
+    }
+
+    private func result(
+        of state: RunningWrite, in layout: Layout
+    ) throws -> (holders: [NodeID], placedBy: LayoutVersion)? {
         let reason = state.reasons.joined(separator: "; ")
         switch state.write.outcome {
         case .durable(let holders, let exceptions):
@@ -134,6 +191,7 @@ package final class ChunkWriter: Sendable {
             self.counters.refusedFull.add()
             throw AccessError.diskFull("too few stores have free space for a chunk: \(reason)")
         case .unavailable, .undecided:
+            if state.write.lacksZone { return nil }
             if state.holders.count >= layout.minCopies { return (state.holders.sorted(), .none) }
             let reachable = Set(state.holders + state.overloaded + state.write.waiting)
             if !state.overloaded.isEmpty, reachable.count >= layout.minCopies {
@@ -216,7 +274,9 @@ package final class ChunkWriter: Sendable {
             throw AccessError.unavailable("cannot reach a leader of group \(group)")
         }
         let partition = chunk.name.partition(partitionBits: layout.partitionBits)
-        switch layout.chooseWriteSet(for: partition, isLive: self.cluster.isLive) {
+        let down = self.zones(of: layout).down
+        let isLive = { (node: NodeID) in self.cluster.isLive(node) && !down.contains(node) }
+        switch layout.chooseWriteSet(for: partition, isLive: isLive) {
         case .write(let set): return (layout, partition, set)
         case .refused(let live, let needed):
             throw AccessError.unavailable(

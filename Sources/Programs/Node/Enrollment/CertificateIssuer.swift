@@ -106,7 +106,9 @@ struct CertificateIssuer: Sendable {
         if case .enrolled = known.enrollment, let record = known.record { return record }
 
         guard secret == nil || SocketAddress(application.address) != nil else { throw refusal }
-        let command = EnrollNode(node: node, key: key, secret: secret, address: application.address)
+        let command = EnrollNode(
+            node: node, key: key, secret: secret, address: application.address,
+            bootID: application.bootID)
         let outcome = try await self.calling { () async throws(ClusterError) in
             try await self.cluster.propose(command, in: .system, deadline: deadline)
         }

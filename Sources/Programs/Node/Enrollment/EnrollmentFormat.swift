@@ -30,6 +30,7 @@ private let maxTextBytes: Int = EnrollmentExchange.responseLimitBytes
     /// The HTTPS names that the node wants. Only an edge may choose.
     @Limit(Self.maxServerNames, maxTextBytes) var serverNames: [String]
     var newestMasterKey: MasterKeyID?
+    @Limit(NodeRecord.bootIDBytes) var bootID: String?
 }
 
 /// New content for the files of an identity directory. `nil` leaves a file as it is.

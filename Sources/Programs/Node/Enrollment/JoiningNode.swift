@@ -27,7 +27,9 @@ package struct JoiningNode: Sendable {
     ///   - address: The peer address at which the other nodes reach this one.
     ///   - serverNames: The names for its HTTPS certificate.
     /// - Throws: `NodeError.cannotJoin`.
-    package func join(address: SocketAddress, serverNames: [String]) async throws(NodeError) {
+    package func join(
+        address: SocketAddress, serverNames: [String], bootID: String? = nil
+    ) async throws(NodeError) {
         let (environment, directory) = (self.environment, self.directory)
         do {
             let node = try await environment.blocking(.disk) { try self.loadOrCreateKey() }
@@ -35,7 +37,7 @@ package struct JoiningNode: Sendable {
             let application = Application(
                 node: self.token.node, secret: self.token.secret, address: address.description,
                 certificate: node.certificatePEM, serverCertificate: server.certificatePEM,
-                serverNames: serverNames)
+                serverNames: serverNames, bootID: bootID)
             let granted = try await self.apply(application, as: node)
             guard let configuration = granted.configuration, let root = granted.root,
                 let certificate = granted.certificate, let https = granted.serverCertificate

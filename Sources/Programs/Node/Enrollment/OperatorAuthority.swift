@@ -21,7 +21,7 @@ package struct OperatorAuthority: Sendable {
     /// Creates the token with which one node can join.
     ///
     /// - Parameters:
-    ///   - zone: The node's zone, or `nil` to choose one when it joins.
+    ///   - zone: The node's zone, or `nil` for that of its machine.
     ///   - url: The URL of a cache node, and `nil` for any other.
     package func invite(
         roles: NodeRoles, zone: String? = nil, url: PublicURL? = nil, lifetime: Duration

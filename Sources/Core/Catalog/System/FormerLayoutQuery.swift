@@ -1,0 +1,13 @@
+import OrderedStorage
+import Placement
+import Primitives
+import Wire
+
+/// Returns the layout from before a store last fell silent, or `.absent` if none ever has.
+@Wire public struct FormerLayoutQuery: Query {
+    public static let rules = QueryRules(tag: 179, mayAnswerFromMemory: false)
+
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<Layout> {
+        try view.get(Tables.formerLayout.key).map { .found($0) } ?? .absent
+    }
+}

@@ -1,0 +1,20 @@
+public import Primitives
+
+/// Decides whether a write's copies are in enough zones to acknowledge it: two, unless group 0 has
+/// committed that the stores of all other zones are down.
+public struct ZoneRule: Sendable {
+    private let layout: Layout
+    public let down: Set<NodeID>
+
+    public init(_ layout: Layout, down: Set<NodeID>) {
+        self.layout = layout
+        self.down = down
+    }
+
+    public func allows(_ holders: [NodeID]) -> Bool {
+        // Three stores settle for any two, so that each of them can be restarted.
+        if self.layout.zones(of: holders).count > 1 || self.layout.minCopies < 3 { return true }
+        let up = self.layout.nodes.filter { $0.state == .active && !self.down.contains($0.id) }
+        return self.layout.zones(of: holders + up.map(\.id)).count <= 1
+    }
+}
