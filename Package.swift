@@ -362,7 +362,7 @@ let all: [Target] = [
     tests(
         "Tests/Cluster/ChunkStoreTests",
         """
-        Catalog ChunkProtocol ChunkStore IORuntime OrderedStorage PeerTransport Primitives
+        Catalog ChunkProtocol ChunkStore Health IORuntime OrderedStorage PeerTransport Primitives
         RocksStore SimulatedRuntime StoreNode Telemetry Wire
         """),
     tests(

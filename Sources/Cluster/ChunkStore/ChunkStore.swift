@@ -1,9 +1,9 @@
 // ChunkStore keeps a node's encrypted chunks in append-only segment files, with an index that can
 // be rebuilt from them. It knows nothing of the cluster; `StoreNode` connects it.
 //
-// `DiskSet` is the interface, and has a store for each disk.
-// Start with `ChunkStore`. `SegmentWriter` commits changes, `ChunkIndex` locates
-// records, `SegmentScan` recovers after a crash, and `StoreVerification` checks a store offline.
+// Start with `DiskSet`, the interface, which has a `ChunkStore` for each disk. `SegmentWriter`
+// commits changes, `ChunkIndex` locates records, `SegmentScan` recovers after a crash, and
+// `StoreVerification` checks a store offline.
 
 import ChunkProtocol
 import IORuntime

@@ -13,7 +13,7 @@ import Signing
 /// `holdfast node`: manages the nodes of a running cluster. Needs its certificate authority.
 enum NodeCommand {
     static let subcommand = Subcommand(
-        name: "node", summary: "add, remove and upgrade nodes; manage their caches",
+        name: "node", summary: "manage nodes, their disks and caches",
         help: """
             \(Self.verbs.usage(of: "node"))
 

@@ -19,7 +19,7 @@ struct StoreNodeTests {
 
     @Test func `a chunk can be stored and read through calls`() {
         let machine = StoreMachine()
-        machine.run { store in
+        machine.runDisks { store in
             let node = StoreNode(store: store)
             let chunk = TestChunk(1, plainBytes: 100_000)
             let put = PeerRequest(
@@ -56,7 +56,7 @@ struct StoreNodeTests {
 
     @Test func `a wrong body length and an unknown call are refused`() {
         let machine = StoreMachine()
-        machine.run { store in
+        machine.runDisks { store in
             let node = StoreNode(store: store)
             let chunk = TestChunk(1)
             let short = PeerRequest(
@@ -76,7 +76,7 @@ struct StoreNodeTests {
 
     @Test func `a mutated request never traps and never stores under the original name`() {
         let machine = StoreMachine()
-        machine.run { store in
+        machine.runDisks { store in
             let node = StoreNode(store: store)
             var generator = SeededGenerator(seed: 5)
             let chunk = TestChunk(1)
@@ -98,7 +98,7 @@ struct StoreNodeTests {
                     kind: kinds[round % 3], head: head, body: [chunk.sealed])
                 _ = await node.answer(request, from: self.peer)
             }
-            #expect(await store.read(chunk).0 == .missing)
+            #expect(await store.check(chunk.name) == .missing)
         }
     }
 }

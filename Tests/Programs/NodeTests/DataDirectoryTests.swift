@@ -211,7 +211,7 @@ import Testing
         #expect(DiskFailureRecord(text: text) == DiskFailureRecord(.open, reason: text))
     }
 
-    @Test(arguments: ["", " format 2", " format 4"])
+    @Test(arguments: ["", " format 3", " format 5"])
     func `a directory in another format is refused and left unchanged`(format: String) throws {
         let disk = try self.disk()
         let marker = Array("cluster \(Hex.encode(Self.clusterBytes)) node 1\(format)".utf8)

@@ -1,0 +1,207 @@
+import ChunkProtocol
+import ChunkStore
+import Health
+import IORuntime
+import Primitives
+import SimulatedRuntime
+import Telemetry
+import Testing
+
+struct DiskSetTests {
+    private static let chunks = (1...30).map { TestChunk($0, plainBytes: 9_000) }
+    private static let names = chunks.map(\.name)
+    private let machine = StoreMachine(segmentBytes: 64 << 10)
+    private var first: SimulatedDisk { self.machine.node.chunkDisks[0] }
+    private var second: SimulatedDisk { self.machine.node.chunkDisks[1] }
+
+    /// Two disks, which share `chunks`.
+    init() {
+        for _ in 0..<2 { _ = self.machine.node.addDisk(capacityBytes: 64 << 20) }
+        self.machine.runDisks { await Self.put(Self.chunks, $0) }
+    }
+
+    private static func put(_ chunks: [TestChunk], _ set: DiskSet) async {
+        for chunk in chunks { #expect(await set.put(chunk.request, chunk.body) == .stored) }
+    }
+
+    private static func putMore(_ set: DiskSet) async {
+        await Self.put((31...60).map { TestChunk($0, plainBytes: 9_000) }, set)
+    }
+
+    private func sleep(_ seconds: Int) async throws {
+        try await self.machine.node.environment.loops[0].sleep(for: .seconds(seconds))
+    }
+
+    private func edit(_ change: @escaping @Sendable (inout DiskList) throws -> Void) async throws {
+        try await self.machine.node.environment.blocking(.disk) {
+            var list = try DiskList(of: "/data", self.machine.files)
+            try change(&list)
+            try list.save(self.machine.files)
+        }
+        try await self.sleep(10)
+    }
+
+    @Test func `a chunk is stored once, and is listed and deleted wherever it is`() {
+        self.machine.runDisks { set in
+            await Self.put(Self.chunks, set)
+            #expect(await set.reports().allSatisfy { $0.chunks > 0 })
+            #expect(await set.status().chunks == 30)
+            #expect(try await set.inventory(after: nil, limit: 99).map(\.name) == Self.names)
+            try await set.delete(Self.names)
+            #expect(await set.status().chunks == 0)
+        }
+    }
+
+    @Test(arguments: [SimulatedDisk.State.failed, .readOnly, .hung], [false, true])
+    func `a bad disk goes offline, and returns without duplicates`(
+        state: SimulatedDisk.State, isBusy: Bool
+    ) {
+        self.machine.runDisks { set in
+            let (held, began) = (await set.reports()[0].chunks, self.machine.node.environment.now)
+            self.first.state = state
+            if isBusy { await Self.putMore(set) }
+            #expect(self.machine.node.environment.now - began < .seconds(3))
+            try await self.sleep(40)
+            #expect(await set.reports().map(\.state) == [.offline, .online])
+            #expect(set.hasUnreportedLosses == (state != .hung))
+            try await self.sleep(60)
+            #expect(try await set.missing(among: Self.names).count == Int(held))
+            await Self.put(Self.chunks, set)
+
+            self.first.state = .working
+            try await self.sleep(20)
+            #expect(await set.reports().map(\.state) == [.online, .online])
+            #expect(await set.status().chunks == (isBusy ? 60 : 30))
+            #expect(try await set.missing(among: Self.names).isEmpty)
+        }
+    }
+
+    @Test func `a hung disk prevents neither starting nor stopping`() {
+        self.first.state = .hung
+        self.machine.runDisks { await Self.putMore($0) }
+    }
+
+    @Test func `a full disk is avoided, and stays online`() {
+        self.machine.runDisks { set in
+            self.first.capacityBytes = self.first.usedBytes
+            await Self.putMore(set)
+            try await self.sleep(40)
+            #expect(set.onlineDisks.count == 2)
+        }
+    }
+
+    @Test func `an unmounted disk is awaited, and its mount point stays empty`() {
+        self.machine.runDisks { set in
+            self.first.mountPoint = nil
+            await Self.putMore(set)
+            try await self.sleep(20)
+            #expect(await set.reports()[0].cause == "not mounted")
+            #expect(await !set.status().isComplete)
+            await #expect(throws: ChunkStoreError.offline("/disks/1")) {
+                try await set.missing(among: Self.names)
+            }
+            self.first.mountPoint = "/disks/1"
+            try await self.sleep(10)
+            #expect(try await set.missing(among: Self.names).isEmpty)
+            #expect(set.losses == 0)
+        }
+        #expect(!self.machine.node.disk.filePaths.contains { $0.hasPrefix("/disks") })
+    }
+
+    @Test func `disks that swap paths keep their chunks`() {
+        self.machine.runDisks { set in
+            (self.first.mountPoint, self.second.mountPoint) = ("/disks/2", "/disks/1")
+            try await self.sleep(10)
+            #expect(set.onlineDisks.map(\.path) == ["/disks/2", "/disks/1"])
+            for chunk in Self.chunks { #expect(await set.copy(of: chunk.name).1 == chunk.sealed) }
+        }
+    }
+
+    @Test func `a disk that went back in time admits all that it lost`() {
+        self.machine.runDisks { set in
+            try await self.edit { try $0.drain("/disks/2") }
+            await Self.put([TestChunk(99)], set)
+            let snapshot = self.first.snapshot()
+            await Self.put([TestChunk(98)], set)
+            await Self.putMore(set)
+            self.first.mountPoint = nil
+            try await self.sleep(10)
+            self.first.restore(snapshot)
+            self.first.mountPoint = "/disks/1"
+            try await self.sleep(10)
+            #expect(await set.status().chunks == 31)
+            #expect(set.hasUnreportedLosses)
+        }
+    }
+
+    @Test func `a drained disk leaves without a loss`() {
+        self.machine.runDisks { set in
+            try await self.edit { try $0.drain("/disks/1") }
+            try await self.edit { try $0.remove("/disks/1") }
+            #expect(set.disks.count == 1 && set.losses == 0)
+            for chunk in Self.chunks { #expect(await set.copy(of: chunk.name).1 == chunk.sealed) }
+        }
+    }
+
+    @Test func `a removed disk is a loss until that is reported, and can be taken back`() {
+        self.machine.runDisks { _ in try await self.edit { try $0.remove("/disks/1") } }
+        self.machine.runDisks { set in
+            #expect(set.hasUnreportedLosses)
+            set.lossesReported(upTo: set.losses)
+            try await self.sleep(5)
+        }
+        self.machine.runDisks { set in
+            #expect(!set.hasUnreportedLosses)
+            try await self.edit { try $0.add("/disks/1", random: 1, self.machine.files) }
+            #expect(await set.status().chunks == 30)
+        }
+    }
+
+    @Test(arguments: [
+        ("/plain", nil, "no disk is mounted"), ("/disks/1/more", nil, "count twice"),
+        ("/disks/3", "photo", "not empty"), ("/disks/3", "disk-8000000000000007", "another node"),
+    ])
+    func `an unsuitable path is refused`(path: String, file: String?, reason: String) throws {
+        let files = self.machine.files
+        _ = self.machine.node.addDisk(capacityBytes: 1 << 20)
+        try files.makeDirectory(path)
+        if let file { try files.replace(path + "/" + file, with: []) }
+        var list = try DiskList(of: "/data", files)
+        let error = #expect(throws: DiskList.Refusal.self) { try list.add(path, random: 1, files) }
+        #expect(error?.description.contains(reason) == true)
+    }
+
+    @Test func `a damaged list is not believed`() {
+        self.machine.node.disk.flipBits(1, in: "/data/disks", at: 3)
+        #expect(throws: DiskList.Refusal.self) { try DiskList(of: "/data", self.machine.files) }
+    }
+}
+
+extension StoreMachine {
+    /// Opens the machine's disks, runs `work` and closes them.
+    func runDisks(_ work: @escaping @Sendable (DiskSet) async throws -> Void) {
+        let (environment, closed) = (self.node.environment, Notes<Bool>())
+        self.simulator.spawn("work", on: environment.simulatedLoops[0]) {
+            var store = self.settings
+            store.directory = "/data"
+            let settings = DiskSet.Settings(
+                store: store, firstDisks: self.node.chunkDisks.compactMap(\.mountPoint),
+                absenceTimeout: .seconds(60))
+            do {
+                try await environment.blocking(.disk) {
+                    try self.files.makeDirectory("/data")
+                    try self.files.replace("/data/node", with: Array("cluster 1".utf8))
+                }
+                let set = try await DiskSet(
+                    settings, in: environment, loop: environment.loops[0],
+                    stores: SimulatedStoreFactory(self.node), registry: MetricsRegistry(),
+                    logger: .silent, clock: { environment.wallClock })
+                try await work(set)
+                await set.close()
+                closed.add(true)
+            } catch { Issue.record("\(error)") }
+        }
+        #expect(self.simulator.run(for: .seconds(600)).blockingCallsOnLoops == 0)
+        #expect(closed.all == [true])
+    }
+}
