@@ -82,7 +82,8 @@ package actor ChunkStore {
 
     private init(
         _ opened: OpenedStore, _ settings: ChunkStoreSettings, _ environment: any Environment,
-        _ loop: any EventLoop, _ lane: DiskLane, _ failed: @escaping @Sendable (String) async -> Void,
+        _ loop: any EventLoop, _ lane: DiskLane,
+        _ failed: @escaping @Sendable (String) async -> Void,
         _ registry: MetricsRegistry,
         _ clock: @escaping @Sendable () -> Timestamp
     ) {

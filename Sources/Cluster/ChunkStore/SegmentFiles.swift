@@ -21,7 +21,8 @@ final class SegmentFiles: Sendable {
     private let open = Mutex(Open())
 
     /// - Parameter mode: `.read` for read-only access.
-    init(files: any FileSystem, directory: String, mode: FileMode = .update, marker: String? = nil) {
+    init(files: any FileSystem, directory: String, mode: FileMode = .update, marker: String? = nil)
+    {
         self.marker = marker
         self.mode = mode
         self.files = files

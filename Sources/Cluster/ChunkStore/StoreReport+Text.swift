@@ -10,7 +10,7 @@ extension StoreReport {
                 + "\(count.value)"
         }
         if !self.hasIndex {
-            lines.append("no index: the next start will rebuild it from the segments")
+            lines.append("no index: only the segments were checked")
         }
         for chunk in self.bad {
             let location = "segment \(String(chunk.segment, radix: 16)), offset \(chunk.offset)"

@@ -85,7 +85,8 @@ extension DiskSet {
     package func delete(_ names: [ChunkName]) async throws(ChunkStoreError) {
         defer { self.state.withLock { $0.moving.subtract(names) } }
         let disks = self.onlineDisks
-        var failure = disks.isEmpty ? self.awaitedDisk.map { ChunkStoreError.offline($0.path) } : nil
+        var failure =
+            disks.isEmpty ? self.awaitedDisk.map { ChunkStoreError.offline($0.path) } : nil
         for disk in disks {
             do throws(ChunkStoreError) {
                 try await disk.attempt { store throws(ChunkStoreError) in
