@@ -40,6 +40,15 @@ public struct ExtraCopies: Sendable {
 
     public mutating func stored(by node: NodeID) { self.silentSince[node] = nil }
 
+    /// Returns whether a write that has the minimum of copies should stop waiting for a node. Each
+    /// write waits briefly, or a store that has recovered would never be seen to answer.
+    public func isStuck(_ node: NodeID, _ attempt: Attempt, at now: Instant) -> Bool {
+        guard let latency = attempt.latency else { return false }
+        let waited = now - attempt.began
+        return waited >= max(Self.minDelay, latency * Self.slowdown)
+            && max(waited, now - (self.silentSince[node] ?? now)) >= Self.maxSilence
+    }
+
     /// Returns whether a node's copy may be sent elsewhere now, and spends the budget if necessary.
     public mutating func allowsReplacing(
         _ node: NodeID, hasRefused: Bool, in write: ChunkWrite, _ attempt: Attempt, at now: Instant

@@ -163,7 +163,10 @@ package final class ChunkWriter: Sendable {
                     self.refreshZones()
                     state.write.zonesChanged(to: self.zones(of: layout))
                 }
-                let mustPoll = !state.lagging.isEmpty || state.write.lacksZone
+                // Three stores have no stand-in, so repair creates the copy of one that is stuck.
+                let maySettle = state.holders.count >= layout.minCopies && !state.write.lacksZone
+                if maySettle, self.awaitsOnlyStuckStores(state) { break }
+                let mustPoll = maySettle || !state.lagging.isEmpty || state.write.lacksZone
                 guard mustPoll, !state.isRetryScheduled, !Task.isCancelled else {
                     continue
                 }
@@ -249,6 +252,13 @@ package final class ChunkWriter: Sendable {
             sends += hasRefused ? state.write.failed(node) : state.write.markLate(node)
         }
         return sends
+    }
+
+    private func awaitsOnlyStuckStores(_ state: RunningWrite) -> Bool {
+        let now = self.environment.now
+        return self.extraCopies.withLock { copies in
+            state.write.waiting.allSatisfy { copies.isStuck($0, state.attempt, at: now) }
+        }
     }
 
     /// Returns whether more responses can change a write's result.
