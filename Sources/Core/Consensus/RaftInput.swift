@@ -11,6 +11,8 @@ public enum RaftInput: Sendable {
     case started
     /// Sets whether this replica campaigns. A leader keeps leading until it transfers leadership.
     case candidacy(Candidacy)
+    /// Says that the log's writes don't finish. A leader steps down if the others' do.
+    case diskHung
     /// A message from another replica of the group. The transport has authenticated the sender.
     case message(RaftMessage)
     /// Appends one entry per payload, in order. The result appears in `Effects.proposals`.

@@ -65,6 +65,17 @@ extension RaftReplica {
         self.becomeFollower(in: self.term, of: nil)
     }
 
+    /// Steps down if a majority has persisted entries that this leader hasn't. Otherwise no
+    /// successor could be elected, and it can at least serve reads.
+    mutating func stepDownIfOutpaced() {
+        guard self.role == .leader else { return }
+        let voters = self.members.voters
+        let ahead = voters.count { voter in
+            self.leadership.progress[voter].map { $0.match > self.log.persisted } ?? false
+        }
+        if ahead > voters.count / 2 { self.becomeFollower(in: self.term, of: nil) }
+    }
+
     mutating func setCandidacy(_ candidacy: Candidacy) {
         guard candidacy != self.candidacy else { return }
         self.candidacy = candidacy

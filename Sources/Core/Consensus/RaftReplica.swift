@@ -131,6 +131,7 @@ public struct RaftReplica: Sendable {
         case .tick: self.tick()
         case .heartbeatDue: self.heartbeatDue()
         case .candidacy(let candidacy): self.setCandidacy(candidacy)
+        case .diskHung: self.stepDownIfOutpaced()
         case .message(let message): self.receive(message)
         case .propose(let payloads, let ticket): self.propose(payloads, ticket: ticket)
         case .readIndex(let ticket): self.requestRead(ticket: ticket)

@@ -170,7 +170,8 @@ extension RaftInput {
     var isCompletion: Bool {
         switch self {
         case .persisted, .applied, .loaded, .truncated: true
-        case .tick, .heartbeatDue, .candidacy, .message, .propose, .changeConfiguration, .readIndex,
+        case .tick, .heartbeatDue, .candidacy, .diskHung, .message, .propose, .changeConfiguration,
+            .readIndex,
             .forgetLeader, .unreachable, .transferLeadership, .campaign, .offerSnapshot, .started:
             false
         }

@@ -37,7 +37,8 @@ extension MetaNode {
         let isReluctant =
             self.clockWatch.isOff || self.links.mustYield || self.phase == .draining
             || self.logQueue.isSlow(at: self.environment.now)
-        let candidacy: Candidacy = driver.isFenced ? .barred : isReluctant ? .reluctant : .eager
+        let isBarred = driver.isFenced || self.logQueue.isHung(at: self.environment.now)
+        let candidacy: Candidacy = isBarred ? .barred : isReluctant ? .reluctant : .eager
         self.step(group, .candidacy(candidacy))
     }
 
@@ -118,7 +119,8 @@ extension MetaNode {
         if self.links.mustYield, handOver(because: "packet loss", to: self.links.isWellConnected) {
             return true
         }
-        // A voter whose own disk is slow declines to take over.
+        // A voter whose own disk is slow declines to take over, but is better than a hung one.
+        if self.logQueue.isHung(at: now) { self.step(driver.group, .diskHung) }
         return self.logQueue.isSlow(at: now) && handOver(because: "a slow disk")
     }
 

@@ -8,11 +8,17 @@ struct LogQueue {
     private static let slowWrite = Duration.seconds(1)
     /// How long the disk counts as slow after such a write.
     private static let slowPeriod = Duration.seconds(10)
+    /// A disk on which a write takes this long is hung.
+    private static let hungWrite = Duration.seconds(10)
+    /// An idle log is written this often, or a hung or failed disk would go unnoticed.
+    private static let probePeriod = Duration.seconds(15)
 
     var writes: [(group: GroupID, write: LogWrite)] = []
     /// When the write in flight began, if any. Everything queued meanwhile shares the next one.
     var writingSince: Instant?
-    private var slowUntil: Instant?
+    private var lastSlowWrite: (took: Duration, ended: Instant)?
+    /// When the last write that reached the disk began.
+    var lastSync: Instant?
     var truncations: [(group: GroupID, through: LogAnchor)] = []
     /// Metadata changes of halted groups.
     var rowChanges: [LogRowChange] = []
@@ -25,14 +31,28 @@ struct LogQueue {
     }
 
     /// Returns whether the write in flight is slow, or a recent one was.
-    func isSlow(at now: Instant) -> Bool {
-        self.writingSince.map { now - $0 >= Self.slowWrite } == true
-            || self.slowUntil.map { now < $0 } == true
+    func isSlow(at now: Instant) -> Bool { self.delay(at: now) >= Self.slowWrite }
+
+    func isHung(at now: Instant) -> Bool { now - (self.writingSince ?? now) >= Self.hungWrite }
+
+    /// Returns the duration of the write in flight, or of a recent slow one if that is longer.
+    func delay(at now: Instant) -> Duration {
+        let running = now - (self.writingSince ?? now)
+        guard let last = self.lastSlowWrite, now - last.ended < Self.slowPeriod else {
+            return running
+        }
+        return max(running, last.took)
+    }
+
+    mutating func isProbeDue(at now: Instant) -> Bool {
+        let last = self.lastSync ?? now
+        self.lastSync = last
+        return now - last >= Self.probePeriod
     }
 
     mutating func writeEnded(at now: Instant) {
         guard let began = self.writingSince.take(), now - began >= Self.slowWrite else { return }
-        self.slowUntil = now + Self.slowPeriod
+        self.lastSlowWrite = (now - began, now)
     }
 
     /// Fails the queued changes at shutdown.

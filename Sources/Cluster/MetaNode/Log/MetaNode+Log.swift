@@ -8,9 +8,14 @@ import Wire
 
 /// Writes and reads the Raft logs.
 extension MetaNode {
+    /// No row has this key, so deleting it only tests the disk.
+    private static let probeKey: [UInt8] = [0xff]
+
     /// Writes one synced batch for all groups, unless a write is already in flight.
     func writeIfIdle() {
-        guard self.logQueue.writingSince == nil, !self.logQueue.isEmpty else { return }
+        let now = self.environment.now
+        let probes = self.logQueue.isProbeDue(at: now) && self.disk.space == .ample
+        guard self.logQueue.writingSince == nil, probes || !self.logQueue.isEmpty else { return }
         var batch = WriteBatch()
         var done: [(group: GroupID, token: WriteToken, messages: [Outgoing])] = []
         var taken = 0
@@ -40,12 +45,14 @@ extension MetaNode {
             change.add(to: &batch, &driver.metadata)
         }
         let changed = changes.map(\.done)
-        self.logQueue.writingSince = self.environment.now
+        if !batch.isEmpty { self.counters.logSyncs.add() }
+        if probes { batch.delete(Self.probeKey) }
+        if !batch.isEmpty { self.logQueue.lastSync = now }
+        self.logQueue.writingSince = now
         self.disk.wrote(batch.sizeBytes)
         let finished = done
         let synced = batch
         let store = self.tables.store
-        if !synced.isEmpty { self.counters.logSyncs.add() }
         self.loop.spawn {
             defer { for change in changed { change.resume(returning: true) } }
             guard !synced.isEmpty else { return self.post(.written(finished)) }
