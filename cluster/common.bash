@@ -109,6 +109,8 @@ check_ports() {
 start_node() {
     local node=$1 options=()
     [ ! -e "$dir/node-$node/options" ] || mapfile -t options <"$dir/node-$node/options"
+    # The nodes share a disk with everything else on this machine.
+    local -x HOLDFAST_SPACE_WARNING_PERCENT=${HOLDFAST_SPACE_WARNING_PERCENT:-100}
     # Don't leak the caller's file descriptors into a long-running process.
     setsid nohup "$holdfast" server --identity "$dir/node-$node/identity" "${options[@]}" \
         --data "$dir/node-$node/data" >>"$dir/node-$node/log" 2>&1 </dev/null \

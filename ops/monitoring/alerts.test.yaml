@@ -14,7 +14,10 @@ tests:
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="node_down"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="node_cloned"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="link_broken"}', values: 0 1x40}
+      - {series: 'holdfast_health_check{job="holdfast", instance="a", check="disk_offline"}', values: 0 1x40}
+      - {series: 'holdfast_health_check{job="holdfast", instance="a", check="metadata_disk_slow"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="nearly_full"}', values: 0 1x40}
+      - {series: 'holdfast_health_check{job="holdfast", instance="a", check="no_spare_space"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="copies_missing"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="replica_damaged"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="clock_skew"}', values: 0 1x40}
@@ -62,6 +65,22 @@ tests:
             exp_annotations:
               summary: A link between nodes is broken
               runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#link_broken
+      - {alertname: HoldfastDiskOffline, eval_time: 1m30s}
+      - alertname: HoldfastDiskOffline
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: warning}
+            exp_annotations:
+              summary: A disk is offline
+              runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#disk_offline
+      - {alertname: HoldfastMetadataDiskSlow, eval_time: 1m30s}
+      - alertname: HoldfastMetadataDiskSlow
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: warning}
+            exp_annotations:
+              summary: A metadata disk is slow or hung
+              runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#metadata_disk_slow
       - {alertname: HoldfastNearlyFull, eval_time: 1m30s}
       - alertname: HoldfastNearlyFull
         eval_time: 2m
@@ -70,6 +89,14 @@ tests:
             exp_annotations:
               summary: A disk is nearly full
               runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#nearly_full
+      - {alertname: HoldfastNoSpareSpace, eval_time: 30m30s}
+      - alertname: HoldfastNoSpareSpace
+        eval_time: 31m
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: warning}
+            exp_annotations:
+              summary: There is too little space to repair a failure
+              runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#no_spare_space
       - {alertname: HoldfastCopiesMissing, eval_time: 30m30s}
       - alertname: HoldfastCopiesMissing
         eval_time: 31m

@@ -44,6 +44,22 @@ groups:
           summary: A link between nodes is broken
           runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#link_broken
 
+      - alert: HoldfastDiskOffline
+        expr: max by (job) (holdfast_health_check{check="disk_offline"}) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: A disk is offline
+          runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#disk_offline
+
+      - alert: HoldfastMetadataDiskSlow
+        expr: max by (job) (holdfast_health_check{check="metadata_disk_slow"}) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: A metadata disk is slow or hung
+          runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#metadata_disk_slow
+
       - alert: HoldfastNearlyFull
         expr: max by (job) (holdfast_health_check{check="nearly_full"}) == 1
         for: 1m
@@ -51,6 +67,14 @@ groups:
         annotations:
           summary: A disk is nearly full
           runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#nearly_full
+
+      - alert: HoldfastNoSpareSpace
+        expr: max by (job) (holdfast_health_check{check="no_spare_space"}) == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: There is too little space to repair a failure
+          runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#no_spare_space
 
       - alert: HoldfastCopiesMissing
         expr: max by (job) (holdfast_health_check{check="copies_missing"}) == 1

@@ -663,7 +663,7 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [problems, nodes, caches, copies, tolerated_losses, backup_age_seconds, repairs, tenants]
+                required: [problems, nodes, caches, copies, tolerated_losses, backup_age_seconds, repairs, tenants, capacity]
                 properties:
                   problems:
                     type: array
@@ -690,7 +690,17 @@ paths:
                   tolerated_losses:
                     type: integer
                     nullable: true
-                    description: How many nodes can fail at once without losing data
+                    description: How many nodes can fail at once without losing data, besides those with `disk_trouble`
+                  capacity:
+                    description: The space for files, after compression and before replication
+                    type: object
+                    nullable: true
+                    required: [used, free, growth_per_day, days_left]
+                    properties:
+                      used: {$ref: "#/components/schemas/Size"}
+                      free: {$ref: "#/components/schemas/Size"}
+                      growth_per_day: {type: integer, nullable: true, description: "In bytes, over the last week"}
+                      days_left: {type: integer, nullable: true, description: Null beyond ten years}
                   repairs: {$ref: "#/components/schemas/Repairs"}
                   tenants:
                     type: array
@@ -2814,7 +2824,7 @@ components:
         created_at: {type: string, format: date-time}
     Node:
       type: object
-      required: [id, zone, address, roles, draining, reachable, stale_seconds, disk]
+      required: [id, zone, address, roles, draining, reachable, stale_seconds, disk, disk_trouble, disks]
       properties:
         id: {type: integer}
         zone: {type: string}
@@ -2833,6 +2843,17 @@ components:
             free: {$ref: "#/components/schemas/Size"}
             chunk_bytes: {$ref: "#/components/schemas/Size"}
             chunks: {$ref: "#/components/schemas/Size"}
+        disk_trouble: {type: boolean, description: Whether it counts as lost because of an offline or hung disk}
+        disks:
+          type: array
+          items:
+            type: object
+            required: [path, state, size, free]
+            properties:
+              path: {type: string}
+              state: {type: string, enum: [online, draining, opening, offline]}
+              size: {$ref: "#/components/schemas/Size"}
+              free: {$ref: "#/components/schemas/Size"}
     Cache:
       type: object
       description: The numbers count from the start of the node's process, and are a few seconds old

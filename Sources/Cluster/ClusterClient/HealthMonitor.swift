@@ -94,6 +94,7 @@ package struct HealthMonitor: Sendable {
         if let layout = cluster.layout {
             status.copies = layout.minCopies
             status.soleZones = Self.soleZones(of: layout, cluster.nodes)
+            status.replicaCount = layout.replicaCount
             status.toleratedLosses = Self.toleratedLosses(groups, layout)
         }
         status.clusterVersion = cluster.versions.map { table in

@@ -432,7 +432,9 @@ package actor MetaNode {
     nonisolated func isFenced(_ group: GroupID) -> Bool { self.comparison.isFenced(group) }
 
     /// The state of the metadata disk.
-    package var diskStatus: DiskSpaceRule { self.disk.rule }
+    package var diskReport: NodeReport.Disk {
+        self.disk.report(writeDelay: self.logQueue.delay(at: self.environment.now))
+    }
 
     /// The meta nodes whose links with this one lose packets, sorted.
     package var lossyPeers: [NodeID] { self.links.lossyPeers }

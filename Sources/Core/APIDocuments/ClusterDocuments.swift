@@ -10,6 +10,14 @@ import Primitives
     public let backupAgeSeconds: Int?
     public let repairs: Repairs
     public let tenants: [Usage]
+    public let capacity: Capacity?
+
+    @Memberwise public struct Capacity: APIDocument {
+        public let used: UInt64
+        public let free: UInt64
+        public let growthPerDay: Int?
+        public let daysLeft: Int?
+    }
 
     @Memberwise public struct Usage: APIDocument {
         public let name: String
@@ -62,6 +70,15 @@ import Primitives
     public let reachable: Bool
     public let staleSeconds: Int?
     public let disk: Disk?
+    public let diskTrouble: Bool
+    public let disks: [Device]
+
+    @Memberwise public struct Device: APIDocument {
+        public let path: String
+        public let state: String
+        public let size: UInt64
+        public let free: UInt64
+    }
 
     @Memberwise public struct Disk: APIDocument {
         public let size: UInt64

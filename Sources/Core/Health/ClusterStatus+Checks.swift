@@ -1,7 +1,5 @@
 /// The condition of each `HealthCheck`.
 extension ClusterStatus {
-    /// A store is nearly full with less usable space than this, and than a tenth of its disk.
-    private static let lowSpaceBytes: UInt64 = 10 << 30
     /// The offset beyond which a node no longer leads.
     private static let maxClockOffsetMilliseconds: UInt64 = 500
     /// A certificate is expiring with less time left than this, and than a quarter of its lifetime.
@@ -26,7 +24,10 @@ extension ClusterStatus {
                 .map { "node \($0.id) is \($0.state == .down ? "down" : "still joining")" }
         case .nodeCloned: Set(self.reports.flatMap(\.clones)).sorted()
         case .linkBroken: self.brokenLinks
+        case .diskOffline: self.onEachNode(Self.offlineDisks)
+        case .metadataDiskSlow: self.slowMetadataDisks
         case .nearlyFull: self.onEachNode(Self.fullDisks)
+        case .noSpareSpace: self.unrepairableLosses
         case .copiesMissing:
             self.missingCopies + self.onEachNode { $0.hasLostChunks ? ["has lost its chunks"] : [] }
                 + removed.intersection(self.groups.flatMap(\.voters)).sorted()
@@ -74,12 +75,12 @@ extension ClusterStatus {
         var details = self.onEachNode { $0.lacksMasterKey ? ["has the wrong master.keys"] : [] }
         let lost = self.repairs.chunksWithoutCopy
         if lost > 0 { details.append("no intact copy is known of \(Self.counted(lost, "chunk"))") }
-        let down = self.nodes.count {
-            $0.state == .down && $0.report?.store?.chunks != 0 && $0.roles.contains("store")
+        let down = self.stores.count {
+            $0.state == .down && $0.report?.store?.chunks != 0 || $0.hasOfflineChunks
         }
         // Without a quorum, it may be this node that is cut off.
         if let copies = self.copies, down >= copies, self.groups.allSatisfy(\.hasQuorum) {
-            details.append("all copies of some chunks may be on the stores that are down")
+            details.append("all copies of some chunks may be on stores or disks that are down")
         }
         return details
     }
@@ -108,23 +109,6 @@ extension ClusterStatus {
         return ["repair has yet to create " + Self.counted(repairs.copiesPending, "copy", "copies")]
             + (single == 0 ? [] : ["only one copy is left of \(Self.counted(single, "chunk"))"])
             + (confined == 0 ? [] : zones)
-    }
-
-    private static func fullDisks(_ report: NodeReport) -> [String] {
-        var details: [String] = []
-        if let store = report.store {
-            if store.isFull {
-                details.append("is full, and refuses uploads")
-            } else if store.usableBytes < min(store.capacityBytes / 10, Self.lowSpaceBytes) {
-                details.append("has \(store.usableBytes / 1_000_000) MB left for uploads")
-            }
-        }
-        if let disk = report.disk, disk.isFull {
-            details.append(
-                "refuses writes until \(disk.missingBytes / 1_000_000 + 1) MB of its metadata "
-                    + "disk are freed")
-        }
-        return details
     }
 
     private static func damage(_ replica: NodeReport.Replica) -> String? {

@@ -15,11 +15,13 @@ extension ClusterStatus {
             reasons += self.risksToChunks(remaining)
         }
         if roles.contains("edge"),
-            !remaining.contains(where: { $0.roles.contains("edge") })
+            !remaining.contains(where: { $0.roles.contains("edge") && !$0.isMetadataStalled })
         {
             reasons.append("no edge would be left to serve clients")
         }
+        guard !reasons.isEmpty else { return [] }
         return reasons
+            + remaining.filter(\.hasDiskTrouble).map { "a disk of node \($0.id) is unavailable" }
     }
 
     private func riskToQuorum(of group: Group, _ node: UInt32, _ remaining: [Member]) -> String? {
@@ -29,7 +31,7 @@ extension ClusterStatus {
         guard !leader.isReconfiguring else { return "group \(group.id) is changing its voters" }
         guard group.voters.contains(node) else { return nil }
         let able = remaining.count { member in
-            guard group.voters.contains(member.id),
+            guard group.voters.contains(member.id), !member.isMetadataStalled,
                 let replica = member.report?.replica(of: group.id)
             else { return false }
             return replica.leader == group.leader && !replica.isRecovering && !replica.isFenced
@@ -50,7 +52,9 @@ extension ClusterStatus {
         }
         var reasons: [String] = []
         let stores = remaining.filter { $0.roles.contains("store") }
-        let writable = stores.count { !$0.isDraining && $0.report?.store?.isFull == false }
+        let writable = stores.count {
+            !$0.isDraining && $0.hasOnlineDisk && $0.report?.store?.isFull == false
+        }
         if writable < copies {
             reasons.append(
                 "uploads need \(copies) of the stores, and \(writable) would accept them")
@@ -58,7 +62,7 @@ extension ClusterStatus {
         // The ledgers don't say where the copies are, so assume the worst.
         let fewestCopies =
             repairs.chunksWithOneCopy > 0 ? 1 : repairs.copiesPending > 0 ? min(2, copies) : copies
-        if self.nodes.count(where: { $0.roles.contains("store") }) - stores.count >= fewestCopies {
+        if self.stores.count - stores.count(where: { !$0.hasUnavailableChunks }) >= fewestCopies {
             reasons.append("some chunks might have no copy on a running store")
         }
         return reasons

@@ -11,7 +11,11 @@ public struct ClusterStatus: Codable, Equatable, Sendable {
     public var caches: [Cache] = []
     /// The minimum number of copies of an acknowledged write, or `nil` if it is not known yet.
     public var copies: Int?
-    /// How many nodes can fail while all are healthy, or `nil` if it is not known yet.
+    /// The number of copies that repair maintains, or `nil` if it is not known yet.
+    public var replicaCount: Int?
+    /// The space for files, or `nil` if it is not known yet.
+    public var capacity: UsableCapacity?
+    /// How many nodes may be down, besides those with disk trouble, or `nil` if it is not known.
     public var toleratedLosses: Int?
     /// The zones to which the layout assigns all copies of some chunks, or `nil` without a layout.
     public var soleZones: [String]?

@@ -16,6 +16,10 @@ import Wire
     public var store: Store?
     /// The state of the metadata disk, or `nil` without the meta role.
     public var disk: Disk?
+    /// How full a disk may be before a check warns. At 100, only a full one is reported.
+    public var spaceWarningPercent: UInt8 = 85
+    /// The whole cluster's growth, once this meta node has observed it for an hour.
+    public var growth: Growth?
     /// The state of the master keys, or `nil` without the meta role.
     public var masterKeys: MasterKeys?
     /// How far the clock is ahead of the voters' median, or `nil` if too few clocks are known.
@@ -144,6 +148,15 @@ import Wire
         public let isFull: Bool
         /// The space to free before it accepts them again.
         public let missingBytes: UInt64
+        public var freeBytes: UInt64 = 0
+        public var capacityBytes: UInt64 = 0
+        /// How long the log's write in flight has taken, or a slow one of the last 10 seconds.
+        public var writeSeconds: UInt64 = 0
+    }
+
+    @Wire public struct Growth: WireMessage, Codable, Equatable {
+        public let bytesPerDay: Int64
+        public let observedSeconds: UInt64
     }
 
     /// The IDs of master keys, which reveal nothing about the keys.

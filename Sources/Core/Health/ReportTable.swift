@@ -62,6 +62,9 @@ public struct ReportTable: Sendable {
             self.judge($0, by: reports, among: status.nodes, absent: absent, now)
         }
         status.tenants = TenantUsage.heaviest(Self.maxTenants, of: reports.flatMap(\.tenants))
+        let impaired = status.nodes.count { $0.isResponding && $0.hasDiskTrouble }
+        status.toleratedLosses = known.toleratedLosses.map { max(0, $0 - impaired) }
+        status.capacity = UsableCapacity(status)
         status.problems = status.failingChecks(removed: removed)
         return status
     }

@@ -25,6 +25,7 @@ final class MemberStatus: AdminSource {
     private let maintenance: StoreMaintenance?
     private let readiness: HealthEndpoints
     private let process: ProcessMetrics
+    private let growth: GrowthWatch
     /// The last measurement of the store. Reports don't wait for a disk, which may hang.
     private let space = Mutex<NodeReport.Store?>(nil)
     private let isStopping = Atomic(false)
@@ -44,6 +45,7 @@ final class MemberStatus: AdminSource {
         self.maintenance = maintenance
         self.readiness = readiness
         self.process = ProcessMetrics(startup)
+        self.growth = GrowthWatch(startup)
     }
 
     // MARK: - Monitoring
@@ -53,6 +55,9 @@ final class MemberStatus: AdminSource {
         let loop = self.startup.loop
         if let store = self.store {
             loop.spawn { repeat { await self.measure(store) } while await self.pause() }
+        }
+        if self.meta != nil {
+            loop.spawn { await self.growth.follow(self.cluster) { await self.pause() } }
         }
         loop.spawn {
             var log = HealthLog(self.startup.logger.component("health"), start: loop.now)
@@ -127,6 +132,7 @@ final class MemberStatus: AdminSource {
                 "node \($0.node) runs at \($0.accepted), and is refused at \($0.refused)")
         }
         report.tenants = self.startup.meter.heaviest
+        report.spaceWarningPercent = self.startup.options.disk.warningPercent
         report.isBackupFailing = self.isBackupFailing.load(ordering: .relaxed)
         report.hasLostChunks =
             self.store?.hasUnreportedLosses == true
@@ -139,12 +145,10 @@ final class MemberStatus: AdminSource {
         report.lacksMasterKey = meta.masterKeys.isIncomplete
         report.newestMasterKey = meta.masterKeys.ring.ids.last?.description
         report.groups = await meta.replicaReports()
-        let disk = await meta.diskStatus
-        report.disk = NodeReport.Disk(
-            isFull: disk.space != .ample,
-            missingBytes: disk.space == .ample
-                ? 0 : disk.recoveryBytes - min(disk.recoveryBytes, disk.freeBytes))
-        if includingKeys {
+        report.disk = await meta.diskReport
+        report.growth = self.growth.latest
+        // The keys' state is read from the disk, which may hang.
+        if includingKeys, report.disk?.writeSeconds == 0 {
             report.masterKeys = NodeReport.MasterKeys(await meta.masterKeys.report())
             report.masterKeys?.openingBackup =
                 self.cluster.backupStatus?.masterKeys.map(\.description) ?? []

@@ -143,6 +143,10 @@ package struct NodeSettingGroup: Sendable {
                 "reserve-mib", 1...1_048_576, \.reserveBytes,
                 "Disk space that chunks leave free for metadata and deletes. Must be at least "
                     + "--ballast-mib plus 1.25 times --low-space-mib."),
+            .count(
+                "space-warning-percent", 1...100, \.disk.warningPercent,
+                "How full a disk may be before a health check warns. With 100, only a full disk "
+                    + "is reported, and no_spare_space is off."),
             .mebibytes(
                 "low-space-mib", 1...65_536, \.disk.lowSpaceBytes,
                 "Free disk space below which metadata writes fail with status 507."),

@@ -29,14 +29,41 @@ struct StatusGauges {
                 "Committed entries that this replica has yet to apply.")
         }
         guard let store = report.store else { return }
+        for disk in store.disks { self.add(disk) }
         self.set(
             "holdfast_store_capacity_bytes", to: store.capacityBytes,
-            "The size of the store's disk.")
+            "The size of the store's disks.")
         self.set(
             "holdfast_store_usable_bytes", to: store.usableBytes,
             "The free space that chunks may use, which excludes the reserve.")
         self.set("holdfast_store_used_bytes", to: store.usedBytes, "The size of the stored chunks.")
         self.set("holdfast_store_chunks", to: store.chunks, "The number of stored chunks.")
+    }
+
+    private func add(_ disk: NodeReport.ChunkDisk) {
+        let path: KeyValuePairs = ["path": disk.path]
+        self.set(
+            "holdfast_chunk_disk_online", path,
+            to: disk.state == .online || disk.state == .draining ? 1 : 0,
+            "Whether a disk is in use.")
+        self.set(
+            "holdfast_chunk_disk_capacity_bytes", path, to: disk.capacityBytes, "A disk's size.")
+        self.set(
+            "holdfast_chunk_disk_usable_bytes", path, to: disk.usableBytes,
+            "A disk's free space, without the reserve.")
+    }
+
+    private func add(_ capacity: UsableCapacity) {
+        self.set(
+            "holdfast_cluster_used_bytes", to: capacity.usedBytes,
+            "The size of one copy of all chunks.")
+        self.set(
+            "holdfast_cluster_free_bytes", to: capacity.freeBytes,
+            "How much more fits, before replication.")
+        guard let growth = capacity.growthBytesPerDay else { return }
+        self.registry.gauge(
+            "holdfast_cluster_daily_growth_bytes", help: "The mean growth per day in the last week."
+        ).set(growth)
     }
 
     /// - Parameter status: `nil` before the first check.
@@ -47,6 +74,7 @@ struct StatusGauges {
                 "holdfast_health_check", ["check": check.rawValue], to: fails ? 1 : 0,
                 "Whether a health check of the cluster fails, as this node sees it.")
         }
+        if let capacity = status?.capacity { self.add(capacity) }
         guard let nodes = status?.nodes else { return }
         let down = nodes.count { $0.state == .down }
         for (state, count) in [("up", nodes.count - down), ("down", down)] {

@@ -162,7 +162,8 @@ package actor ProcessCluster: TestCluster {
         let log = directory + "/log"
         let server =
             [self.plan.program, "server", "--identity", directory + "/identity"]
-            + ["--data", directory + "/data"] + self.plan.nodeArguments
+            + ["--data", directory + "/data", "--space-warning-percent", "100"]
+            + self.plan.nodeArguments
         // Only a process itself can ask to die with its parent. setpriv does that, so the program
         // under test needs no support for it.
         let command = ChildCommand(

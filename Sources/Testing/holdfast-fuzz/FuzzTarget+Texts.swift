@@ -27,7 +27,7 @@ extension FuzzTarget {
         "diskBytes":1,"originBytes":1,"diskUsedBytes":1,"diskLimitBytes":2}],\
         "nodes":[{"id":1,"zone":"z","address":"a","roles":["meta"],"isDraining":false,"state":"up",\
         "report":{"node":1,"version":"1","ready":true,"links":[],"certificates":[],\
-        "hasInstalledCertificate":false,\
+        "hasInstalledCertificate":false,"spaceWarningPercent":85,\
         "isBackupFailing":false,"lacksMasterKey":false,"hasLostChunks":false,"clones":[],\
         "tenants":[],\
         "groups":[{"group":1,"term":1,"voters":[1],"isReconfiguring":false,"applied":1,"commit":2,\

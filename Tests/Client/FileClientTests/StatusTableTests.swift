@@ -38,6 +38,17 @@ struct StatusTableTests {
             ])
     }
 
+    @Test func `disks, capacity and the trend are shown`() {
+        var status = self.status
+        status.nodes[1].report?.store?.disks = [.init(path: "/a", state: .offline)]
+        status.capacity = .init(usedBytes: 1, freeBytes: 90, growthBytesPerDay: 9, daysLeft: 10)
+        let lines = StatusTable(status).lines
+        #expect(lines.contains("2     /a    offline  0 B   0 B     0 B"))
+        #expect(
+            lines.contains(
+                "usable capacity: 1 B used, 90 B free; +9 B a day, full in about 10 days"))
+    }
+
     @Test func `a healthy cluster shows its nodes, groups and durability`() {
         #expect(
             StatusTable(self.status).lines == [

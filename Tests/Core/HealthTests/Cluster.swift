@@ -13,6 +13,8 @@ struct Cluster {
         let ids = Array(1...count)
         let leader = min(2, count)
         self.known.copies = count > 3 ? 3 : Int(leader)
+        self.known.replicaCount = min(3, Int(count))
+        self.known.toleratedLosses = Int(count - 1) / 2
         self.known.groups = [0, 1].map { ClusterStatus.Group(id: $0, voters: ids) }
         for id in ids {
             self.known.nodes.append(
@@ -30,10 +32,23 @@ struct Cluster {
             (store.chunks, store.usableBytes, store.capacityBytes) = (
                 9, 5_000_000_000, 10_000_000_000
             )
+            store.disks = [.init(path: "/a", chunks: 9, usableBytes: 500, capacityBytes: 1_000)]
             report.store = store
             self.reports[id] = report
         }
         _ = self.check()
+    }
+
+    /// Gives a node disks of these sizes, which share the used bytes equally.
+    mutating func setDisks(of node: UInt32, _ sizes: [UInt64], used: UInt64 = 0) {
+        let share = used / UInt64(sizes.count)
+        var store = NodeReport.Store(usedBytes: used, usableBytes: sizes.reduce(0, +) - used)
+        store.disks = sizes.enumerated().map { index, size in
+            .init(
+                path: "/\(index)", chunks: 9, usedBytes: share, usableBytes: size - share,
+                capacityBytes: size)
+        }
+        self.reports[node]?.store = store
     }
 
     mutating func silence(_ nodes: UInt32...) { for node in nodes { self.reports[node] = nil } }

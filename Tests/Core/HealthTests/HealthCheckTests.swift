@@ -23,9 +23,21 @@ struct HealthCheckTests {
             cluster.reports[3]?.links = [.init(node: 4, state: .down)]
             cluster.reports[4]?.links = [.init(node: 3, state: .down)]
             return "the link between nodes 3 and 4 is down"
+        case .diskOffline:
+            cluster.reports[3]?.store?.disks = [.init(path: "/a", state: .offline, cause: "hung")]
+            cluster.reports[3]?.store?.isFull = true
+            return "node 3 can't use /a: hung"
+        case .metadataDiskSlow:
+            cluster.reports[3]?.disk = .init(isFull: false, missingBytes: 0, writeSeconds: 5)
+            return "node 3 has waited 5 seconds for a write to its metadata disk"
         case .nearlyFull:
-            cluster.reports[3]?.store?.usableBytes = 999_000_000
-            return "node 3 has 999 MB left for uploads"
+            cluster.reports[3]?.store?.disks[0].usableBytes = 150
+            cluster.reports[5]?.store?.disks[0].usableBytes = 151
+            return "node 3 has used 85 % of /a"
+        case .noSpareSpace:
+            for node: UInt32 in 1...4 { cluster.setDisks(of: node, [100], used: 70) }
+            cluster.setDisks(of: 5, [200], used: 140)
+            return "the other nodes couldn't absorb node 5"
         case .copiesMissing:
             cluster.reports[2]?.groups[1].repairs?.copiesPending = 7
             return "repair has yet to create 7 copies"

@@ -74,6 +74,54 @@ struct NetworkHealthTests {
         }
     }
 
+    @Test func `an idle node whose disk hangs is named, and delays no upload for long`() throws {
+        var settings = SimulatedClusterSettings()
+        settings.nodeCount = 3
+        try Testbed(settings).run { testbed in
+            try await testbed.simulator.loop.sleep(for: .seconds(15))
+            testbed[2].disk.conditions.syncTime = .seconds(90)...(.seconds(90))
+            try await testbed.simulator.loop.sleep(for: .seconds(22))
+            let status = try await testbed.status()
+            #expect(status.problems.contains { $0.check == .metadataDiskSlow })
+            #expect(status.groups.allSatisfy { $0.leader == 1 || $0.leader == 2 })
+            #expect(
+                status.reasonsNotToStop(1).first == "group 0 would have 1 of 3 voters, and needs 2")
+            for limit in [4, 1, 1] {
+                let (name, begun) = (try key("file"), testbed.simulator.now)
+                try await testbed.retry {
+                    await $0.put(name, bytes(20_000, 1), through: testbed[0])
+                }
+                #expect(testbed.simulator.now - begun < .seconds(limit))
+            }
+        }
+    }
+
+    @Test func `leaders stay while all disks are slow, until one hangs`() throws {
+        try Testbed().run { testbed in
+            try await testbed.simulator.loop.sleep(for: .seconds(15))
+            let machines = testbed.cluster.machines
+            for machine in machines {
+                machine.disk.conditions.syncTime = .milliseconds(900)...(.milliseconds(1_500))
+            }
+            func write(through edge: SimulatedNode, seconds: Int) async throws {
+                let end = testbed.simulator.now + .seconds(seconds)
+                while testbed.simulator.now < end {
+                    _ = await testbed.client.put(try key("file"), [1], through: edge)
+                    try await testbed.simulator.loop.sleep(for: .milliseconds(100))
+                }
+            }
+            try await write(through: testbed[0], seconds: 15)
+            let elections = try machines.map { try testbed.electionsWon(by: $0) }
+            try await write(through: testbed[0], seconds: 30)
+            #expect(try machines.map { try testbed.electionsWon(by: $0) } == elections)
+
+            let hung = try await testbed.leader()
+            hung.disk.conditions.syncTime = .seconds(90)...(.seconds(90))
+            try await write(through: testbed.others(than: hung)[0], seconds: 30)
+            #expect(try await testbed.leader() !== hung)
+        }
+    }
+
     enum Trouble: CaseIterable {
         case lossyFollower, slowNetwork, slowDisks
     }

@@ -10,7 +10,7 @@ package struct StatusTable: Sendable {
     package var lines: [String] {
         let caches = CacheTable([self.status])
         let sections = [
-            self.nodeLines, self.groupLines, caches.isInUse ? caches.lines : [],
+            self.nodeLines, self.diskLines, self.groupLines, caches.isInUse ? caches.lines : [],
             self.tenantLines, self.summaryLines, self.problemLines,
         ]
         return sections.filter { !$0.isEmpty }.joined(separator: [""]).map {
@@ -51,6 +51,34 @@ package struct StatusTable: Sendable {
         ]
     }
 
+    /// The disk table, unless the node table says it all.
+    private var diskLines: [String] {
+        let nodes = self.status.nodes
+        guard nodes.contains(where: { $0.disks.count > 1 || $0.hasDiskTrouble }) else { return [] }
+        let rows = nodes.flatMap { node in
+            node.disks.map { disk -> [String] in
+                ["\(node.id)", disk.path, node.isResponding ? disk.state.rawValue : "unknown"]
+                    + [disk.capacityBytes, disk.usedBytes, disk.usableBytes].map {
+                        TransferText.size($0)
+                    }
+            }
+        }
+        return TextTable.lines([["NODE", "DISK", "STATE", "SIZE", "STORED", "FREE"]] + rows)
+    }
+
+    private var capacityLines: [String] {
+        guard let capacity = self.status.capacity else { return [] }
+        var line = "usable capacity: \(TransferText.size(capacity.usedBytes)) used, "
+        line += "\(TransferText.size(capacity.freeBytes)) free"
+        if let growth = capacity.growthBytesPerDay {
+            line += "; \(growth < 0 ? "-" : "+")\(TransferText.size(growth.magnitude)) a day"
+        }
+        if let days = capacity.daysLeft {
+            line += days < 2 ? ", full within 2 days" : ", full in about \(days) days"
+        }
+        return [line]
+    }
+
     /// The group table, with each group's leader and the applied indexes of its replicas.
     private var groupLines: [String] {
         let reports = self.status.reports
@@ -82,7 +110,7 @@ package struct StatusTable: Sendable {
 
     private var summaryLines: [String] {
         let status = self.status
-        var lines = ["copies: " + self.copies]
+        var lines = self.capacityLines + ["copies: " + self.copies]
         // The guarantee holds only while no node, link or copy is missing.
         let voiding: [HealthCheck] = [
             .noQuorum, .dataLost, .nodeDown, .linkBroken, .copiesMissing, .replicaDamaged,

@@ -105,6 +105,8 @@ package struct DiskSpaceSettings: Equatable, Sendable {
     package var ballastBytes: UInt64 = 128 << 20
     /// The free space below which commands that grow the state are refused.
     package var lowSpaceBytes: UInt64 = 256 << 20
+    /// How full any of the node's disks may be before a health check warns.
+    package var warningPercent: UInt8 = 85
     /// The minimum time between periodic measurements. Writing an eighth of `lowSpaceBytes` also
     /// triggers one.
     package var period: Duration = .milliseconds(250)

@@ -1,6 +1,7 @@
 import Catalog
 import ClusterClient
 import Consensus
+import Health
 import IORuntime
 import Primitives
 import Telemetry
@@ -18,6 +19,7 @@ final class DiskWatch {
 
     /// The last state that each peer reported.
     private var spaceOfPeers: [NodeID: DiskSpace] = [:]
+    private var capacityBytes: UInt64 = 0
     private var isMeasuring = false
     private var nextMeasurement: Instant
     /// The bytes written to the log and the states since the last measurement.
@@ -41,6 +43,14 @@ final class DiskWatch {
 
     func reported(_ space: DiskSpace, by peer: NodeID) { self.spaceOfPeers[peer] = space }
 
+    func report(writeDelay: Duration) -> NodeReport.Disk {
+        let (isFull, needed) = (self.space != .ample, self.rule.recoveryBytes)
+        return NodeReport.Disk(
+            isFull: isFull, missingBytes: isFull ? needed - min(needed, self.rule.freeBytes) : 0,
+            freeBytes: self.rule.freeBytes, capacityBytes: self.capacityBytes,
+            writeSeconds: UInt64(clamping: writeDelay.components.seconds))
+    }
+
     // MARK: Measuring
 
     /// Measures the free space periodically, and after heavy writing.
@@ -53,10 +63,14 @@ final class DiskWatch {
         self.nextMeasurement = now + self.rule.pause
         let (environment, ballast) = (self.environment, self.ballast)
         meta.spawn { meta in
-            let free = await environment.blocking(.metadata) { () -> UInt64? in
-                do throws(FileError) { return try ballast.freeBytes() } catch { return nil }
+            let size = await environment.blocking(.metadata) {
+                () -> (totalBytes: UInt64, freeBytes: UInt64)? in
+                do throws(FileError) { return try ballast.files.space(ballast.directory) } catch {
+                    return nil
+                }
             }
-            meta.disk.measured(free, on: meta)
+            if let size { meta.disk.capacityBytes = size.totalBytes }
+            meta.disk.measured(size?.freeBytes, on: meta)
         }
     }
 

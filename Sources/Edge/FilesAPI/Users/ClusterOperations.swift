@@ -38,7 +38,7 @@ enum ClusterOperations {
                 .init(
                     name: $0.name, requests: $0.requests, bytes: $0.bytes, rows: $0.rows,
                     waitMilliseconds: $0.waitMilliseconds, refusals: $0.refusals)
-            })
+            }, capacity: status.capacity.map(Self.describe))
         await request.respond(.ok, document)
     }
 
@@ -123,6 +123,13 @@ enum ClusterOperations {
             diskUsed: report.diskUsedBytes, diskSize: report.diskLimitBytes)
     }
 
+    private static func describe(_ capacity: UsableCapacity) -> ClusterDocument.Capacity {
+        .init(
+            used: capacity.usedBytes, free: capacity.freeBytes,
+            growthPerDay: capacity.growthBytesPerDay.map { Int($0) },
+            daysLeft: capacity.daysLeft.map { Int($0) })
+    }
+
     private static func describe(_ check: HealthCheck) -> HealthDocument {
         .init(severity: check.severity.rawValue, summary: check.summary, advice: check.advice)
     }
@@ -136,6 +143,12 @@ enum ClusterOperations {
         return NodeDocument(
             id: Int(node.id), zone: node.zone, address: node.address, roles: node.roles.sorted(),
             draining: node.isDraining, reachable: node.isResponding,
-            staleSeconds: node.staleSeconds.map { Int($0) }, disk: disk)
+            staleSeconds: node.staleSeconds.map { Int($0) }, disk: disk,
+            diskTrouble: node.hasDiskTrouble,
+            disks: node.disks.map {
+                .init(
+                    path: $0.path, state: $0.state.rawValue, size: $0.capacityBytes,
+                    free: $0.usableBytes)
+            })
     }
 }

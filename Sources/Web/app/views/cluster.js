@@ -11,8 +11,10 @@ export class ClusterView {
     awaitsFeed = true;
     #health = element("section", {class: "card health"});
     #usage = element("table");
-    #tenants = element("details", {class: "card tenants"},
+    #tenants = element("details", {class: "card figures"},
         element("summary", {}, "Busiest users in the last minute"), this.#usage);
+    #diskTable = element("table");
+    #disks = element("details", {class: "card figures"}, element("summary", {}, "Disks"), this.#diskTable);
     #grid;
     #watch;
     /** The most replicas that were missing since the view opened, as the total for the progress bar. */
@@ -30,7 +32,7 @@ export class ClusterView {
                     element("span", {}, `${node.name} · ${node.zone}`),
                     element("small", {}, [stateOf(node), describeDisk(node)].filter(Boolean).join(" · ")))},
                 {key: "state", title: "Status", cell: node => element("span",
-                    {class: node.reachable && !node.isStale ? null : "problem"}, stateOf(node))},
+                    {class: node.reachable && !node.isStale && !hasDiskProblem(node) ? null : "problem"}, stateOf(node))},
                 {key: "role", title: "Roles", cell: node => element("span", {}, node.roles.join(", "))},
                 {key: "disk", title: "Disk", cell: diskCell},
                 {key: "cache", title: "Cache", cell: cacheCell},
@@ -40,7 +42,7 @@ export class ClusterView {
         });
         this.element = element("div", {class: "view cluster"},
             element("header", {class: "top"}, tabs("cluster"), element("div", {class: "tools"}, this.#unlock)),
-            this.#health, this.#tenants, this.#grid.element);
+            this.#health, this.#disks, this.#tenants, this.#grid.element);
     }
 
     open() {
@@ -55,13 +57,16 @@ export class ClusterView {
     #show() {
         const {state, updated, isStale, isLocked, problems} = this.#watch;
         const summary = isStale ? describeStaleness(updated) : !state ? []
-            : [...isSingleNode(state) ? describeServer(state) : this.#describe(state), describeBackup(state)];
+            : [...isSingleNode(state) ? describeServer(state) : this.#describe(state),
+                ...describeCapacity(state), describeBackup(state)];
         this.#health.replaceChildren(...summary, ...problems.map(describeProblem));
         this.#unlock.hidden = !isLocked;
         this.#health.hidden = !this.#health.hasChildNodes();
         this.#grid.element.hidden = !state || isSingleNode(state);
         this.#tenants.hidden = this.#grid.element.hidden || isStale;
+        this.#disks.hidden = !state || isStale || state.nodes.flatMap(({disks}) => disks).length < 2;
         if (!state) return this.#grid.show([]);
+        this.#diskTable.replaceChildren(...diskRows(state.nodes));
         this.#usage.replaceChildren(...usageRows(state.tenants));
         const cacheNodes = state.caches.filter(({site}) => site)
             .map(({id, zone, up, site}) => ({id, zone, roles: ["cache"], reachable: up, address: site.url, site}));
@@ -87,7 +92,7 @@ export class ClusterView {
         } else if (isKnown && lost === 0 && down > 0) {
             parts.push(element("p", {}, `No repair is needed unless ${format.count(down, "node")} `
                 + `${down === 1 ? "stays" : "stay"} down.`));
-        } else if (isKnown && lost === 0) {
+        } else if (isKnown && lost === 0 && !nodes.some(node => node.disk_trouble)) {
             parts.push(element("p", {class: "healthy"}, icon("check"), "All data is fully replicated."));
         }
         if (!isKnown) parts.push(element("p", {}, "Some replicas haven’t been counted yet, so more may be missing."));
@@ -110,8 +115,26 @@ function describeBackup({backup_age_seconds: age}) {
         age === null ? "No backup has been made yet." : `Last backup: ${format.fullDate(Date.now() - age * 1000)}`);
 }
 
+function describeCapacity({capacity}) {
+    if (!capacity) return [];
+    const {used, free, growth_per_day: growth, days_left: days} = capacity;
+    const trend = growth ? ` ${growth < 0 ? "Shrinking" : "Growing"} by ${format.size(Math.abs(growth))} a day.` : "";
+    const end = days === null ? "" : days < 2 ? " Full within 2 days." : ` Full in about ${format.count(days, "day")}.`;
+    return [element("p", {}, `Usable capacity: ${format.size(used)} used, ${format.size(free)} free.${trend}${end}`)];
+}
+
+function row(tag, cells) {
+    return element("tr", {}, ...cells.map(cell => element(tag, {}, `${cell}`)));
+}
+
+function diskRows(nodes) {
+    return [row("th", ["Disk", "Node", "Status", "Size", "Free", "Used"]),
+        ...nodes.flatMap(({id, reachable, disks}) => disks.map(({path, state, size, free}) =>
+            row("td", [path, id, reachable ? state : "unknown", ...["offline", "opening"].includes(state) ? ["", "", ""]
+                : [format.size(size), format.size(free), `${Math.floor(100 - 100 * free / size) || 0}%`]])))];
+}
+
 function usageRows(tenants) {
-    const row = (tag, cells) => element("tr", {}, ...cells.map(cell => element(tag, {}, `${cell}`)));
     return [row("th", ["User", "Requests", "Traffic", "Metadata rows", "Waited", "Refused"]),
         ...tenants.map(({name, requests, bytes, rows, wait_milliseconds: wait, refusals}) =>
             row("td", [name, requests, format.size(bytes), rows, `${(wait / 1000).toFixed(1)} s`, refusals]))];
@@ -134,7 +157,7 @@ function describeCopies(copies, down) {
     return down === 0 ? text : `${text} Replicas on nodes that are down are unavailable.`;
 }
 
-/** @param losses how many nodes can fail when the cluster is healthy */
+/** @param losses how many nodes can fail, including those that are down */
 function describeTolerance(nodes, losses, repairs) {
     if (losses === null) return "The cluster is still starting";
     const down = nodes.filter(({reachable}) => !reachable).length;
@@ -154,10 +177,16 @@ function lossesLeftByCopies(repairs) {
     return Number(repairs.missing_copies) > 0 ? 1 : Infinity;
 }
 
-function stateOf({reachable, draining, isStale, stale_seconds: age}) {
+function hasDiskProblem(node) {
+    return node.disk_trouble || node.disks?.some(({state}) => state === "offline");
+}
+
+function stateOf(node) {
+    const {reachable, draining, isStale, stale_seconds: age} = node;
     if (isStale) return "Unknown";
     if (!reachable) return "Unreachable";
     if (age) return "Not responding";
+    if (hasDiskProblem(node)) return "Disk problem";
     return draining ? "Draining" : "Healthy";
 }
 
@@ -190,7 +219,7 @@ function diskCell(node) {
     const used = Number(size) - Number(free);
     return element("div", {class: "disk", title: `${format.size(node.disk.chunk_bytes)} of files`},
         element("progress",
-            {max: size, value: used, class: used > size * 0.9 && "full", "aria-label": `Disk of ${node.name}`}),
+            {max: size, value: used, class: used >= size * 0.85 && "full", "aria-label": `Disk of ${node.name}`}),
         element("small", {}, `${format.size(free)} of ${format.size(size)} free`),
         node.stale_seconds ? element("small", {}, `as of ${format.duration(node.stale_seconds)} ago`) : null);
 }
