@@ -12,7 +12,7 @@ import urllib.request
 import pytest
 import yaml
 
-from support.cluster import ROOT, Cluster, free_base_port, wait_for
+from support.cluster import PROGRAM, ROOT, Cluster, free_base_port, wait_for
 
 MONITORING = ROOT / "ops/monitoring"
 RULES = [rule for group in yaml.safe_load((MONITORING / "alerts.yaml").read_text())["groups"] for rule in group["rules"]]
@@ -124,8 +124,14 @@ def corrupt_chunk(cluster, *nodes):
 class Outages:
     """One method for each alert, which causes it in a healthy cluster of three nodes."""
 
-    def __init__(self, cluster):
-        self.cluster = cluster
+    def __init__(self, cluster, cleanup):
+        self.cluster, self.cleanup = cluster, cleanup
+
+    def mount(self, path, *source):
+        path.mkdir()
+        if subprocess.run(["mount", *source, path], timeout=60).returncode != 0:
+            pytest.skip("needs to mount a file system")
+        self.cleanup.callback(subprocess.run, ["umount", "--lazy", path], timeout=60)
 
     def no_quorum(self):
         self.cluster.kill(2)
@@ -152,9 +158,31 @@ class Outages:
                 file.write(f"routes = {peer}@127.0.0.1:1\n")
         restart(self.cluster, 1, 2)
 
+    def disk_offline(self):
+        next((self.cluster.directory / "node-3/data/chunks").glob("disk-*")).unlink()
+
+    def metadata_disk_slow(self):
+        meta, image = self.cluster.directory / "node-3/data/meta", self.cluster.directory / "meta.img"
+        self.cluster.kill(3)
+        subprocess.run(["mkfs.ext4", "-q", "-d", meta.rename(image.with_suffix("")), image, "2G"], check=True, timeout=60)
+        self.mount(meta, "-o", "loop", image)
+        self.cluster.start(3)
+        subprocess.run(["fsfreeze", "--freeze", meta], check=True, timeout=60)
+        self.cleanup.callback(subprocess.run, ["fsfreeze", "--unfreeze", meta], timeout=60)
+
     def nearly_full(self):
         self.cluster.node_options = ("--reserve-mib", "1048576")
         restart(self.cluster, 3)
+
+    def no_spare_space(self):
+        upload(self.cluster)
+        self.cluster.node_options = ("--space-warning-percent", "99")
+        self.cluster.kill(3)
+        self.cluster.start(3)
+        # The reserve takes all of this disk.
+        self.mount(small := self.cluster.directory / "small", "-t", "tmpfs", "-o", "size=1g", "tmpfs")
+        subprocess.run([PROGRAM, "disk", "add", small, "--data", self.cluster.directory / "node-3/data",
+                        "--admin", self.cluster.setting(3, "admin")], check=True, timeout=60)
 
     def copies_missing(self):
         self.cluster.kill(3)
@@ -207,9 +235,10 @@ class Outages:
 @pytest.mark.long
 @pytest.mark.parametrize("name", ALERTS)
 def test_an_outage_raises_its_alert(nodes, prometheus, name):
-    getattr(Outages(nodes), name)()
     alert = ALERTS[name]["alert"]
-    wait_for(alert, lambda: prometheus.query(f'ALERTS{{alertname="{alert}", alertstate="firing"}}'), seconds=60)
+    with contextlib.ExitStack() as cleanup:
+        getattr(Outages(nodes, cleanup), name)()
+        wait_for(alert, lambda: prometheus.query(f'ALERTS{{alertname="{alert}", alertstate="firing"}}'), seconds=60)
 
 
 @pytest.mark.long

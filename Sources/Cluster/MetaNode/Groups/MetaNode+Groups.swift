@@ -171,8 +171,8 @@ extension RaftInput {
         switch self {
         case .persisted, .applied, .loaded, .truncated: true
         case .tick, .heartbeatDue, .candidacy, .diskHung, .message, .propose, .changeConfiguration,
-            .readIndex,
-            .forgetLeader, .unreachable, .transferLeadership, .campaign, .offerSnapshot, .started:
+            .readIndex, .forgetLeader, .unreachable, .transferLeadership, .campaign, .offerSnapshot,
+            .started:
             false
         }
     }

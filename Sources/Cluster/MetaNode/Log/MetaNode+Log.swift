@@ -46,7 +46,7 @@ extension MetaNode {
         }
         let changed = changes.map(\.done)
         if !batch.isEmpty { self.counters.logSyncs.add() }
-        if probes { batch.delete(Self.probeKey) }
+        if probes { batch.delete(RaftLogTables.hard, Self.probeKey) }
         if !batch.isEmpty { self.logQueue.lastSync = now }
         self.logQueue.writingSince = now
         self.disk.wrote(batch.sizeBytes)
