@@ -101,6 +101,9 @@ def test_the_release_is_complete_and_follows_debian_policy(dist, tmp_path):
 @pytest.mark.long
 def test_the_package_serves_within_a_minute_and_survives_upgrade_and_removal(machine):
     identity = machine.root / "etc/holdfast"
+    machine.shell("""
+        mkdir -p /etc/systemd/system/holdfast.service.d
+        printf '[Service]\\nEnvironment=HOLDFAST_SPACE_WARNING_PERCENT=100\\n' >$_/space.conf""")
     start = time.monotonic()
     output = machine.shell("apt-get install --yes /holdfast.deb")
     admin = Administrator(machine, "https://localhost:9401", identity)

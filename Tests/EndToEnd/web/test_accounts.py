@@ -176,7 +176,7 @@ def test_the_table_of_the_busiest_users_fits_a_phone(cluster, sign_in):
     admin.go("Admin console", "Status")
     admin.text("Busiest users").click()
     admin.page.set_viewport_size({"width": 375, "height": 667})
-    expect(admin.page.locator(".tenants td").first).to_be_visible()
+    expect(admin.page.locator(".figures td").last).to_be_visible()
     assert admin.page.locator(".figures").last.evaluate("card => card.scrollWidth <= card.clientWidth")
 
 
