@@ -155,6 +155,7 @@ class Compose:
         process |= {"terminal": False, "capabilities": {}, "rlimits": [], "cwd": service.get("working_dir", "/"),
                     "args": service.get("entrypoint", process["args"])}
         process["env"] += [f"{key}={value}" for key, value in service.get("environment", {}).items()]
+        process["env"].append("HOLDFAST_SPACE_WARNING_PERCENT=100")
         network = next(namespace for namespace in spec["linux"]["namespaces"] if namespace["type"] == "network")
         network["path"] = f"/run/netns/{self.project}-{service.get('network_mode', name).removeprefix('service:')}"
         spec["mounts"].append(
