@@ -229,7 +229,6 @@ final class SystemPlanner {
     ) async -> [NodeID: UInt64] {
         let placement = self.settings.placement
         let ready = self.seen(within: placement.absenceTimeout)
-            .subtracting(self.stores { $0.contains { $0.state == .opening } })
             .subtracting(self.stores { $0.allSatisfy { $0.state == .offline } })
         let stores = records.filter {
             $0.roles.contains(.store) && !$0.isRemoved && ready.contains($0.id)
@@ -243,7 +242,7 @@ final class SystemPlanner {
             }
             let status = await self.cluster.storeStatus(
                 of: store, by: now + self.cluster.settings.attemptTimeout)
-            guard let status, status.diskBytes > 0 else { continue }
+            guard let status, status.diskBytes > 0, status.isComplete else { continue }
             self.statuses[store] = (status, now)
             hasMeasured = true
         }

@@ -12,7 +12,7 @@ import Wire
 
     public enum Outcome: UInt8, CommandOutcome {
         case nodesUpdated = 179
-        /// One of the nodes is unknown or removed. Nothing changed.
+        /// A node is unknown or removed, or a weight is out of range. Nothing changed.
         case nodeUpdateRefused = 180
     }
 
@@ -25,7 +25,9 @@ import Wire
             var record = known
             switch update {
             case .zone(let zone): record.descriptor = known.descriptor.with(zone: zone)
-            case .weight(let weight): record.descriptor = known.descriptor.with(weight: weight)
+            case .weight(let weight):
+                guard 1...NodeDescriptor.weightLimit ~= weight else { return .nodeUpdateRefused }
+                record.descriptor = known.descriptor.with(weight: weight)
             case .pause(let end): record.pausedUntil = end
             case .resume: record.pausedUntil = nil
             case .zoneDown(let isDown): record.isZoneDown = isDown
@@ -41,7 +43,7 @@ import Wire
 /// A new value for one field of a `NodeRecord`.
 @Wire public enum NodeUpdate: WireMessage, Equatable {
     @Tag(1) @Limit(NodeDescriptor.zoneLimitBytes) case zone(String)
-    @Tag(2) @Limit(1...NodeDescriptor.weightLimit) case weight(UInt32)
+    @Tag(2) case weight(UInt32)
     @Tag(3) case pause(until: Timestamp)
     @Tag(4) case resume
     @Tag(5) case zoneDown(Bool)
