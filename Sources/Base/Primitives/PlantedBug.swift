@@ -40,6 +40,8 @@ public enum PlantedBug: UInt32, CaseIterable, Sendable {
     case ignoreTenants
     /// The leases of a file outlast its overwrite, move or deletion.
     case keepChangedFile
+    /// A draining disk deletes a chunk before another disk has it.
+    case deleteBeforeMove
 
     /// Whether the bug is switched on. Always `false` outside the simulator.
     public var isPlanted: Bool { holdfast_hook_is_on(self.rawValue) }

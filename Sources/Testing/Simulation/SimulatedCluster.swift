@@ -195,6 +195,9 @@ package final class SimulatedCluster: Sendable {
         options.sweep = self.settings.sweep
         options.placement = self.settings.placement
         options.disk = self.settings.disk
+        options.disks = self.settings.chunkDisks.indices.map {
+            "\(SimulatedNode.mountDirectory)/\($0 + 1)"
+        }
         options.maintenance = self.settings.maintenance
         return options
     }

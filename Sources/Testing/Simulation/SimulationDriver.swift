@@ -59,6 +59,9 @@ final class SimulationDriver: @unchecked Sendable {
             self.record("the run was aborted: \(error)")
         }
         self.checkTerminations()
+        for machine in self.machines where machine.hasWrittenToUnmountedPath {
+            self.record("\(machine.name) wrote to an unmounted path")
+        }
     }
 
     private func record(_ violation: String) {
@@ -140,7 +143,19 @@ extension SimulationDriver {
                 group.addTask { try await self.lose(self.machines[machine], after: time) }
             }
             if let machine = plan.rottingDisk {
-                group.addTask { try await self.rot(self.machines[machine].disk, until: end) }
+                group.addTask { try await self.rot(self.machines[machine], until: end) }
+            }
+            for (machine, disk, fault, time) in plan.chunkDiskFaults {
+                group.addTask {
+                    let (machine, span) = (
+                        self.machines[machine], time.upperBound - time.lowerBound
+                    )
+                    try await loop.sleep(for: time.lowerBound)
+                    self.simulator.note(machine.name, "disk \(disk + 1) \(fault) for \(span)")
+                    let heal = fault.inject(into: machine, disk: disk)
+                    try await loop.sleep(for: span)
+                    heal()
+                }
             }
             let (slotSeed, voterSeed) = (self.makeGenerator(), self.makeGenerator())
             if plan.movesSlots {
@@ -196,10 +211,11 @@ extension SimulationDriver {
     }
 
     /// Flips random bits in segment files until `end`.
-    private func rot(_ disk: SimulatedDisk, until end: Instant) async throws {
+    private func rot(_ machine: SimulatedNode, until end: Instant) async throws {
         while self.simulator.now < end {
             let pause = self.generator.duration(in: .zero...(Self.rotInterval * 2))
             try await self.simulator.loop.sleep(for: pause)
+            let disk = self.generator.pick(machine.chunkDisks) ?? machine.disk
             let segments = disk.filePaths.filter { $0.hasByteSuffix(".segment") }
             guard let path = self.generator.pick(segments),
                 let offset = disk.flipRandomBit(in: path)

@@ -15,6 +15,9 @@ package struct SimulationPlan: Sendable {
     package let rates: FaultRates
     /// The faults that heal. Cache nodes are numbered after the cluster's machines.
     package private(set) var faults: FaultPlan
+    /// The faults of chunk disks. Those of one machine don't overlap.
+    package private(set) var chunkDiskFaults:
+        [(machine: Int, disk: Int, fault: ChunkDiskFault, time: Range<Duration>)] = []
     /// The time at which all machines lose power, if they do.
     package let powerCut: Duration?
     /// Whether the workloads' buckets move between groups during the run.
@@ -90,6 +93,29 @@ package struct SimulationPlan: Sendable {
             }
         }
         self.faults = FaultPlan(self.faults.events + drawn.events).ending(by: span)
+        guard generator.chance(0.5) else { return }
+        self.addChunkDisks(span: span, stale: self.cluster.nodeCount >= 5 ? loss : nil, &generator)
+    }
+
+    /// - Parameter stale: The only machine whose disks may forget what they have stored.
+    private mutating func addChunkDisks(
+        span: Duration, stale: Int?, _ generator: inout SeededGenerator
+    ) {
+        self.cluster.chunkDisks = (0...generator.below(3)).map { _ in 8 << (30 + generator.below(3))
+        }
+        self.cluster.chunkDiskConditions = generator.chance(0.5) ? .hardDisk : self.rates.disk
+        let kinds = ChunkDiskFault.allCases.filter { _ in generator.chance(0.6) }
+        let first = stale ?? generator.below(self.cluster.nodeCount)
+        for machine in Set([first, generator.below(self.cluster.nodeCount)]).sorted() {
+            let allowed = kinds.filter { $0 != .returnsStale || machine == stale }
+            var start = generator.duration(in: .zero...(span / 2))
+            while start < span, let fault = generator.pick(allowed) {
+                let end = min(span, start + generator.duration(in: .seconds(1)...(.seconds(20))))
+                let disk = generator.below(self.cluster.chunkDisks.count)
+                self.chunkDiskFaults.append((machine, disk, fault, start..<end))
+                start = end + generator.duration(in: .milliseconds(1)...(.seconds(6)))
+            }
+        }
     }
 
     /// The names of the workloads' users, teams and buckets.

@@ -67,6 +67,7 @@ package struct SimulationReport: Sendable {
         let plan = self.plan
         let single = [plan.powerCut, plan.failingDisk?.time, plan.lostDisk?.time]
         return plan.faults.events.count + plan.permanentFailures.count + single.count { $0 != nil }
+            + plan.chunkDiskFaults.count
     }
 
     /// The report as one line.
@@ -79,6 +80,7 @@ package struct SimulationReport: Sendable {
             + " operations=\(self.checkedOperations) faults=\(self.faultCount)"
             + " workloads=\(workloads)"
             + " nodes=\(self.plan.cluster.nodeCount) caches=\(self.plan.cacheCount)"
+            + " disks=\(self.plan.cluster.chunkDisks.count)"
             + " permanent=\(permanent.isEmpty ? "none" : permanent)"
             + " recovery_ms=\(self.recoveryTime.wholeNanoseconds / 1_000_000)"
             + " comparisons=\(self.stateComparisons)"
@@ -167,7 +169,7 @@ package final class SimulationRun {
                 self.cluster.node(on: $0)?.cluster.groupTable?.version
             }.max() ?? 0,
             badFrameCount: self.sum { $0.store?.counters.badFrames.value },
-            diskErrorCount: self.simulator.nodes.reduce(0) { $0 + $1.disk.errorCount },
+            diskErrorCount: self.simulator.nodes.flatMap(\.disks).reduce(0) { $0 + $1.errorCount },
             rarePaths: driver.hooks.taken,
             time: self.simulator.now - Instant(nanoseconds: 0),
             stepCount: self.simulator.stepCount, traceHash: self.simulator.trace.hash)

@@ -113,7 +113,32 @@ package struct StoreChecker: Sendable {
                 self.examine(key, state, isReferenced: isReferenced, held, layout, &findings)
             }
         }
+        guard findings.violations.isEmpty, findings.leftover.isEmpty else { return findings }
+        for machine in healthy where !machine.chunkDisks.isEmpty {
+            findings.violations += await self.diskProblems(of: machine).map {
+                "\(machine.name): \($0)"
+            }
+        }
         return findings
+    }
+
+    /// Checks that each disk is online and has what its index claims, and no chunk is on two.
+    private func diskProblems(of machine: SimulatedNode) async -> [String] {
+        let disks = self.cluster.node(on: machine)?.store?.disks ?? []
+        let names = await self.inventory(of: machine)?.map(\.name) ?? []
+        return await self.cluster.run(on: machine) {
+            var problems = disks.filter { !$0.isOnline }.map { "\($0.path) is offline" }
+            for name in names {
+                var copies: [ChunkCheck] = []
+                for disk in disks {
+                    copies.append(await disk.run { await $0.check(name) } ?? .missing)
+                }
+                let found = copies.filter { $0 != .missing }
+                if found.count == 1, case .intact = found[0] { continue }
+                problems.append("the copies of \(name) are \(copies)")
+            }
+            return problems
+        } ?? ["its disks did not answer"]
     }
 
     private func examine(
@@ -143,7 +168,7 @@ package struct StoreChecker: Sendable {
         }
     }
 
-    /// Returns all chunks in the index of a machine's store, in order.
+    /// Returns all chunks in the indexes of a machine's disks, in order.
     private func inventory(of machine: SimulatedNode) async -> [ChunkKey]? {
         guard let store = self.cluster.node(on: machine)?.store else { return nil }
         let found: [ChunkKey]?? = await self.cluster.run(on: machine) {

@@ -28,6 +28,9 @@ struct SwarmTests {
         #expect(plans.contains { $0.lostDisk != nil } && plans.contains { $0.lostDisk == nil })
         #expect(plans.contains { $0.powerCut != nil } && plans.contains { $0.powerCut == nil })
         #expect(Set(plans.map(\.cluster.nodeCount)).isSuperset(of: [1, 3, 5, 7]))
+        #expect(Set(plans.map(\.cluster.chunkDisks.count)) == [0, 1, 2, 3])
+        #expect(
+            Set(plans.flatMap { $0.chunkDiskFaults.map(\.fault) }) == Set(ChunkDiskFault.allCases))
         #expect(Set(plans.map(\.cacheCount)) == [0, 1, 2])
         #expect(
             Set(plans.flatMap { $0.permanentFailures.map(\.fault) })

@@ -77,6 +77,9 @@ extension DiskSet {
                 await $0.copy(of: row.name)
             }), bad.isEmpty
         {
+            if PlantedBug.deleteBeforeMove.isPlanted {
+                await disk.run { do { try await $0.delete([row.name]) } catch {} }
+            }
             let request = PutChunkRequest(name: row.name, slot: row.slot, frames: frames)
             guard await self.put(request, [body]) == .stored else { return false }
         }

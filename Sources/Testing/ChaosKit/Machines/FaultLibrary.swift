@@ -53,19 +53,23 @@ extension MachineScenario.Fault {
     /// How long a lasting fault is kept, at least.
     static let span: Duration = .seconds(6)
 
-    static let failedLogSync = Self.failedSync(.logSyncsToFail, of: "the Raft log")
-    static let failedSegmentSync = Self.failedSync(.segmentSyncsToFail, of: "a segment")
-
     /// Fails a single sync, so that a node that retried it would survive, and fail the scenario.
-    private static func failedSync(_ field: FaultLibrary.Field, of file: String) -> Self {
-        Self(summary: "a sync of \(file) fails") { run, nodes in
-            try await FaultLibrary.set(field, to: 1, for: nodes, in: run)
-            try await run.expectExit(of: nodes[0], status: 70, saying: "Input/output error")
-            _ = try await FaultLibrary.affectedSyncs(of: nodes, in: run)
-            try await run.awaitWrites()
-            try await run.start(nodes)
-            return "the sync returned EIO, and the node exited with status 70"
+    static let failedLogSync = Self(summary: "a sync of the Raft log fails") { run, nodes in
+        try await FaultLibrary.set(.logSyncsToFail, to: 1, for: nodes, in: run)
+        try await run.expectExit(of: nodes[0], status: 70, saying: "Input/output error")
+        _ = try await FaultLibrary.affectedSyncs(of: nodes, in: run)
+        try await run.awaitWrites()
+        try await run.start(nodes)
+        return "the sync returned EIO, and the node exited with status 70"
+    }
+
+    static let failedSegmentSync = Self(summary: "a sync of a segment fails") { run, nodes in
+        try await FaultLibrary.set(.segmentSyncsToFail, to: 1, for: nodes, in: run)
+        try await run.expect("the disk to go offline") {
+            try await run.log(of: nodes[0]).contains("chunk disk is offline")
         }
+        _ = try await FaultLibrary.affectedSyncs(of: nodes, in: run)
+        return "the sync returned EIO, and the node took the disk offline"
     }
 
     static func slowSyncs(milliseconds: Int64, nodeCount: Int) -> Self {

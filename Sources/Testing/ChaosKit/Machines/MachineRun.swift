@@ -16,7 +16,7 @@ package struct MachineRun: Sendable {
     let cluster: ProcessCluster
     let seed: UInt64
     let report: @Sendable (String) -> Void
-    private let workload: ChaosWorkload
+    let workload: ChaosWorkload
 
     /// - Parameter report: Called with each line of progress.
     package init(

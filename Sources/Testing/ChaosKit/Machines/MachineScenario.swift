@@ -2,7 +2,7 @@ import Primitives
 
 /// A sequence of faults of disks, power or clocks, which `MachineRun` injects under load.
 package struct MachineScenario: Sendable {
-    /// One fault. The seed chooses its nodes, and no node comes first twice.
+    /// One fault. The seed chooses its nodes, and each node comes first in turn.
     struct Fault: Sendable {
         /// Injects the fault, checks the reaction, and ends the fault. Returns the proof that it
         /// struck, and throws if there is none.
@@ -33,6 +33,17 @@ package struct MachineScenario: Sendable {
             faults: [
                 .lowSpace(nodeCount: 1), .noSpace(nodeCount: 1), .lowSpace(nodeCount: 5),
                 .noSpace(nodeCount: 5),
+            ]),
+        Self(
+            name: "chunk-disks", summary: "one of a node's disks fails, hangs, fills or vanishes",
+            mechanism: ChunkLoopDisks.self,
+            faults: [
+                .chunkDisk("fails", "fail", "remount"), .chunkDisk("hangs", "freeze", "thaw"),
+                .chunkDisk("turns read-only", "turn_read_only", "remount"),
+                .chunkDisk("fills up", "fill", "free") { $0.usableBytes == 0 },
+                .chunkDisk("is unmounted", "detach", "attach"),
+                .chunkDisk("returns stale", "roll_back", "attach"),
+                .chunkDisk("swaps paths", "swap", "swap") { $0.path.hasByteSuffix("disk2") },
             ]),
         Self(
             name: "failing-fsync", summary: "a sync of a Raft log or a segment fails",
@@ -84,7 +95,9 @@ package struct MachineScenario: Sendable {
             faults: [.clonedNode, .clonedNode]),
     ]
 
-    package var needsRoot: Bool { self.mechanism is LoopDisk.Type }
+    package var needsRoot: Bool {
+        self.mechanism is LoopDisk.Type || self.mechanism is ChunkLoopDisks.Type
+    }
 
     /// Adds what this scenario needs to a cluster's plan, whose paths must be absolute.
     package func configure(_ plan: inout ProcessCluster.Plan) { self.mechanism?.configure(&plan) }

@@ -103,18 +103,19 @@ package final class SimulatedFileSystem: FileSystem, @unchecked Sendable {
 
     package func status(_ path: String) throws(FileError) -> FileStatus? {
         let disk = try self.begin(.metadata, "stat", path)
+        let device = UInt64(self.node.disks.firstIndex { $0 === disk } ?? 0)
         switch disk.tree.entry(path) {
         case nil: return nil
         case .directory(let directory):
             return FileStatus(
                 isDirectory: true, sizeBytes: 4096,
                 modified: Timestamp(milliseconds: directory.modified / 1_000_000),
-                permissions: 0o755)
+                permissions: 0o755, device: device)
         case .file(let file):
             return FileStatus(
                 isDirectory: false, sizeBytes: file.content.sizeBytes,
                 modified: Timestamp(milliseconds: file.modified / 1_000_000),
-                permissions: file.isExecutable ? 0o755 : 0o644)
+                permissions: file.isExecutable ? 0o755 : 0o644, device: device)
         }
     }
 

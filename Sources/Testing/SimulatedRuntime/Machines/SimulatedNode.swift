@@ -81,6 +81,11 @@ package final class SimulatedNode: @unchecked Sendable {
         return self.start()
     }
 
+    /// The files as another program sees them; compare `openFolder`.
+    package var externalFiles: SimulatedFileSystem {
+        SimulatedFileSystem(self.simulator, self, isExternal: true)
+    }
+
     /// The directory in which chunk disks are mounted, as 1, 2 and so on.
     package static let mountDirectory = "/disks"
 
@@ -91,8 +96,7 @@ package final class SimulatedNode: @unchecked Sendable {
     ) -> SimulatedDisk {
         let path = "\(Self.mountDirectory)/\(self.chunkDisks.count + 1)"
         do throws(FileError) {
-            let files = SimulatedFileSystem(self.simulator, self, isExternal: true)
-            try files.makeDirectoryDurably(path)
+            try self.externalFiles.makeDirectoryDurably(path)
         } catch { brokenInvariant("cannot create a mount point: \(error)") }
         let disk = SimulatedDisk(capacityBytes: capacityBytes, self.generator.branch())
         (disk.conditions, disk.mountPoint, disk.onError) = (conditions, path, self.disk.onError)
@@ -110,7 +114,7 @@ package final class SimulatedNode: @unchecked Sendable {
     /// Opens a folder as another program on the machine, which needs no `Environment.blocking`.
     /// The folder and its open files become unusable when the machine's process dies.
     package func openFolder(_ path: String) throws(FileError) -> SimulatedFolderTree {
-        try SimulatedFolderTree(SimulatedFileSystem(self.simulator, self, isExternal: true), path)
+        try SimulatedFolderTree(self.externalFiles, path)
     }
 
     /// Frees the machine's resources; see `Simulator.discard`.

@@ -1,0 +1,187 @@
+import Catalog
+import ChunkStore
+import ClusterClient
+import Health
+import IORuntime
+import MetaNode
+import Node
+import ObjectAccess
+import Primitives
+import SimulatedAPI
+import SimulatedRuntime
+import Simulation
+import StoreNode
+import Synchronization
+import Telemetry
+import TestSupport
+import Testing
+
+/// Tests P16 on nodes with two hard disks each.
+struct ChunkDiskFaultTests {
+    private typealias Objects = [ObjectKey: [UInt8]]
+
+    private static func testbed(nodeCount: Int = 3, diskCount: Int = 2) throws -> Testbed {
+        var settings = SimulatedClusterSettings()
+        settings.nodeCount = nodeCount
+        settings.chunkDisks = Array(repeating: 64 << 30, count: diskCount)
+        settings.chunkDiskConditions = .hardDisk
+        settings.placement.storeTimeout = .seconds(diskCount > 1 ? 20 : 600)
+        // Reads must reach the disks, and only the fault itself may start a repair.
+        settings.access.cacheBytes = 256 << 10
+        settings.maintenance.holdingsCheckPeriod = .seconds(86_400)
+        return try Testbed(settings)
+    }
+
+    /// Writes a new object and reads an old one each second, through each edge in turn and without
+    /// retries. Returns the time of the slowest pair.
+    @discardableResult
+    private static func work(
+        _ testbed: Testbed, rounds: Int, _ objects: inout Objects,
+        through edges: [SimulatedNode]? = nil
+    ) async throws -> Duration {
+        var slowest = Duration.zero
+        let edges = edges ?? testbed.cluster.machines
+        for number in objects.count..<objects.count + rounds {
+            let (name, old) = (try key("\(number)"), try key("\(number / 3)"))
+            let (body, edge) = (bytes(30_000, UInt64(number)), edges[number % edges.count])
+            let start = testbed.simulator.now
+            _ = try #require(await testbed.client.put(name, body, through: edge)).get()
+            objects[name] = body
+            let read = try #require(await testbed.client.get(old, through: edge)).get()
+            #expect(read.body == objects[old])
+            slowest = max(slowest, testbed.simulator.now - start)
+            try await testbed.simulator.loop.sleep(for: .seconds(1))
+        }
+        return slowest
+    }
+
+    private static func expectIntact(_ testbed: Testbed, _ objects: Objects) async throws {
+        let findings = try await StoreChecker(cluster: testbed.cluster)
+            .settle(testbed.cluster.machines, within: .seconds(120))
+        #expect(findings.violations + findings.leftover == [])
+        #expect(!testbed.cluster.machines.contains { $0.hasWrittenToUnmountedPath })
+        try await testbed.expect(objects)
+    }
+
+    private static func details(of check: HealthCheck, _ testbed: Testbed) async throws -> String {
+        try await testbed.status().problems.filter { $0.check == check }.flatMap(\.details).joined()
+    }
+
+    @Test(arguments: ChunkDiskFault.allCases, Tier.pick([2], long: [1, 2]))
+    func `no request fails and no leader changes when a leader's chunk disk`(
+        fault: ChunkDiskFault, diskCount: Int
+    ) throws {
+        try Self.testbed(diskCount: diskCount).run(within: .seconds(900)) { testbed in
+            var objects = Objects()
+            try await Self.work(testbed, rounds: 15, &objects)
+            let machine = try await testbed.leader()
+            let elections = testbed.total { $0.meta?.counters.electionsWon.value ?? 0 }
+
+            let heal = fault.inject(into: machine, disk: 0)
+            let slowest = try await Self.work(testbed, rounds: 50, &objects)
+
+            print("1 of \(diskCount) disks \(fault): the slowest write and read took \(slowest)")
+            #expect(slowest < .seconds(5))
+            let isNamed = try await Self.details(of: .diskOffline, testbed).contains("/disks/1")
+            #expect(isNamed == [.fails, .turnsReadOnly, .hangs, .vanishes].contains(fault))
+            if diskCount > 1 {
+                let counts = try await testbed.inventories().map(\.count)
+                #expect(counts == [65, 65, 65], "the other disk has taken over")
+            }
+            heal()
+            try await Self.work(testbed, rounds: 10, &objects)
+            try await Self.expectIntact(testbed, objects)
+            #expect(testbed.total { $0.meta?.counters.electionsWon.value ?? 0 } == elections)
+        }
+    }
+
+    @Test(arguments: [ChunkDiskFault.fails, .turnsReadOnly, .hangs, .vanishes, .swapsPaths])
+    func `a node starts and serves although a chunk disk`(fault: ChunkDiskFault) throws {
+        try Self.testbed().run { testbed in
+            var objects = Objects()
+            try await Self.work(testbed, rounds: 6, &objects)
+            testbed[2].powerCut()
+            let heal = fault.inject(into: testbed[2], disk: 0)
+
+            testbed.cluster.restart(testbed[2])
+
+            try await testbed.simulator.loop.sleep(for: .seconds(10))
+            try await Self.work(testbed, rounds: 25, &objects)
+            heal()
+            try await Self.expectIntact(testbed, objects)
+        }
+    }
+
+    @Test func `a leader whose metadata disk hangs is replaced and named`() throws {
+        try Self.testbed().run { testbed in
+            var objects = Objects()
+            try await Self.work(testbed, rounds: 3, &objects)
+            let machine = try await testbed.leader()
+            let (others, name) = (testbed.others(than: machine), try key("first"))
+            let start = testbed.simulator.now
+
+            machine.disk.state = .hung
+
+            try await testbed.retry { await $0.put(name, bytes(100), through: others[0]) }
+            print("a metadata disk hangs: the next write took \(testbed.simulator.now - start)")
+            #expect(testbed.simulator.now - start < .seconds(15))
+            try await Self.work(testbed, rounds: 30, &objects, through: others)
+            for group in NewCluster.groups() {
+                #expect(await testbed.cluster.leader(of: group) !== machine)
+            }
+            let details = try await Self.details(of: .metadataDiskSlow, testbed)
+            #expect(details.contains("node \(testbed.cluster.nodeID(of: machine))"))
+            machine.disk.state = .working
+            try await Self.expectIntact(testbed, objects)
+        }
+    }
+
+    /// Drains a disk of a single node, so that no repair can hide a loss.
+    private static func drain(_ crash: StepWatch.Crash?) throws -> (steps: Int, isIntact: Bool) {
+        let result = Mutex((steps: 0, isIntact: false))
+        try Self.testbed(nodeCount: 1).run { testbed in
+            let (machine, loop) = (testbed[0], testbed.simulator.loop)
+            var objects = Objects()
+            try await Self.work(testbed, rounds: 8, &objects)
+            try machine.editDisks { list, _ in try list.drain("/disks/1") }
+            let watch = testbed.simulator.watchSteps(of: [machine], until: crash)
+            while true {
+                try await loop.sleep(for: .milliseconds(100))
+                if !machine.isRunning { testbed.cluster.restart(machine) }
+                guard let store = testbed.cluster.node(on: machine)?.store else { continue }
+                let disk = await testbed.cluster.run(on: machine) { await store.reports()[0] }
+                if disk?.state == .draining, disk?.chunks == 0 { break }
+            }
+            watch.end()
+            try machine.editDisks { list, _ in try list.remove("/disks/1") }
+            machine.chunkDisks[0].mountPoint = nil
+            machine.powerCut()
+            testbed.cluster.restart(machine)
+            try await testbed.wait("the node starts") { $0.cluster.running.count == 1 }
+            let isIntact = try await testbed.inventories()[0].count == objects.count
+            if isIntact { try await Self.expectIntact(testbed, objects) }
+            result.withLock { $0 = (watch.count, isIntact) }
+        }
+        return result.withLock { $0 }
+    }
+
+    private static func firstLoss(_ kind: CrashKind) throws -> Int? {
+        let baseline = try Self.drain(nil)
+        try #require(baseline.isIntact && baseline.steps > 4)
+        print("a drain has \(baseline.steps) steps")
+        return try (1...baseline.steps).first {
+            try !Self.drain(StepWatch.Crash(beforeStep: $0, kind)).isIntact
+        }
+    }
+
+    @Test(arguments: Tier.pick([CrashKind.powerCut], long: [.killed, .powerCut]))
+    func `a drain loses nothing in a crash at any step`(kind: CrashKind) throws {
+        #expect(try Self.firstLoss(kind) == nil)
+    }
+
+    @Test func `a drain that deletes first loses a chunk at some step`() throws {
+        let hooks = SimulatedHooks(seed: 1, bug: .deleteBeforeMove)
+        let step = try hooks.whileInstalled { try Self.firstLoss(.killed) }
+        #expect(step != nil)
+    }
+}
