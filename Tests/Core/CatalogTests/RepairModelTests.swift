@@ -194,7 +194,7 @@ import Testing
             guard let repair = row.repair, row.isLive else { continue }
             if repair.isUnplaced { count.chunksUnplaced += 1 }
             if row.holders.isEmpty {
-                count.chunksWithoutCopy += repair.pendingCopies.isEmpty ? 0 : 1
+                count.chunksWithoutCopy += repair.pendingCopies.isEmpty ? 0 : min(row.references, 1)
             } else {
                 count.copiesPending += UInt64(repair.pendingCopies.count)
                 count.bytesPending += 116 * UInt64(repair.pendingCopies.count)

@@ -360,11 +360,12 @@ import Wire
     @Test func `a chunk is found by its fingerprint only while it is referenced`() throws {
         let group = try CatalogGroup.withBucket()
         let fingerprint = RandomOperations.fingerprints[1]
+        let held = chunk(1, holders: [NodeID(1)])
         func put(_ text: String, _ deduplication: Deduplication) -> PutObject {
             PutObject(
                 bucket: photos, key: key(text), size: 100, etag: tag("e"),
                 content: ObjectContent(
-                    .chunks([chunk(1)]), placedBy: LayoutVersion(1), sealedFor: photosVersion,
+                    .chunks([held]), placedBy: LayoutVersion(1), sealedFor: photosVersion,
                     oldestSealed: neverStale,
                     deduplication: deduplication))
         }
@@ -380,12 +381,26 @@ import Wire
                     DeduplicatedChunksQuery(
                         [RandomOperations.fingerprints[2], fingerprint], in: photos)))
                 == .found(
-                    AnyAnswer(FoundChunks([nil, chunk(1)]), to: DeduplicatedChunksQuery.self)))
+                    AnyAnswer(FoundChunks([nil, held]), to: DeduplicatedChunksQuery.self)))
         try group.send(put("b", Deduplication(shared: [0])))
         #expect(try self.references(group, 1) == 2)
         try group.send(delete("a"))
         try group.send(delete("b"))
         #expect(try group.view.chunk(fingerprint, in: photos.slot) == nil)
+
+        // Nor once its last copy is lost, which counts only while a file needs it.
+        try group.send(put("c", Deduplication(shared: [0])))
+        #expect(try group.view.chunk(fingerprint, in: photos.slot) != nil)
+        for node in held.holders {
+            try group.send(ReportBadCopy(chunk: chunkKey(1), node: node))
+        }
+        #expect(try group.view.chunk(fingerprint, in: photos.slot) == nil)
+        #expect(
+            try group.send(put("d", Deduplication(shared: [0])))
+                == .chunkMarkedForDeletion(chunk(1).name))
+        #expect(try group.view.repairLedger().count.chunksWithoutCopy == 1)
+        try group.send(delete("c"))
+        #expect(try group.view.repairLedger().count.chunksWithoutCopy == 0)
     }
 
     @Test func `after a snapshot is restored, an earlier ID names no new upload or manifest`()

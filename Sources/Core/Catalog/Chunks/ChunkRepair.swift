@@ -57,6 +57,9 @@ extension ChunkRow {
         }
     }
 
+    /// Whether its last known copy is gone. An upload of the same content must not rely on it.
+    var isLost: Bool { self.holders.isEmpty && self.repair?.pendingCopies.isEmpty == false }
+
     /// Every node that may have a copy according to this row, in ascending order.
     public var nodes: [NodeID] {
         Set(

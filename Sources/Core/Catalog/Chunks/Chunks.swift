@@ -27,6 +27,7 @@ struct Chunks {
             case .referenced, .unreferenced:
                 // A difference means that this isn't the chunk that the edge found.
                 if isShared, row.sealedLength != chunk.sealedLength { return chunk.name }
+                if isShared, row.isLost { return chunk.name }
                 if row.checksum != chunk.checksum { return chunk.name }
             case .markedForDeletion, .authorized, .deleted: return chunk.name
             }

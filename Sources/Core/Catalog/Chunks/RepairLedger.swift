@@ -33,8 +33,8 @@ import Wire
     public var bytesPending: UInt64 = 0
     /// The number of under-replicated chunks with a single copy.
     public var chunksWithOneCopy: UInt64 = 0
-    /// The number of chunks without a verified copy. They are lost unless a node with a pending
-    /// copy turns out to have one.
+    /// The number of referenced chunks without a verified copy. They are lost unless a node with a
+    /// pending copy turns out to have one.
     public var chunksWithoutCopy: UInt64 = 0
 
     public init() {}
@@ -45,7 +45,7 @@ import Wire
         if repair.isUnplaced { self.chunksUnplaced = 1 }
         guard !repair.pendingCopies.isEmpty else { return }
         guard !row.holders.isEmpty else {
-            self.chunksWithoutCopy = 1
+            self.chunksWithoutCopy = min(row.references, 1)
             return
         }
         self.copiesPending = UInt64(repair.pendingCopies.count)

@@ -26,6 +26,8 @@ enum ContentIndex {
         withHash hash: [UInt8], sizeBytes: UInt64, for subject: Subject, in tree: DriveTree
     ) throws(StoreError) -> StoredFile? {
         guard sizeBytes >= Self.minFileBytes else { return nil }
+        // The file may be a damaged one, which this upload is meant to replace.
+        guard try tree.entry.repairLedger().count.chunksWithoutCopy == 0 else { return nil }
         let cursor = tree.entry.view.scan(Tables.filesByContent.prefix(tree.name, hash))
         var visibleCount = 0
         for _ in 0..<Self.maxCandidates {

@@ -90,7 +90,7 @@ extension CatalogView {
         _ fingerprint: ChunkFingerprint, in slot: Slot
     ) throws(StoreError) -> ChunkReference? {
         guard let found = try self.get(Tables.fingerprints[slot, fingerprint.bytes]),
-            let row = try self.chunk(found.name, in: slot), row.references > 0
+            let row = try self.chunk(found.name, in: slot), row.references > 0, !row.isLost
         else { return nil }
         return found
     }
