@@ -19,10 +19,12 @@ package enum OperatorError: Error, Equatable, Sendable, CustomStringConvertible 
                 + (reason.lowercased().contains("permission denied") ? "; try again with sudo" : "")
         case .notACluster(let directory):
             "no node's identity in \(directory); pass --dir with a server's data or identity "
-                + "directory, or with a directory created by `holdfast init`"
+                + "directory, or with a directory created by `holdfast init`. With a copy of "
+                + "authority/, add --via with the address of any running node"
         case .noRootKey(let path):
             "\(path) is missing. Operator commands need the cluster's root key: run them on the "
-                + "machine that created the cluster, or pass --dir with the directory that has it"
+                + "machine that created the cluster, or pass --dir with a copy of authority/ and "
+                + "--via with the address of any running node"
         case .certificate(let error): "cannot issue a certificate: \(error)"
         case .cluster(let reason): "\(reason); see holdfast status"
         case .noSuchNode(let node): "node \(node) not found; see `holdfast node list`"
@@ -87,15 +89,49 @@ package struct OperatorIdentity: Sendable {
         _ files: any FileSystem
     ) throws(OperatorError) {
         self.configuration = configuration
-        guard try Self.exists(authorityDirectory + "/ca.key", files) else {
-            throw .noRootKey(path: authorityDirectory + "/ca.key")
+        (self.authority, self.certificate, _) = try Self.issue(authorityDirectory, now: now, files)
+    }
+
+    /// Reads a copy of `authority/`, or the directory that has it, and asks the node at `address`
+    /// for the rest. The node must prove that it is of this cluster, and sees only a certificate.
+    package init(
+        directory: String, via address: SocketAddress, in environment: any Environment
+    ) async throws {
+        let (files, now) = (environment.files, environment.wallClock)
+        let (root, own, cluster) = try await environment.blocking(.disk) {
+            let isInside = try Self.exists(directory + "/ca.key", files)
+            return try Self.issue(directory + (isInside ? "" : "/authority"), now: now, files)
         }
-        self.authority = CertifiedKey(
-            certificatePEM: try Self.text(authorityDirectory + "/ca.pem", files),
-            keyPEM: try Self.text(authorityDirectory + "/ca.key", files))
+        let security = try TLSChannelSecurity.peers(
+            identity: own, authority: root.certificatePEM, cluster: cluster,
+            now: { environment.wallClock }, isRevoked: { _ in false })
+        let answer: Credentials
+        do throws(EnrollmentError) {
+            answer = try await EnrollmentExchange.send(
+                .describe, to: nil, at: address, security, environment)
+        } catch {
+            throw OperatorError.refused(
+                "\(error); --via needs the peer address of a running node of cluster \(cluster)")
+        }
+        var configuration = try NodeConfiguration(text: answer.configuration ?? "")
+        (configuration.cluster, configuration.routes) = (cluster, [configuration.node: address])
+        configuration.peers[configuration.node] = address
+        (self.configuration, self.authority, self.certificate) = (configuration, root, own)
+    }
+
+    private static func issue(
+        _ directory: String, now: Timestamp, _ files: any FileSystem
+    ) throws(OperatorError) -> (root: CertifiedKey, own: CertifiedKey, cluster: ClusterID) {
+        guard try Self.exists(directory + "/ca.key", files) else {
+            throw .noRootKey(path: directory + "/ca.key")
+        }
+        let root = CertifiedKey(
+            certificatePEM: try Self.text(directory + "/ca.pem", files),
+            keyPEM: try Self.text(directory + "/ca.key", files))
         do throws(CertificateError) {
-            self.certificate = try CertificateAuthority(self.authority)
-                .issue(node: Self.node, roles: [], now: now)
+            let authority = try CertificateAuthority(root)
+            let own = try authority.issue(node: Self.node, roles: [], now: now)
+            return (root, own, authority.cluster)
         } catch { throw .certificate(error) }
     }
 

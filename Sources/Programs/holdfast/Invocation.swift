@@ -32,6 +32,11 @@ struct Invocation: Sendable {
     /// Connects to the cluster of `--dir` as its operator.
     func connect() async throws -> (cluster: ClusterOperator, identity: OperatorIdentity) {
         let (directory, environment) = (try self.options.clusterDirectory(), self.environment)
+        if let address = try self.options.contact() {
+            let identity = try await OperatorIdentity(
+                directory: directory, via: address, in: environment)
+            return (try ClusterOperator(identity, in: environment), identity)
+        }
         let (files, now) = (environment.files, environment.wallClock)
         let identity = try await environment.blocking(.disk) {
             try OperatorIdentity(clusterDirectory: directory, now: now, files)

@@ -17,7 +17,7 @@ enum NodeCommand {
         help: """
             \(Self.verbs.usage(of: "node"))
 
-            Manage the nodes of the running cluster in DIR, and update DIR/env.
+            Manage the cluster in DIR. For a copy of authority/, add --via NODE_ADDRESS.
 
             \(Self.verbs.summaries)
 

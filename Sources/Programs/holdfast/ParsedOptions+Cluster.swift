@@ -24,6 +24,17 @@ extension ParsedOptions {
         return found
     }
 
+    /// Returns the peer address in `--via`, through which the operator finds the cluster.
+    func contact() throws -> SocketAddress? {
+        let sources = SettingSources(options: self, variables: ProgramEnvironment.variables)
+        guard let found = sources.find("via") else { return nil }
+        let withPort = "\(found.value):\(AddressSettings.defaultPeer.port)"
+        guard let address = SocketAddress(found.value) ?? SocketAddress(withPort) else {
+            throw CommandError.usage("\(found.origin): expected HOST or HOST:PORT")
+        }
+        return address
+    }
+
     /// Returns the admin ports in `--admin`, or else those of the nodes in `clusterDirectory()`.
     func adminAddresses(in environment: RealEnvironment) async throws -> [SocketAddress] {
         let files = environment.files

@@ -1,6 +1,8 @@
+import ClusterClient
 import FileClient
 import Health
 import IORuntime
+import Node
 import Primitives
 import Settings
 
@@ -17,12 +19,13 @@ enum StatusCommand {
             Exits with 1 if a check fails, or if no node responds.
 
               --dir DIR          a server's or cluster's directory (default: this machine's)
+              --via HOST[:PORT]  any node's peer address, if DIR is a copy of authority/
               --admin LIST       comma-separated admin addresses (or HOLDFAST_ADMIN)
               --config FILE      read settings from FILE (or HOLDFAST_CONFIG)
               --json             print one JSON object; see holdfast help json
 
             """,
-        parser: OptionParser(flags: ["json"], values: ["dir", "admin", "config"]),
+        parser: OptionParser(flags: ["json"], values: ["dir", "via", "admin", "config"]),
         run: { options, environment in
             let status = try await Self.fetch(options, environment)
             let text =
@@ -53,6 +56,15 @@ enum StatusCommand {
     private static func fetch(
         _ options: ParsedOptions, _ environment: RealEnvironment
     ) async throws -> ClusterStatus {
+        if !options.isGiven("admin"), try options.contact() != nil {
+            let call = Invocation(
+                command: "status", operands: [], options: options, environment: environment)
+            let cluster = try await call.cluster().cluster
+            try await cluster.refreshTables(.local, by: environment.now + .seconds(10))
+            // The first round also has to connect.
+            _ = await HealthMonitor(cluster).check()
+            return await HealthMonitor(cluster).check()
+        }
         let addresses = try await options.adminAddresses(in: environment)
         do throws(NodeStatusError) {
             return try await StatusClient(environment, loop: environment.loops[0]).status(

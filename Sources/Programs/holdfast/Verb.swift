@@ -53,8 +53,11 @@ extension [Verb] {
             Set(self.flatMap(\.syntax.options).filter { $0.kind == kind }.map(\.name))
         }
         let needsOperand = !self.contains { $0.match([]) != nil }
+        var values = names(.value).union(shared)
+        // Every operator command can find the cluster through any node.
+        if values.contains("dir") { values.insert("via") }
         return OptionParser(
-            flags: names(.flag).sorted(), values: names(.value).union(shared).sorted(),
+            flags: names(.flag).sorted(), values: values.sorted(),
             lists: names(.list).sorted(), operands: (needsOperand ? 1 : 0)...Int.max,
             operandName: self.names.joined(separator: "|"))
     }

@@ -23,8 +23,8 @@ struct NodeTrust: Sendable {
 /// `@unchecked Sendable`: only its own connection uses it.
 final class PeerVerifier: @unchecked Sendable {
     enum Expectation {
-        /// A server that is this node of the cluster.
-        case server(NodeID, NodeTrust)
+        /// A server that is this node of the cluster, or any of them for `nil`.
+        case server(NodeID?, NodeTrust)
         /// A client that is a node of the cluster, or an applicant.
         case client(NodeTrust)
         /// Any certificate whose chain and host name OpenSSL accepts.

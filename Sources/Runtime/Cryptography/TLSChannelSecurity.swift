@@ -114,11 +114,11 @@ public struct TLSChannelSecurity: ChannelSecurity {
         }
     }
 
-    /// Connects to a node of the cluster as an `Applicant`.
+    /// Connects to a node of the cluster as an `Applicant`. `nil` accepts any of its nodes.
     ///
     /// - Throws: `StreamError`, as `secure` does.
     public func apply(
-        to node: NodeID, over stream: any ByteStream, deadline: Instant
+        to node: NodeID?, over stream: any ByteStream, deadline: Instant
     ) async throws(StreamError) -> any SecureChannel {
         do throws(StreamError) {
             guard case .peers(let trust) = self.purpose else { throw Self.mixedPurposes }

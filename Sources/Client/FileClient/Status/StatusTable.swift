@@ -145,8 +145,8 @@ package struct StatusTable: Sendable {
         let versions = Set(status.reports.map(\.version))
         let running = versions.count == 1 ? versions.map { ", running \($0)" }.joined() : ""
         return lines + self.masterKeyLines + [
-            "\(status.reports.count) of \(status.nodes.count) nodes responding to node "
-                + "\(status.node)\(running)"
+            "\(status.reports.count) of \(status.nodes.count) nodes responding to "
+                + (status.node == .max ? "this machine" : "node \(status.node)") + running
         ]
     }
 

@@ -32,6 +32,16 @@ struct CertificateIssuer: Sendable {
                     }
                     try await self.renewal.install(Credentials(intermediate: intermediate))
                     return EnrollmentResponse(result: .success(Credentials()))
+                case .describe:
+                    guard applicant.certifiedNode == OperatorIdentity.node else {
+                        throw .refused("only the operator may ask")
+                    }
+                    var own = self.renewal.configuration
+                    for record in self.cluster.nodes where record.isPeer {
+                        own.peers[record.id] = SocketAddress(record.address) ?? own.peers[record.id]
+                    }
+                    return EnrollmentResponse(
+                        result: .success(Credentials(configuration: own.text)))
                 case .apply(let application) where self.meta == nil:
                     return try await self.forward(
                         ForwardedApplication(applicant: applicant, application: application))

@@ -15,23 +15,31 @@ enum EnrollmentExchange {
         _ request: EnrollmentRequest, to contact: JoinToken.Contact, security: TLSChannelSecurity,
         in environment: any Environment
     ) async throws(EnrollmentError) -> Credentials {
+        try await Self.send(request, to: contact.node, at: contact.address, security, environment)
+    }
+
+    /// - Parameter node: `nil` accepts any node of the cluster.
+    static func send(
+        _ request: EnrollmentRequest, to node: NodeID?, at address: SocketAddress,
+        _ security: TLSChannelSecurity, _ environment: any Environment
+    ) async throws(EnrollmentError) -> Credentials {
+        let name = node.map { "node \($0)" } ?? "the node"
         let deadline = environment.now + Self.timeout
         let response: EnrollmentResponse
         let roles: NodeRoles
         do throws(StreamError) {
             let stream = try await environment.connect(
-                to: contact.address, on: environment.loops[0], deadline: deadline)
-            let channel = try await security.apply(
-                to: contact.node, over: stream, deadline: deadline)
+                to: address, on: environment.loops[0], deadline: deadline)
+            let channel = try await security.apply(to: node, over: stream, deadline: deadline)
             defer { channel.close() }
             roles = channel.peer.roles
             try await Self.write(request, to: channel, by: deadline)
             response = try await Self.read(from: channel, Self.responseLimitBytes, by: deadline)
-        } catch { throw .unavailable("node \(contact.node) at \(contact.address): \(error)") }
+        } catch { throw .unavailable("\(name) at \(address): \(error)") }
         let credentials = try response.result.get()
         // Unlike a certificate, a master key carries no proof of where it is from.
         guard credentials.masterKeys == nil || roles.isEmpty || roles.contains(.meta) else {
-            throw .refused("node \(contact.node) sent master keys, but is not a meta node")
+            throw .refused("\(name) sent master keys, but is not a meta node")
         }
         return credentials
     }

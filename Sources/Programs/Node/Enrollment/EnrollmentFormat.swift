@@ -12,6 +12,8 @@ private let maxTextBytes: Int = EnrollmentExchange.responseLimitBytes
     /// Gives a meta node a new intermediate's certificate and key in PEM. The root's signature is
     /// the authorization.
     @Tag(2) @Limit(maxTextBytes) case install(intermediate: String)
+    /// Asks for the node's configuration, with its peers' current addresses. Only the operator may.
+    @Tag(3) case describe
 }
 
 /// What a node has. The answer is whatever it lacks.
