@@ -229,9 +229,9 @@ let all: [Target] = [
     module(
         "Sources/Client/Backup",
         """
-        Catalog ChunkProtocol ClusterClient Compression Cryptography FileClient Formats HTTPSyntax
-        HTTPTransport IORuntime MetaNode ObjectAccess OrderedStorage PeerTransport Placement
-        Primitives Signing Telemetry Wire
+        Catalog ChunkProtocol ClusterClient Compression Cryptography DriveAccess FileClient Formats
+        HTTPSyntax HTTPTransport Health IORuntime MetaNode ObjectAccess OrderedStorage PeerTransport
+        Placement Primitives Signing Telemetry Wire
         """),
     module(
         "Sources/Client/FileClient",

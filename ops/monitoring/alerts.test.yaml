@@ -11,6 +11,7 @@ tests:
       - {series: 'holdfast_health_check{job="holdfast", instance="c", check="no_quorum"}', values: 0x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="no_quorum"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="data_lost"}', values: 0 1x40}
+      - {series: 'holdfast_health_check{job="holdfast", instance="a", check="restore_unfinished"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="node_down"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="node_cloned"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="link_broken"}', values: 0 1x40}
@@ -41,6 +42,14 @@ tests:
             exp_annotations:
               summary: Some data is unreadable
               runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#data_lost
+      - {alertname: HoldfastRestoreUnfinished, eval_time: 5m30s}
+      - alertname: HoldfastRestoreUnfinished
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: critical}
+            exp_annotations:
+              summary: A restore has not finished
+              runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#restore_unfinished
       - {alertname: HoldfastNodeDown, eval_time: 2m30s}
       - alertname: HoldfastNodeDown
         eval_time: 3m

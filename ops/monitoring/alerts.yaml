@@ -20,6 +20,14 @@ groups:
           summary: Some data is unreadable
           runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#data_lost
 
+      - alert: HoldfastRestoreUnfinished
+        expr: max by (job) (holdfast_health_check{check="restore_unfinished"}) == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: A restore has not finished
+          runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#restore_unfinished
+
       - alert: HoldfastNodeDown
         expr: max by (job) (holdfast_health_check{check="node_down"}) == 1
         for: 2m

@@ -48,6 +48,7 @@ package final class ClusterClient: Sendable {
         /// When a slot move last caused a refresh of the tables.
         var lastRefresh: Instant?
         var nodes: [NodeRecord] = []
+        var isRestoring = false
         var nodesVersion: UInt64 = 0
         var backup: BackupStatus?
         var versions: VersionTable?
@@ -112,6 +113,9 @@ package final class ClusterClient: Sendable {
 
     /// The last backup as of the last refresh, or `nil` if there has been none.
     package var backupStatus: BackupStatus? { self.state.withLock { $0.backup } }
+
+    /// Whether a restore was unfinished at the last refresh.
+    package var isRestoring: Bool { self.state.withLock { $0.isRestoring } }
 
     /// The version table as of the last refresh, or `nil` before the first.
     package var versions: VersionTable? { self.state.withLock { $0.versions } }
@@ -266,6 +270,7 @@ package final class ClusterClient: Sendable {
             }
             let versions = tables.versions ?? VersionTable()
             if versions.revision >= state.versions?.revision ?? 0 { state.versions = versions }
+            state.isRestoring = tables.isRestoring
             let nodesAreNewer = tables.nodes.map { $0.version > state.nodesVersion } ?? false
             if let nodes = tables.nodes, nodesAreNewer {
                 state.nodes = nodes.records

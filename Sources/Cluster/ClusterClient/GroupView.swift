@@ -51,6 +51,18 @@ import Wire
         throw .unavailable("node \(self.node) has lost its view of group \(self.group)")
     }
 
+    /// Returns the first rows of a range from the leader's current state, without a view or a hold.
+    package static func scan(
+        _ keys: KeyRange, in family: Family, of group: GroupID, _ cluster: ClusterClient,
+        by deadline: Instant
+    ) async throws(ClusterError) -> [KeyValue] {
+        let call = ViewCall(
+            group: group, action: .scan(family, start: keys.start, end: keys.end ?? []))
+        let answer = try await cluster.callLeader(of: group, call, deadline: deadline)
+        guard case .rows(let rows) = answer else { throw .malformed("a view instead of rows") }
+        return rows
+    }
+
     /// Lets the node free the view's disk space before the hold ends.
     package func close(_ cluster: ClusterClient) async {
         let call = ViewCall(group: self.group, action: .close(self.id))
@@ -71,6 +83,9 @@ import Wire
         @Tag(1) case open(holder: UInt64)
         @Tag(2) @Limit(PeerLimits.headLimitBytes) case read(UInt64, Family, start: [UInt8])
         @Tag(3) case close(UInt64)
+        /// An empty `end` is that of the family.
+        @Tag(4) @Limit(PeerLimits.headLimitBytes, PeerLimits.headLimitBytes)
+        case scan(Family, start: [UInt8], end: [UInt8])
     }
 
     package let group: GroupID

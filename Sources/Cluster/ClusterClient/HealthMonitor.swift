@@ -97,6 +97,7 @@ package struct HealthMonitor: Sendable {
             status.replicaCount = layout.replicaCount
             status.toleratedLosses = Self.toleratedLosses(groups, layout)
         }
+        status.isRestoring = cluster.isRestoring
         status.clusterVersion = cluster.versions.map { table in
             let newest = cluster.nodes.filter(\.isPeer).map { table.newest(of: $0.id) }.min()
             return ClusterStatus.Version(

@@ -19,6 +19,8 @@ extension ClusterStatus {
         switch check {
         case .noQuorum: self.groupsWithoutQuorum
         case .dataLost: self.unreadableData
+        case .restoreUnfinished:
+            self.isRestoring == true ? ["files are unavailable"] : []
         case .nodeDown:
             self.nodes.filter { $0.state == .down || $0.state == .joining }
                 .map { "node \($0.id) is \($0.state == .down ? "down" : "still joining")" }

@@ -23,6 +23,8 @@ public struct ClusterStatus: Codable, Equatable, Sendable {
     public var backup: Backup?
     /// The cluster's version, or `nil` if it is not known yet.
     public var clusterVersion: Version?
+    /// Whether the restore of a backup has started and not finished, if that is known.
+    public var isRestoring: Bool?
     /// The checks that fail, in the order of `HealthCheck`.
     public var problems: [HealthProblem] = []
     /// The tenants that have used the edges the most in the last minute, heaviest first.

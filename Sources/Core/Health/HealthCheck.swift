@@ -9,6 +9,7 @@
 public enum HealthCheck: String, CaseIterable, Codable, Sendable {
     case noQuorum = "no_quorum"
     case dataLost = "data_lost"
+    case restoreUnfinished = "restore_unfinished"
     case nodeDown = "node_down"
     case nodeCloned = "node_cloned"
     case linkBroken = "link_broken"
@@ -30,13 +31,16 @@ public enum HealthCheck: String, CaseIterable, Codable, Sendable {
         case error
     }
 
-    public var severity: Severity { self == .noQuorum || self == .dataLost ? .error : .warning }
+    public var severity: Severity {
+        [.noQuorum, .dataLost, .restoreUnfinished].contains(self) ? .error : .warning
+    }
 
     /// What is wrong, as a headline.
     public var summary: String {
         switch self {
         case .noQuorum: "The cluster has no quorum"
         case .dataLost: "Some data is unreadable"
+        case .restoreUnfinished: "A restore has not finished"
         case .nodeDown: "A node is down"
         case .nodeCloned: "A node is running twice"
         case .linkBroken: "A link between nodes is broken"
@@ -57,7 +61,8 @@ public enum HealthCheck: String, CaseIterable, Codable, Sendable {
     public var advice: String {
         switch self {
         case .noQuorum: "Start or reconnect the nodes that are down. Don't delete their data."
-        case .dataLost: "Bring back what is missing. If that is impossible, restore a backup."
+        case .dataLost: "Bring back what is missing. holdfast damage lists the files and backups."
+        case .restoreUnfinished: "Wait for holdfast backup restore, or run it again if it stopped."
         case .nodeDown:
             "Start the node, unless it was removed. If it is gone, but not the quorum, remove it "
                 + "with --lost."

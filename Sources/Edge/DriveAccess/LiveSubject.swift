@@ -1,4 +1,5 @@
 import Catalog
+import ClusterClient
 import IORuntime
 import ObjectAccess
 import Primitives
@@ -38,6 +39,8 @@ package final class LiveSubject: Sendable {
         guard now - read >= Self.lifetime || RarePath.subjectRefreshed.isForced else {
             return subject
         }
+        // The operator acts without an account.
+        if self.metadata.cluster.node == CommandProposer.operatorNode { return subject }
         let found = try await self.metadata.query(UserQuery(subject.user), deadline: deadline)
         if let user = found.found {
             guard !user.isDisabled else { throw DriveRefusal.forbidden }

@@ -1,3 +1,4 @@
+import Backup
 import Catalog
 import ChunkProtocol
 import Cryptography
@@ -121,21 +122,5 @@ import Primitives
             }
         }
         return missing.reduce(layout.plainBytes) { $0 - layout.plainRange(ofFrame: $1).count }
-    }
-}
-
-extension FrameCodec {
-    /// Returns the plaintext of a frame, or `nil` if it is absent or not authentic.
-    fileprivate func open(
-        _ index: Int, among frames: [ArraySlice<UInt8>], _ layout: SealedLayout
-    ) -> [UInt8]? {
-        guard index < frames.count else { return nil }
-        var plain = [UInt8](repeating: 0, count: layout.plainRange(ofFrame: index).count)
-        let isAuthentic = frames[index].withUnsafeBytes { sealed in
-            plain.withUnsafeMutableBytes {
-                self.open(sealed, number: index, isLast: index == layout.frameCount - 1, into: $0)
-            }
-        }
-        return isAuthentic ? plain : nil
     }
 }

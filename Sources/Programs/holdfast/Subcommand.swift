@@ -46,6 +46,7 @@ struct Subcommand: Sendable {
         LogLevelCommand.subcommand,
         ScrubCommand.subcommand,
         VerifyCommand.subcommand,
+        DamageCommand.subcommand,
         ServerCommand.subcommand,
         InitCommand.subcommand,
         NodeCommand.subcommand,

@@ -8,7 +8,7 @@ import Settings
 
 enum VerifyCommand {
     static let subcommand = Subcommand(
-        name: "verify", summary: "check the chunks of a cluster or a stopped node",
+        name: "verify", summary: "check the chunks; list the damaged files",
         help: """
             Usage: holdfast verify DIR [--json]
 

@@ -13,6 +13,9 @@ struct HealthCheckTests {
         case .dataLost:
             cluster.reports[2]?.groups[1].repairs?.chunksWithoutCopy = 1
             return "no intact copy is known of 1 chunk"
+        case .restoreUnfinished:
+            cluster.known.isRestoring = true
+            return "files are unavailable"
         case .nodeDown:
             cluster.silence(4)
             return "node 4 is down"

@@ -145,6 +145,7 @@ import Testing
             try await ben.expect(503, "POST sessions", account)
             // By now the stores would have deleted the first chunks, had they been orphans.
             try await ben.wait(.seconds(40))
+            expectTrue(try testbed.node(0).cluster.isRestoring)
 
             let second = try #require(try await store.restore(into: testbed).get())
             expectTrue((1..<40).contains(second.chunks), "\(second)")

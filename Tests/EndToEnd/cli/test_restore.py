@@ -1,11 +1,8 @@
 """`holdfast backup restore` with real programs. `RestoreTests` compares every feature, on simulated nodes."""
 
 import os
-import subprocess
 
-import pytest
-
-from support.cluster import PROGRAM, Cluster, free_base_port, wait_for
+from support.cluster import Cluster, free_base_port
 
 
 def test_a_backup_in_s3_is_restored_into_a_cluster_with_other_groups_and_keys(tmp_path, monkeypatch):
@@ -43,24 +40,3 @@ def test_a_backup_in_s3_is_restored_into_a_cluster_with_other_groups_and_keys(tm
             assert "is intact" in new.admin("backup", "verify", "--from", place)
             folder = keeper.send("GET", f"files?path={keeper.name}/backups")["id"]
             assert len(keeper.send("GET", f"files/{folder}/children")["files"]) == 2
-
-
-@pytest.mark.long
-def test_a_damaged_chunk_stops_a_restore_unless_it_is_skipped(tmp_path):
-    with Cluster(tmp_path / "old", nodes=1) as old, Cluster(tmp_path / "new", nodes=1) as new:
-        ada = old.add_user()
-        ada.send("PUT", f"content/{ada.name}/large", os.urandom(1_000_000), status=201)
-        ada.send("PUT", f"content/{ada.name}/small", b"intact", status=201)
-        old.admin("backup", "create", "--to", tmp_path / "backup")
-        pack = max((tmp_path / "backup").glob("*/packs/**/*"), key=lambda path: path.stat().st_size)
-        damaged = bytearray(pack.read_bytes())
-        damaged[len(damaged) // 2] ^= 1
-        pack.write_bytes(damaged)
-
-        restore = ("backup", "restore", "--from", tmp_path / "backup",
-                   "--master-keys", old.directory / "node-1/identity/master.keys")
-        assert "pass --skip-damaged" in new.admin(*restore, fails=True)
-        assert "1 damaged chunk(s) were skipped" in new.admin(*restore, "--skip-damaged", fails=True)
-        assert new.sign_in(ada.name, ada.password).send("GET", f"content/{ada.name}/small") == b"intact"
-        wait_for("the loss is reported", lambda: "data_lost" in subprocess.run(
-            [PROGRAM, "status", "--dir", new.directory], capture_output=True, text=True).stdout, seconds=60)

@@ -12,7 +12,7 @@ import urllib.request
 import pytest
 import yaml
 
-from support.cluster import PROGRAM, ROOT, Cluster, free_base_port, wait_for
+from support.cluster import PROGRAM, ROOT, Cluster, find_chunk, flip_chunk, free_base_port, wait_for
 
 MONITORING = ROOT / "ops/monitoring"
 RULES = [rule for group in yaml.safe_load((MONITORING / "alerts.yaml").read_text())["groups"] for rule in group["rules"]]
@@ -111,13 +111,7 @@ def shifted_clock(directory, seconds):
 def corrupt_chunk(cluster, *nodes):
     upload(cluster)
     for node in nodes:
-        def flip():
-            for segment in (cluster.directory / f"node-{node}/data/chunks/segments").glob("*.segment"):
-                with open(segment, "r+b") as file:
-                    if any(block := os.pread(file.fileno(), 64, 500_000)):
-                        return os.pwrite(file.fileno(), block[::-1], 500_000)
-
-        wait_for(f"node {node} has the chunk", flip)
+        flip_chunk(cluster, node)
     cluster.admin("scrub", fails=True)
 
 
@@ -139,6 +133,16 @@ class Outages:
 
     def data_lost(self):
         corrupt_chunk(self.cluster, 1, 2, 3)
+
+    def restore_unfinished(self):
+        with Cluster(self.cluster.directory / "old", nodes=1) as old:
+            user = old.add_user()
+            user.send("PUT", f"content/{user.name}/random", os.urandom(100 << 20), status=201)
+            back_up(old)
+        with subprocess.Popen([PROGRAM, "backup", "restore", "--from", old.directory / "backups", "--dir", self.cluster.directory,
+                               "--master-keys", old.directory / "node-1/identity/master.keys"]) as restore:
+            wait_for("the first chunk", lambda: find_chunk(self.cluster, 1))
+            restore.kill()
 
     def node_down(self):
         self.cluster.kill(3)

@@ -60,6 +60,20 @@ def free_base_port():
     raise AssertionError("no free ports")
 
 
+def find_chunk(cluster, node):
+    """The segment with a node's first chunk, which must have at least 1 MB, or None."""
+    for segment in (cluster.directory / f"node-{node}/data/chunks/segments").glob("*.segment"):
+        with open(segment, "rb") as file:
+            if any(os.pread(file.fileno(), 64, 500_000)):
+                return segment
+
+
+def flip_chunk(cluster, node):
+    """Corrupts a node's first chunk."""
+    with open(wait_for(f"node {node} has the chunk", lambda: find_chunk(cluster, node)), "r+b") as file:
+        os.pwrite(file.fileno(), os.pread(file.fileno(), 64, 500_000)[::-1], 500_000)
+
+
 class Cluster:
     """Starts the nodes on entry, and kills them on exit. Nodes are numbered from 1.
 

@@ -10,8 +10,9 @@ package enum RestoreRefusal: Equatable, Sendable, CustomStringConvertible {
     case unknownRow(String)
     /// The cluster won't add the CloudFront key with this ID.
     case signerKey(String)
-    /// The backup has no intact copy of a chunk.
-    case damagedChunk(String)
+    case noSpace(missingBytes: UInt64)
+    /// The source or the destination of a `FolderRestore` can't be used.
+    case path(String, reason: String)
 
     package var description: String {
         switch self {
@@ -22,16 +23,17 @@ package enum RestoreRefusal: Equatable, Sendable, CustomStringConvertible {
             "the backup needs cluster version \(version); upgrade this cluster first (see "
                 + "'holdfast help upgrade')"
         case .slotsBusy:
-            "a slot move or another restore is in progress; run this again when it has ended"
+            "a slot move or a restore is in progress; run this again when it has ended"
         case .unknownRow(let reason):
             "cannot decode a row of the backup (\(reason)); restore it with the release that "
                 + "created it, or a later one"
         case .signerKey(let id):
             "cannot add signing key \(id); delete the new cluster's own with 'holdfast key "
                 + "revoke', and run this again"
-        case .damagedChunk(let reason):
-            "\(reason); restore another backup, or pass --skip-damaged to continue without the "
-                + "files' damaged parts"
+        case .noSpace(let missingBytes):
+            "the running stores lack \(missingBytes / 1_000_000 + 1) MB for all copies; start or "
+                + "add nodes or disks, and run this again"
+        case .path(let path, let reason): "\(path): \(reason)"
         }
     }
 }

@@ -17,6 +17,8 @@ package struct RestoreRun: Sendable {
         package var sizeBytes: UInt64 = 0
         /// The chunks that were skipped because the backup has no intact copy.
         package var damagedChunks = 0
+        /// The files and versions that needed such a chunk, also one of an earlier run.
+        package var omittedFiles = 0
     }
 
     private static let callTimeout: Duration = .seconds(30)
@@ -25,9 +27,10 @@ package struct RestoreRun: Sendable {
     let cluster: ClusterClient
     let environment: any Environment
     let chunks: ChunkWriter
-    private let name: String
-    /// Whether to restore without the chunks that are damaged, instead of failing.
-    package var skipsDamaged = false
+    private let target: RestoreTarget
+    private let source: String
+    /// Called with a warning, and with each file that is left out before it is removed.
+    package var report: @Sendable (String) -> Void = { _ in }
 
     /// - Parameters:
     ///   - cluster: The operator's client of the new cluster.
@@ -43,11 +46,9 @@ package struct RestoreRun: Sendable {
         self.chunks = ChunkWriter(
             environment: environment, cluster: cluster, counters: StoreCounters(MetricsRegistry()))
         let digest = reader.backup.groups.reduce(0) { $0 ^ $1.applied.digest }
-        self.name = "\(reader.backup.name) \(digest) \(build)"
+        self.target = RestoreTarget(cluster, from: reader.backup, environment)
+        self.source = "\(reader.backup.name) \(digest) \(build)"
     }
-
-    /// A run that may skip chunks neither continues nor counts as one that may not.
-    private var source: String { self.name + (self.skipsDamaged ? " partial" : "") }
 
     var deadline: Instant { self.environment.now + Self.callTimeout }
 
@@ -68,6 +69,7 @@ package struct RestoreRun: Sendable {
         }
         let survey = try await self.survey()
         try await self.require(survey.clusterVersion)
+        try await self.rehearse(survey, resumes: earlier != nil)
 
         let restore = try await self.record(isFinished: false)
         let plan = RestorePlan(
@@ -80,7 +82,10 @@ package struct RestoreRun: Sendable {
             }
         }
         var importer = try await RowImporter(self, into: vacant, epoch: restore.epoch)
-        try await self.importRows(by: plan, with: &importer, progress: progress)
+        try await self.forEachRow(of: plan) { row, slot throws(BackupError) in
+            if try await importer.add(row, in: slot) { progress(importer.totals) }
+        }
+        try await importer.flush()
         for key in survey.signerKeys { try await self.add(key) }
         for range in vacant {
             let adopt = AdoptSlots(
@@ -90,8 +95,55 @@ package struct RestoreRun: Sendable {
                 throw .restoreRefused(.slotsBusy)
             }
         }
+        var totals = importer.totals
+        if totals.damagedChunks > 0 || earlier != nil {
+            totals.omittedFiles = try await self.removeDamagedFiles(of: plan)
+        }
         _ = try await self.record(isFinished: true)
-        return importer.totals
+        return totals
+    }
+
+    /// Throws unless every row and secret can be read, and the stores have space for the chunks.
+    private func rehearse(_ survey: RestoreSurvey, resumes: Bool) async throws(BackupError) {
+        var (sizeBytes, missing) = (UInt64(0), 0)
+        let time = self.reader.backup.time
+        try await self.forEachRow(of: RestorePlan(survey, backupTime: time, started: time)) {
+            row, _ throws(BackupError) in
+            if case .secret(let secret, _) = row.content { _ = try self.unwrap(secret) }
+            guard case .chunk(let key, let chunk, _) = row.content else { return }
+            let isPresent = try await self.reader.has(key.name, checksum: chunk.checksum)
+            if isPresent { sizeBytes += UInt64(chunk.sealedLength) } else { missing += 1 }
+        }
+        try await self.target.requireSpace(for: sizeBytes, resumes: resumes)
+        guard missing > 0 else { return }
+        self.report("the backup lacks \(missing) chunk(s); their files will be left out")
+    }
+
+    /// Deletes the files that were imported without a chunk, by the commands that keep sums and
+    /// quotas right. If an earlier run stopped here, the cluster may have been used since, so this
+    /// spares newer files, and chunks that the backup does have.
+    private func removeDamagedFiles(of plan: RestorePlan) async throws(BackupError) -> Int {
+        var count = 0
+        try await DamageScan(rows: try await LiveRows(self.cluster)).run {
+            name, row throws(BackupError) in
+            guard row.holders.isEmpty else { return .readable }
+            do throws(BackupError) {
+                _ = try await self.reader.chunk(name, checksum: row.checksum)
+            } catch {
+                guard case .damaged = error else { throw error }
+                return .lost
+            }
+            return .readable
+        } visit: { file throws(BackupError) in
+            guard plan.isRestored(file.head.manifest) else { return }
+            count += 1
+            self.report("left out \(file)")
+            do { try await self.target.remove(file) } catch {
+                guard error is DriveRefusal else { throw .cluster(.unavailable("\(error)")) }
+                self.report("cannot delete \(file.path), which stays unreadable: \(error)")
+            }
+        }
+        return count
     }
 
     // MARK: Rows
@@ -112,8 +164,8 @@ package struct RestoreRun: Sendable {
         return survey
     }
 
-    private func importRows(
-        by plan: RestorePlan, with importer: inout RowImporter, progress: (Totals) -> Void
+    private func forEachRow(
+        of plan: RestorePlan, _ visit: (RestoredRow, Slot) async throws(BackupError) -> Void
     ) async throws(BackupError) {
         for group in self.reader.backup.groups where !group.slots.isEmpty {
             for family in CatalogFamilies.all {
@@ -127,14 +179,11 @@ package struct RestoreRun: Sendable {
                         do { restored = try plan.rows(for: name, row.value) } catch {
                             throw .restoreRefused(.unknownRow("\(error)"))
                         }
-                        for next in restored {
-                            if try await importer.add(next, in: slot) { progress(importer.totals) }
-                        }
+                        for next in restored { try await visit(next, slot) }
                     }
                 }
             }
         }
-        try await importer.flush()
     }
 
     // MARK: The cluster

@@ -144,13 +144,16 @@ extension RestoreRun {
         }
     }
 
-    /// Has a meta node wrap the secret, so that the old master keys never reach the new cluster.
-    private func rewrap(_ secret: StoredSecret) async throws(BackupError) -> [UInt8] {
-        let plain: [UInt8]
+    func unwrap(_ secret: StoredSecret) throws(BackupError) -> [UInt8] {
         do {
-            plain = try self.reader.backup.masterKeys.unwrap(
+            return try self.reader.backup.masterKeys.unwrap(
                 secret.envelope, context: MetaSecrets.Context.of(secret.place))
         } catch { throw .damaged("cannot unwrap the \(secret.place): \(error)") }
+    }
+
+    /// Has a meta node wrap the secret, so that the old master keys never reach the new cluster.
+    private func rewrap(_ secret: StoredSecret) async throws(BackupError) -> [UInt8] {
+        let plain = try self.unwrap(secret)
         do {
             return try await self.cluster.generate(
                 .existing(secret.place, secret: plain), deadline: self.deadline
@@ -158,12 +161,11 @@ extension RestoreRun {
         } catch { throw .cluster(error) }
     }
 
-    /// Copies a chunk to the stores, and returns its holders: none if it is damaged and skipped.
+    /// Copies a chunk to the stores, and returns its holders: none if it is damaged.
     private func store(_ key: ChunkKey, checksum: UInt32) async throws(BackupError) -> [NodeID] {
         let chunk: ChunkBlob
         do { chunk = try await self.reader.chunk(key.name, checksum: checksum) } catch {
             guard case .damaged = error else { throw error }
-            guard self.skipsDamaged else { throw .restoreRefused(.damagedChunk("\(error)")) }
             return []
         }
         let put = PutChunkRequest(name: key.name, slot: key.slot, frames: chunk.frames)

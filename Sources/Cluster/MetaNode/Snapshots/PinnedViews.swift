@@ -15,6 +15,8 @@ final class PinnedViews: Sendable {
     }
 
     private static let readBytes = 1 << 20
+    /// Less, because calls to a leader have a short timeout.
+    private static let scanBytes = 256 << 10
     /// How often a view's hold is checked.
     private static let checkPeriod = Duration.seconds(2)
 
@@ -28,7 +30,16 @@ final class PinnedViews: Sendable {
                 throw GroupRefusal.noSuchGroup
             }
             return try await meta.environment.blocking(.scan) {
-                try Self.rows(of: view, family, from: start)
+                try Self.rows(of: view.snapshot, family, KeyRange(start: start, end: nil))
+            }
+        case .scan(let family, let start, let end):
+            _ = try await meta.readIndex(of: call.group).get()
+            guard let state = meta.states[call.group], !meta.isFenced(call.group) else {
+                throw GroupRefusal.noSuchGroup
+            }
+            let keys = KeyRange(start: start, end: end.isEmpty ? nil : end)
+            return try await meta.environment.blocking(.scan) {
+                try Self.rows(of: state.store.snapshot(), family, keys, maxBytes: Self.scanBytes)
             }
         case .close(let id):
             self.close(id, of: call.group)
@@ -103,11 +114,12 @@ final class PinnedViews: Sendable {
     }
 
     private static func rows(
-        of view: Pinned, _ family: Family, from start: [UInt8]
+        of snapshot: any OrderedSnapshot, _ family: Family, _ keys: KeyRange,
+        maxBytes: Int = PinnedViews.readBytes
     ) throws(StoreError) -> ViewResponse {
-        let cursor = view.snapshot.scan(family, KeyRange(start: start, end: nil))
+        let cursor = snapshot.scan(family, keys)
         var (rows, sizeBytes): ([KeyValue], Int) = ([], 0)
-        while sizeBytes < Self.readBytes, let row = try cursor.next() {
+        while sizeBytes < maxBytes, let row = try cursor.next() {
             rows.append(row)
             sizeBytes += row.key.count + row.value.count
         }

@@ -11,6 +11,7 @@ import Wire
 /// 3. The groups erase their rows (`ClearImport`), and import those of the backup (`ImportRows`) as
 ///    `RestorePlan` rewrites them.
 /// 4. Once all groups have all rows, they adopt the slots (`AdoptSlots`).
+/// 5. The files that need a chunk which the backup lacks are deleted.
 ///
 /// Every step can be repeated. A restore of another backup gets a later epoch, which fences this
 /// one.

@@ -39,6 +39,11 @@ public struct RestorePlan: Sendable {
     /// The `AdoptSlots.versionFloor` of all slots.
     public var versionFloor: UInt64 { self.survey.maxVersionIndex &+ self.skippedIDs }
 
+    /// Returns whether content is from the backup, and wasn't stored after the restore.
+    public func isRestored(_ id: ManifestID) -> Bool {
+        id.version.entry <= self.survey.maxVersionIndex
+    }
+
     /// Returns the rows that replace a row of the backup. They are all in its slot.
     ///
     /// - Throws: `FormatError` if the row can't be decoded.

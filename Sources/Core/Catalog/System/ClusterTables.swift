@@ -26,4 +26,6 @@ import Wire
     public private(set) var backup: BackupStatus?
     /// The version table, or `nil` if group 0 has none. It is also in every answer.
     public private(set) var versions: VersionTable?
+    /// Whether a restore has started and not finished.
+    public private(set) var isRestoring = false
 }

@@ -24,6 +24,7 @@ import Wire
                 groupTable: table.version > self.known.groupTable ? table : nil,
                 nodes: version > self.known.nodes
                     ? ClusterTables.Nodes(version: version, records: try view.nodes()) : nil,
-                backup: try view.backupStatus(), versions: try VersionTable.stored(in: view)))
+                backup: try view.backupStatus(), versions: try VersionTable.stored(in: view),
+                isRestoring: try view.restore()?.isFinished == false))
     }
 }

@@ -13,25 +13,53 @@ extension BackupCommand {
         let admin = try await call.cluster()
         var run = RestoreRun(
             reader, into: admin.cluster, build: buildCommit, environment: call.environment)
-        run.skipsDamaged = call.options.flag("skip-damaged")
+        run.report = { OutputLine.write(TransferText.printable($0)) }
         let totals: RestoreRun.Totals?
         do throws(BackupError) { totals = try await Self.showProgress(of: run, call) } catch {
             if case .restoreRefused = error { throw error }
+            if case .damaged = error { throw CommandError.failed("\(error); name another backup") }
             throw CommandError.failed("\(error); run this again to continue")
-        }
-        if call.options.flag("skip-damaged") {
-            ErrorLine.note("'holdfast backup verify' lists all chunks that any run has skipped")
         }
         guard let totals else {
             return OutputLine.write("backup \(reader.backup.name) is already restored")
         }
         OutputLine.write("restored backup \(reader.backup.name): \(Self.summary(totals))")
         OutputLine.write(Self.warning)
-        guard totals.damagedChunks == 0 else {
-            throw CommandError.failed(
-                "\(totals.damagedChunks) damaged chunk(s) were skipped, so some files can't be "
-                    + "read; 'holdfast export' lists them")
+        try Self.check(omitted: totals.omittedFiles)
+    }
+
+    static func restoreFiles(_ call: Invocation) async throws {
+        guard let source = FolderRestore.Place(call.operands[0]),
+            let target = FolderRestore.Place(call.operands[1])
+        else { throw CommandError.usage("expected DRIVE[/PATH] and DRIVE/NEW_FOLDER") }
+        let repository = try await BackupOptions.repository(call.options, call.environment)
+        let reader = try await repository.reader(of: call.operands.dropFirst(2).first)
+        let restore = try await FolderRestore(
+            source, of: reader, into: call.cluster().cluster, environment: call.environment)
+        var (restored, omitted, last) = (0, 0, call.environment.now)
+        do {
+            try await restore.run(to: target) { path, damage in
+                if damage == nil { restored += 1 } else { omitted += 1 }
+                if let damage {
+                    OutputLine.write(TransferText.printable("left out \(path): \(damage)"))
+                }
+                guard call.environment.now - last >= Self.progressPeriod else { return }
+                last = call.environment.now
+                ErrorLine.note("restored \(restored) files so far")
+            }
+        } catch BackupError.storage(let reason) {
+            throw CommandError.failed("\(reason); run this again to continue")
         }
+        let files = TransferText.counted(restored, "file")
+        OutputLine.write("restored \(files) of backup \(reader.backup.name) to \(call.operands[1])")
+        try Self.check(omitted: omitted)
+    }
+
+    private static func check(omitted count: Int) throws {
+        guard count > 0 else { return }
+        throw CommandError(
+            "left out \(count) file(s) or version(s) that the backup lacks",
+            status: ExitStatus.partialFailure)
     }
 
     private static let warning = """

@@ -22,7 +22,6 @@ enum BackupCommand {
 
               --dir DIR           the cluster's or the server's directory
               --master-keys FILE  the master keys (default: those in DIR)
-              --skip-damaged      restore even if some chunks in the backup are damaged
 
             """,
         verbs: Self.verbs, shared: ["dir"])
@@ -41,9 +40,12 @@ enum BackupCommand {
             "prune", "[--from PLACE] --keep N", also: "[--master-keys FILE]",
             help: "delete all but the newest N backups of the running cluster", run: Self.prune),
         Verb(
-            "restore", "[--from PLACE] --master-keys FILE [NAME]", also: "[--skip-damaged]",
-            help: "fill a new, running cluster from a backup, by default the newest; if it is "
-                + "interrupted, run it again", run: Self.restore),
+            "restore", "[--from PLACE] --master-keys FILE [NAME]", also: "[--as-of TIME]",
+            help: "fill a new, running cluster; if interrupted, run it again", run: Self.restore),
+        Verb(
+            "restore-files", "[--from PLACE] DRIVE/PATH DRIVE/NEW [NAME]",
+            also: "[--master-keys FILE] [--as-of TIME]",
+            help: "copy a drive, folder or file into a new folder", run: Self.restoreFiles),
     ]
 
     private static func create(_ call: Invocation) async throws {

@@ -1,0 +1,117 @@
+import Catalog
+import ClusterClient
+import Health
+import Primitives
+
+/// The files that a running cluster can't read.
+package struct DamageReport: Sendable {
+    /// Where a backup has a file's content.
+    package struct Copy: Equatable, Sendable {
+        package let backup: String
+        /// Its path at that time, or `nil` if it was only in the trash or an old version.
+        package let path: String?
+    }
+
+    package private(set) var files: [(file: DamagedFile, copy: Copy?)] = []
+    /// Includes the files beyond the limit.
+    package private(set) var fileCount = 0
+    package private(set) var chunkCount = 0
+    /// The stores that are silent or lack a disk. A chunk without a known copy may be there.
+    package let absent: [UInt32]
+    /// The stores that still count as holders of chunks that they can't read.
+    package let uncounted: [UInt32]
+    private let rows: LiveRows
+
+    package init(of cluster: ClusterClient, limit: Int) async throws(BackupError) {
+        let rows = try await LiveRows(cluster)
+        let epoch = cluster.groupTable?.epoch
+        let stores = await HealthMonitor(cluster).stores()
+        func unusable(_ node: ClusterStatus.Member) -> [NodeReport.ChunkDisk] {
+            node.report?.store?.disks.filter { $0.state == .offline || $0.state == .opening } ?? []
+        }
+        self.rows = rows
+        self.absent = stores.filter { !$0.isResponding || !unusable($0).isEmpty }.map(\.id)
+        self.uncounted = stores.filter { node in
+            node.report?.hasLostChunks == true || unusable(node).contains { $0.chunks > 0 }
+        }.map(\.id)
+        let members = Set(stores.map { NodeID($0.id) })
+        let running = Set(stores.filter(\.isResponding).map { NodeID($0.id) })
+        self.chunkCount = try await DamageScan(rows: rows).run { _, row in
+            guard running.isDisjoint(with: row.holders) else { return .readable }
+            return members.isDisjoint(with: row.holders) ? .lost : .unreachable
+        } visit: { file in
+            self.fileCount += 1
+            if self.files.count < limit { self.files.append((file, nil)) }
+        }
+        _ = try await LiveRows(cluster)
+        guard cluster.groupTable?.epoch == epoch, !cluster.isRestoring else {
+            throw .restoreRefused(.slotsBusy)
+        }
+    }
+
+    /// Finds the newest backup with all of each file, preferring one in which it was current.
+    package mutating func findCopies(in repository: Repository) async throws(BackupError) {
+        var first: BackupReader?
+        var wanted = Array(self.files.indices)
+        for name in try await repository.backupNames().reversed() where !wanted.isEmpty {
+            do throws(BackupError) {
+                if first == nil {
+                    let reader = try await repository.reader(of: name)
+                    (first, wanted) = (reader, try await self.filesWithAllChunks(in: reader))
+                }
+                guard let reader = first?.reading(try await repository.backup(named: name)) else {
+                    continue
+                }
+                let saved = SavedRows(reader)
+                for index in wanted {
+                    let (file, known) = self.files[index]
+                    let copy = try await Self.copy(of: file, in: saved)
+                    if known == nil || copy?.path != nil { self.files[index].copy = copy }
+                }
+            } catch {
+                guard error.isDamage else { throw error }
+            }
+            wanted.removeAll { self.files[$0].copy?.path != nil }
+        }
+    }
+
+    /// All backups share their chunks.
+    private func filesWithAllChunks(in reader: BackupReader) async throws(BackupError) -> [Int] {
+        var complete: [Int] = []
+        files: for (index, (file, _)) in self.files.enumerated() {
+            let content = try await self.rows.content(file.head.manifest, in: file.bucket.name)
+            for chunk in content.chunks {
+                if try await !reader.has(chunk.name, checksum: chunk.checksum) { continue files }
+            }
+            if content.root != nil { complete.append(index) }
+        }
+        return complete
+    }
+
+    private static func copy(
+        of file: DamagedFile, in saved: SavedRows
+    ) async throws(BackupError) -> Copy? {
+        let (bucket, id) = (file.bucket.name, file.head.manifest)
+        guard try await saved.content(id, in: bucket).root != nil else { return nil }
+        var path: String?
+        switch file.entry {
+        case .object(let key):
+            let head = try await saved.all(FileRows.object(key, in: bucket)).first
+            if head?.manifest == id { path = file.path }
+        case .item(let number):
+            guard try await saved.item(number, in: bucket)?.file?.head.manifest == id,
+                let place = try await saved.place(of: number, in: bucket), place.isPresent
+            else { break }
+            path = place.path
+        }
+        return Copy(backup: saved.reader.backup.name, path: path)
+    }
+}
+
+extension HealthMonitor {
+    /// Returns the stores. It asks twice, because the first call also has to connect.
+    func stores() async -> [ClusterStatus.Member] {
+        _ = await self.check()
+        return await self.check().nodes.filter { $0.roles.contains("store") }
+    }
+}

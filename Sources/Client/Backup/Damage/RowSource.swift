@@ -1,0 +1,172 @@
+import Catalog
+import ClusterClient
+import IORuntime
+import OrderedStorage
+import Primitives
+import Synchronization
+
+/// The rows of a backup or of a running cluster.
+protocol RowSource: Sendable {
+    var owners: [(slots: SlotRange, group: GroupID)] { get }
+
+    /// Returns the first rows of a range, and none only if it is empty.
+    func page(
+        _ keys: KeyRange, in family: Family, of group: GroupID
+    ) async throws(BackupError) -> [KeyValue]
+}
+
+extension RowSource {
+    func forPages<Row>(
+        of span: RowSpan<Row>, _ visit: ([Row]) async throws(BackupError) -> Void
+    ) async throws(BackupError) {
+        guard let owner = self.owners.first(where: { $0.slots.contains(span.slot) }) else { return }
+        var keys = span.keys
+        while keys.start != keys.end {
+            let page = try await self.page(keys, in: span.family, of: owner.group)
+            guard let last = page.last else { return }
+            keys = KeyRange(start: last.key + [0], end: keys.end)
+            let rows: [Row]
+            do throws(FormatError) { rows = try page.map(span.decode) } catch {
+                throw .restoreRefused(.unknownRow("\(error)"))
+            }
+            try await visit(rows)
+        }
+    }
+
+    func forEach<Row>(
+        _ span: RowSpan<Row>, _ visit: (Row) async throws(BackupError) -> Void
+    ) async throws(BackupError) {
+        try await self.forPages(of: span) { rows throws(BackupError) in
+            for row in rows { try await visit(row) }
+        }
+    }
+
+    func all<Row>(_ span: RowSpan<Row>) async throws(BackupError) -> [Row] {
+        var rows: [Row] = []
+        try await self.forPages(of: span) { rows += $0 }
+        return rows
+    }
+
+    func item(_ number: ItemNumber, in drive: BucketName) async throws(BackupError) -> Item? {
+        guard let row = try await self.all(FileRows.location(of: number, in: drive)).first else {
+            return nil
+        }
+        return try await self.all(row).first
+    }
+
+    /// Returns an item's path, and whether it is outside the trash. It is `nil` once purged.
+    func place(
+        of number: ItemNumber, in drive: BucketName
+    ) async throws(BackupError) -> (path: String, isPresent: Bool)? {
+        var (next, path, isPresent) = (number, "", true)
+        // Moves during the walk could form a cycle.
+        for _ in 0...2 * CatalogLimits.itemDepth where next != .root {
+            guard let item = try await self.item(next, in: drive) else { return nil }
+            if case .purged = item.state { return nil }
+            (next, path) = (item.folder, "/\(item.name)" + path)
+            isPresent = isPresent && item.isPresent
+        }
+        return (drive.text + path, isPresent)
+    }
+
+    /// Returns a manifest's root, if it exists, and the chunks of all its parts in order.
+    func content(
+        _ id: ManifestID, in bucket: BucketName, isNested: Bool = false
+    ) async throws(BackupError) -> (root: Manifest?, chunks: [ChunkReference]) {
+        var (root, chunks): (Manifest?, [ChunkReference]) = (nil, [])
+        for (_, _, row) in try await self.all(FileRows.manifest(id, in: bucket)) {
+            guard row.follow(&root) else { continue }
+            chunks += row.chunks
+            if let inner = row.nested, !isNested {
+                chunks += try await self.content(inner, in: bucket, isNested: true).chunks
+            }
+        }
+        return (root, chunks)
+    }
+}
+
+extension ManifestRow {
+    /// Notes a root, and returns whether the row is content. An upload may leave unlisted parts.
+    func follow(_ root: inout Manifest?) -> Bool {
+        switch self {
+        case .root(let manifest):
+            root = manifest
+            return true
+        case .part(let part):
+            guard case .parts(let table) = root else { return false }
+            return table.runs.contains { $0.first <= part.number && part.number <= $0.last }
+        }
+    }
+
+    var nested: ManifestID? {
+        if case .part(let part) = self, case .manifest(let id) = part.content { id } else { nil }
+    }
+}
+
+/// The rows of a backup, with a cache of the pages that were read last.
+final class SavedRows: RowSource {
+    private static let maxPages = 32
+
+    let reader: BackupReader
+    let owners: [(slots: SlotRange, group: GroupID)]
+    private let lists = Mutex<[GroupID: [Family: [BackupPage]]]>([:])
+    private let pages = Mutex<[(digest: BlobID, rows: [KeyValue])]>([])
+
+    init(_ reader: BackupReader) {
+        self.reader = reader
+        self.owners = reader.backup.groups.flatMap { group in group.slots.map { ($0, group.id) } }
+    }
+
+    func page(
+        _ keys: KeyRange, in family: Family, of id: GroupID
+    ) async throws(BackupError) -> [KeyValue] {
+        var list = self.lists.withLock { $0[id]?[family] }
+        if list == nil, let group = self.reader.backup.groups.first(where: { $0.id == id }) {
+            list = try await self.reader.blobs.pages(of: group, in: family)
+            self.lists.withLock { $0[id, default: [:]][family] = list }
+        }
+        for page in (list ?? []).covering(keys) {
+            let rows = try await self.rows(of: page).filter { keys.contains($0.key) }
+            if !rows.isEmpty { return rows }
+        }
+        return []
+    }
+
+    private func rows(of page: BackupPage) async throws(BackupError) -> [KeyValue] {
+        if let known = self.pages.withLock({ $0.first { $0.digest == page.digest } }) {
+            return known.rows
+        }
+        let rows = try await self.reader.blobs.rows(of: page)
+        self.pages.withLock { $0 = [(page.digest, rows)] + $0.prefix(Self.maxPages - 1) }
+        return rows
+    }
+}
+
+/// The rows of a running cluster. Each page is current when it is read.
+struct LiveRows: RowSource {
+    private static let callTimeout = Duration.seconds(30)
+
+    let cluster: ClusterClient
+    let owners: [(slots: SlotRange, group: GroupID)]
+
+    /// - Throws: `RestoreRefusal.slotsBusy` during a slot move, which would hide rows.
+    init(_ cluster: ClusterClient) async throws(BackupError) {
+        do { try await cluster.refreshTables(by: cluster.loop.now + Self.callTimeout) } catch {
+            throw .cluster(error)
+        }
+        guard let table = cluster.groupTable, table.moves.isEmpty else {
+            throw .restoreRefused(.slotsBusy)
+        }
+        self.cluster = cluster
+        self.owners = table.slots.map { ($0.slots, $0.group) }
+    }
+
+    func page(
+        _ keys: KeyRange, in family: Family, of group: GroupID
+    ) async throws(BackupError) -> [KeyValue] {
+        let deadline = self.cluster.loop.now + Self.callTimeout
+        do {
+            return try await GroupView.scan(keys, in: family, of: group, self.cluster, by: deadline)
+        } catch { throw .cluster(error) }
+    }
+}

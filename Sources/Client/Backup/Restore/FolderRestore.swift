@@ -1,0 +1,217 @@
+import Catalog
+import ChunkProtocol
+import ClusterClient
+import Cryptography
+import DriveAccess
+import IORuntime
+import MetaNode
+import ObjectAccess
+import Primitives
+
+/// Copies the current files below a path of a backup into a new folder of a running cluster.
+///
+/// The folder is called `NAME (unfinished)` until it is complete, and another run continues there.
+package struct FolderRestore: Sendable {
+    /// A drive, and a path in it.
+    package struct Place: Sendable {
+        let text: String
+        let drive: BucketName
+        let names: [ItemName]
+
+        package init?(_ text: String) {
+            let words = text.splitBytes(separator: "/").map { String($0) }
+            let names = words.dropFirst().compactMap { ItemName($0) }
+            guard let drive = words.first.flatMap({ BucketName($0) }),
+                names.count == words.count - 1, names.count <= CatalogLimits.itemDepth
+            else { return nil }
+            (self.text, self.drive, self.names) = (words.joined(separator: "/"), drive, names)
+        }
+    }
+
+    /// Called with each file's path, and with the reason if the backup lacks it.
+    package typealias Report = (_ path: String, _ damage: String?) -> Void
+
+    /// Each needs three times a chunk's size in memory.
+    private static let concurrentFiles = 8
+
+    private let saved: SavedRows
+    private let target: RestoreTarget
+    private let source: Place
+    private let key: SymmetricKey
+    private let top: Item
+
+    /// - Throws: `RestoreRefusal.path` if the backup has no such drive, folder or file.
+    package init(
+        _ source: Place, of reader: BackupReader, into cluster: ClusterClient,
+        environment: any Environment
+    ) async throws {
+        let (saved, drive) = (SavedRows(reader), source.drive)
+        var top = try await saved.item(.root, in: drive)
+        for name in source.names {
+            guard let folder = top?.number else { break }
+            top = try await saved.all(FileRows.child(name, of: folder, in: drive)).first
+        }
+        guard let top, let bucket = try await saved.all(FileRows.bucket(drive)).first,
+            let key = SymmetricKey(
+                bytes: try reader.backup.masterKeys.unwrap(
+                    bucket.wrappedKey, context: MetaSecrets.Context.bucket(drive)))
+        else {
+            throw Self.refusal(source, "backup \(reader.backup.name) has no such drive or path")
+        }
+        (self.saved, self.source, self.key, self.top) = (saved, source, key, top)
+        self.target = RestoreTarget(cluster, from: reader.backup, environment)
+    }
+
+    /// - Throws: `BackupError.restoreRefused` before any change, or a `DriveRefusal` or an error of
+    ///   the cluster or the repository.
+    package func run(to place: Place, report: Report) async throws {
+        let (target, path) = (self.target, ItemPath(place.names))
+        try await target.cluster.refreshTables(by: target.deadline)
+        let bucket = try await target.drives.open(place.drive, deadline: target.deadline).bucket
+        guard try await self.find(path, in: bucket) == nil,
+            let name = place.names.last.flatMap({ ItemName("\($0) (unfinished)") })
+        else { throw Self.refusal(place, "it exists, or is too long; name a new folder") }
+        let (drive, draft) = (target.drive(bucket), ItemPath(place.names.dropLast() + [name]))
+        let earlier = try await self.find(draft, in: bucket)
+        guard earlier?.updatedBy ?? target.user == target.user else {
+            throw Self.refusal(place, "'\(name)' is in the way; name another folder")
+        }
+        let sizeBytes = self.top.bytes - min(self.top.bytes, earlier?.bytes ?? 0)
+        guard try await drive.usage().freeBytes ?? .max >= sizeBytes else {
+            throw Self.refusal(place, "\(sizeBytes) more bytes exceed the drive's quota; raise it")
+        }
+        try await target.requireSpace(for: sizeBytes)
+
+        // The owner must see this even if the files go to somebody else's drive.
+        let read = AuditEntry(
+            .read, by: target.user, from: target.origin, at: target.drives.clusterTime,
+            item: self.top.number, name: self.source.names.last?.description ?? self.source.text)
+        _ = try await target.drives.submit(
+            RecordAudit([read], in: self.source.drive), deadline: target.deadline)
+        let folder = try await drive.createFolder(draft, createsParents: true).item.number
+        if self.top.isFolder {
+            try await self.copy(folder: self.top, at: self.source.text, to: folder, bucket, report)
+        } else {
+            _ = try await self.create(self.top, in: folder, bucket)
+            report(self.source.text, nil)
+        }
+        _ = try await drive.move(ItemPath(from: folder), to: path)
+    }
+
+    private static func refusal(_ place: Place, _ reason: String) -> BackupError {
+        .restoreRefused(.path(place.text, reason: reason))
+    }
+
+    private func find(_ path: ItemPath, in bucket: Bucket) async throws -> Item? {
+        do { return try await self.target.drive(bucket).find(path).item } catch DriveRefusal
+            .noSuchItem
+        {
+            return nil
+        }
+    }
+
+    private func copy(
+        folder: Item, at path: String, to copy: ItemNumber, _ bucket: Bucket, _ report: Report
+    ) async throws(BackupError) {
+        let children = FileRows.children(of: folder.number, in: self.source.drive)
+        try await self.saved.forPages(of: children) { page throws(BackupError) in
+            for items in page.batches(of: Self.concurrentFiles) {
+                let results = await DriveAccess.concurrently(Array(items)) {
+                    try await self.create($0, in: copy, bucket)
+                }
+                for (item, result) in zip(items, results) {
+                    let path = "\(path)/\(item.name)"
+                    switch result {
+                    case .success(let copy) where item.isFolder:
+                        try await self.copy(folder: item, at: path, to: copy, bucket, report)
+                    case .success: report(path, nil)
+                    case .failure(BackupError.damaged(let reason)): report(path, reason)
+                    case .failure(let error): throw .storage("\(path): \(error)")
+                    }
+                }
+            }
+        }
+    }
+
+    /// Creates a file or an empty folder, unless an earlier run has.
+    private func create(
+        _ item: Item, in folder: ItemNumber, _ bucket: Bucket
+    ) async throws -> ItemNumber {
+        let (target, path) = (self.target, ItemPath(from: folder, [item.name]))
+        guard let file = item.file else {
+            return try await target.drive(bucket).createFolder(path, createsParents: true).item
+                .number
+        }
+        if let hash = file.details.contentHash, let earlier = try await self.find(path, in: bucket),
+            earlier.file?.details.contentHash == hash
+        {
+            return earlier.number
+        }
+        var upload = DriveAccess.Upload(to: path, in: bucket.name, by: target.subject(in: bucket))
+        (upload.attributes, upload.details) = (file.head.attributes, file.details)
+        upload.details.modifiedNanoseconds =
+            file.details.modifiedNanoseconds ?? file.head.modified.milliseconds &* 1_000_000
+        upload.declared.sizeBytes = file.head.size
+        let body = try await SavedBody(file.head, in: self.source.drive, self.saved, key: self.key)
+        return try await target.drives.store(
+            body, upload, on: target.cluster.loop, deadline: target.deadline
+        ).item.number
+    }
+}
+
+/// Decrypts a file of a backup, one chunk at a time.
+private final class SavedBody: BodySource {
+    private let reader: BackupReader
+    private let key: SymmetricKey
+    private var chunks: ArraySlice<ChunkReference>
+    private var plain: ArraySlice<UInt8> = []
+
+    init(_ head: ObjectHead, in drive: BucketName, _ saved: SavedRows, key: SymmetricKey)
+        async throws
+    {
+        let (root, chunks) = try await saved.content(head.manifest, in: drive)
+        (self.reader, self.key, self.chunks) = (saved.reader, key, chunks[...])
+        if case .inline(let name, let sealed) = root, head.size > 0 {
+            let codec = FrameCodec(chunk: name, bucketKey: key)
+            self.plain = codec.openWhole(sealed, plainBytes: Int(clamping: head.size))?[...] ?? []
+        }
+        guard chunks.reduce(self.plain.count, { $0 + Int($1.plainLength) }) == head.size else {
+            throw BackupError.damaged("its manifest is missing or corrupt")
+        }
+    }
+
+    func next(upTo limit: Int) async throws -> [UInt8] {
+        if self.plain.isEmpty, let chunk = self.chunks.popFirst(),
+            let layout = SealedLayout(plainBytes: Int(chunk.plainLength))
+        {
+            let blob = try await self.reader.chunk(chunk.name, checksum: chunk.checksum)
+            let frames = blob.frames.slices(of: blob.bytes)
+            let codec = FrameCodec(chunk: chunk.name, bucketKey: self.key)
+            self.plain = []
+            for index in 0..<layout.frameCount {
+                guard let frame = codec.open(index, among: frames, layout) else {
+                    throw BackupError.damaged("chunk \(chunk.name) fails authentication")
+                }
+                self.plain += frame
+            }
+        }
+        defer { self.plain = self.plain.dropFirst(limit) }
+        return Array(self.plain.prefix(limit))
+    }
+}
+
+extension FrameCodec {
+    /// Returns the plaintext of a frame, or `nil` if it is absent or not authentic.
+    package func open(
+        _ index: Int, among frames: [ArraySlice<UInt8>], _ layout: SealedLayout
+    ) -> [UInt8]? {
+        guard index < frames.count else { return nil }
+        var plain = [UInt8](repeating: 0, count: layout.plainRange(ofFrame: index).count)
+        let isAuthentic = frames[index].withUnsafeBytes { sealed in
+            plain.withUnsafeMutableBytes {
+                self.open(sealed, number: index, isLast: index == layout.frameCount - 1, into: $0)
+            }
+        }
+        return isAuthentic ? plain : nil
+    }
+}

@@ -1,0 +1,76 @@
+import Catalog
+import ClusterClient
+import DriveAccess
+import Health
+import IORuntime
+import ObjectAccess
+import Placement
+import Primitives
+
+/// A running cluster, whose files the operator's process changes as an edge would. The drives'
+/// audit logs show each change as that of the reserved user `system`, with the backup's name.
+struct RestoreTarget: Sendable {
+    private static let callTimeout = Duration.seconds(30)
+
+    let cluster: ClusterClient
+    let drives: DriveAccess
+    let user: UserName
+    let origin: RequestOrigin
+
+    init(_ cluster: ClusterClient, from backup: BackupRecord, _ environment: any Environment) {
+        guard let user = UserName("system") else { brokenInvariant("a reserved name is valid") }
+        (self.cluster, self.user) = (cluster, user)
+        self.drives = DriveAccess(
+            ObjectAccess(ObjectAccessSettings(), environment: environment, cluster: cluster))
+        self.origin = RequestOrigin(address: "", label: "restore of backup \(backup.name)")
+    }
+
+    var deadline: Instant { self.cluster.loop.now + Self.callTimeout }
+
+    func subject(in bucket: Bucket) -> Subject {
+        let teams = UserName(bucket.owner.text).map { [Membership(.manager, in: $0)] }
+        return Subject(self.user, teams: teams ?? [], origin: self.origin)
+    }
+
+    func drive(_ bucket: Bucket) -> DriveHandle {
+        self.drives.drive(bucket.name, for: self.subject(in: bucket), deadline: self.deadline)
+    }
+
+    /// Throws unless the running stores can take enough copies of `sizeBytes`, at most one each.
+    ///
+    /// - Parameter resumes: Whether what they already have is part of it.
+    func requireSpace(for sizeBytes: UInt64, resumes: Bool = false) async throws(BackupError) {
+        let stores = await HealthMonitor(self.cluster).stores().compactMap { $0.report?.store }
+        let total = stores.reduce(UInt64(0)) {
+            $0 + min(sizeBytes, $1.usableBytes &+ (resumes ? $1.usedBytes : 0))
+        }
+        let needed = sizeBytes * UInt64(self.cluster.layout?.minCopies ?? 1)
+        guard total >= needed else { throw .restoreRefused(.noSpace(missingBytes: needed - total)) }
+    }
+
+    /// Permanently deletes a version. If it is current, the previous one takes its place.
+    func remove(_ file: DamagedFile) async throws {
+        let version = file.head.version
+        switch file.entry {
+        case .object(let key):
+            let name = VersionName(of: version)
+            _ = try await self.drives.submit(
+                DeleteVersion(bucket: file.bucket.name, key: key, version: name),
+                deadline: self.deadline)
+        case .item(let number):
+            let (drive, path) = (self.drive(file.bucket), ItemPath(from: number))
+            if file.isCurrent, let previous = try await drive.versions(of: path).first {
+                _ = try await drive.copyFile(
+                    path, version: previous.file.head.version, to: path,
+                    precondition: .version(version))
+            } else if file.state != .oldVersion {
+                if file.isCurrent {
+                    _ = try await drive.delete(path, precondition: .version(version))
+                }
+                _ = try await drive.purge(number)
+                return
+            }
+            try await drive.deleteVersions(version, of: path)
+        }
+    }
+}

@@ -1,0 +1,67 @@
+import Backup
+import IORuntime
+import Node
+import Settings
+
+/// `holdfast damage`: names the files that have no intact copy within reach.
+enum DamageCommand {
+    private static let defaultLimit = 1_000
+
+    static let subcommand = Subcommand(
+        name: "damage", summary: VerifyCommand.subcommand.summary,
+        help: """
+            \(Self.verbs.usage(of: "damage"))
+
+            List the files, versions and objects that can't be read, with their owners and
+            the newest backup that has them. It reads only metadata: run holdfast scrub
+            first to find corrupt copies. Exits with 1 if anything is or may be unreadable.
+
+              unreachable  a node that doesn't respond has a copy; start it
+              unfound      no copy is known, but an absent node or disk may have one
+              lost         all nodes and disks are there, and none has an intact copy
+
+              --from PLACE        the backups to search (default: HOLDFAST_BACKUP_TO)
+              --master-keys FILE  their master keys (default: those in DIR)
+              --limit N           list at most N, and count the rest (default \(Self.defaultLimit))
+              --dir DIR           the cluster's directory, if it isn't the default
+
+            """,
+        verbs: Self.verbs)
+
+    private static let verbs = [
+        Verb(
+            "", "[--from PLACE] [--limit N] [--dir DIR]",
+            also: "[--master-keys FILE] [--as-of TIME]", run: Self.list)
+    ]
+
+    private static func list(_ call: Invocation) async throws {
+        let limit = try call.settings.number("limit", in: 1...1_000_000) ?? Self.defaultLimit
+        var report = try await DamageReport(of: call.cluster().cluster, limit: limit)
+        var isSearched = false
+        if !report.files.isEmpty {
+            do {
+                try await report.findCopies(
+                    in: BackupOptions.repository(call.options, call.environment))
+                isSearched = true
+            } catch { ErrorLine.note("cannot search the backups: \(error)") }
+        }
+        for (file, copy) in report.files {
+            let state = !file.isLost ? "unreachable" : report.absent.isEmpty ? "lost" : "unfound"
+            var line = "\(state)  \(file)"
+            if let copy {
+                line += ": in backup \(copy.backup)"
+                if copy.path != file.path { line += " as \(copy.path ?? "a copy or in history")" }
+            }
+            try OutputLine.report(line + (isSearched && copy == nil ? ": in no backup" : ""))
+        }
+        for node in report.absent { ErrorLine.note("node \(node) or one of its disks is absent") }
+        var problems = report.uncounted.map { "node \($0) has yet to report which chunks it lacks" }
+        if report.chunkCount > 0 {
+            problems.append(
+                "\(report.chunkCount) chunk(s) can't be read, in \(report.fileCount) file(s)")
+        }
+        if report.fileCount > limit { problems.append("raise --limit to see all") }
+        guard problems.isEmpty else { throw CommandError.failed(problems.joined(separator: "; ")) }
+        OutputLine.write("every file has a copy on a running node")
+    }
+}
