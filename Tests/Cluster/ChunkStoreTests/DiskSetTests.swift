@@ -76,6 +76,16 @@ struct DiskSetTests {
         }
     }
 
+    @Test func `a put that moved on from a slow disk leaves no duplicate`() {
+        self.machine.runDisks { set in
+            self.first.state = .hung
+            await Self.putMore(set)
+            self.first.state = .working
+            try await self.sleep(10)
+            #expect(await set.status().chunks == 60)
+        }
+    }
+
     @Test func `a hung disk prevents neither starting nor stopping`() {
         self.first.state = .hung
         self.machine.runDisks { await Self.putMore($0) }

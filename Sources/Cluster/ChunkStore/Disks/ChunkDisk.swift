@@ -36,6 +36,8 @@ package final class ChunkDisk: Sendable {
         var downtime = Duration.zero
         /// Whether the disk failed or was lost, so that other disks may have its chunks too.
         var isSuspect = false
+        /// The puts that moved to another disk, but may finish here too.
+        var abandoned: [InventoryRow] = []
         var needsWriteProbe = false
         var isClosed = false
         /// The last measurement, if the store has been open.

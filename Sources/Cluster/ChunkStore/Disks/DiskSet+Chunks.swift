@@ -22,11 +22,25 @@ extension DiskSet {
 
     // MARK: Writing
 
+    /// Further duplicates stay until their chunks are deleted.
+    private static let maxAbandoned = 1_024
+
     /// Stores a chunk on one disk, and tries the others if that one is full, busy, slow or failing.
     package func put(_ request: PutChunkRequest, _ body: [[UInt8]]) async -> PutChunkResponse {
         var holder = await self.holders(of: request.name).first { !$0.isDraining }
         var rest = self.onlineDisks.filter { !$0.isDraining }
         var refusal = PutChunkResponse.device("no chunk disk is online")
+        var left: [ChunkDisk] = []
+        defer {
+            for disk in left {
+                let row = InventoryRow(
+                    name: request.name, slot: request.slot, storedAt: self.clock(),
+                    sealedBytes: UInt32(request.sealedBytes))
+                disk.state.withLock {
+                    $0.abandoned = $0.abandoned.suffix(Self.maxAbandoned) + [row]
+                }
+            }
+        }
         while let disk = holder.take() ?? self.choose(among: rest) {
             rest.removeAll { $0 === disk }
             let hasAlternative = rest.contains { self.weight(of: $0) > 1 }
@@ -38,7 +52,10 @@ extension DiskSet {
             guard isAccepted,
                 let answer = await disk.run(
                     leavesOnStall: hasAlternative, { await $0.put(request, body) })
-            else { continue }
+            else {
+                left.append(disk)
+                continue
+            }
             switch answer {
             case .stored, .checksumMismatch: return answer
             case .device(SegmentWriter.conflict(request.name)): return answer

@@ -16,6 +16,10 @@ extension DiskSet {
     func moveChunks() async {
         while await self.pause(Self.probePeriod) {
             for disk in self.onlineDisks {
+                while let row = disk.state.withLock({ $0.isStalled ? nil : $0.abandoned.popLast() })
+                {
+                    do { _ = try await self.move([row], from: disk, copies: false) } catch { break }
+                }
                 let (isDraining, isSuspect) = disk.state.withLock {
                     ($0.entry.isDraining, $0.isSuspect)
                 }
@@ -49,25 +53,32 @@ extension DiskSet {
                     throw .file("\(left) chunks are corrupt, or no other disk takes them")
                 }
                 last = rows.last?.name
-                self.state.withLock { $0.moving = Set(rows.map(\.name)) }
-                await withTaskGroup(of: Void.self) { group in
-                    for row in rows {
-                        group.addTask {
-                            if await self.secure(row, from: disk, copies: isDraining) { return }
-                            self.state.withLock { _ = $0.moving.remove(row.name) }
-                        }
-                    }
-                }
-                let safe = self.state.withLock { $0.moving }.sorted()
-                left += rows.count - safe.count
-                try await disk.attempt { store throws(ChunkStoreError) in
-                    try await store.delete(safe)
-                }
+                left += try await self.move(rows, from: disk, copies: isDraining)
             }
         } catch {
             self.logger.warning("cannot move chunks", ["path": disk.path, "reason": "\(error)"])
         }
         return false
+    }
+
+    /// Deletes the chunks that are safe on another disk, and returns the number of the others.
+    private func move(
+        _ rows: [InventoryRow], from disk: ChunkDisk, copies: Bool
+    ) async throws(ChunkStoreError) -> Int {
+        self.state.withLock { $0.moving = Set(rows.map(\.name)) }
+        await withTaskGroup(of: Void.self) { group in
+            for row in rows {
+                group.addTask {
+                    if await self.secure(row, from: disk, copies: copies) { return }
+                    self.state.withLock { _ = $0.moving.remove(row.name) }
+                }
+            }
+        }
+        let safe = self.state.withLock { $0.moving }.sorted()
+        try await disk.attempt { store throws(ChunkStoreError) in
+            try await store.delete(safe)
+        }
+        return rows.count - safe.count
     }
 
     /// Returns whether another disk has an intact copy, after making one if `copies` is set.

@@ -131,7 +131,9 @@ struct DiskSupervisor: Sendable {
 
     /// Keeps a store in service until it fails or the task is cancelled, and closes it.
     private func serve(_ store: ChunkStore, at path: String) async {
-        if store.findings.hasLostChunks { self.set.noteLoss() }
+        // A rebuild skips what a failing disk can't read.
+        let mayHaveSkipped = store.findings.isRebuild && store.settings.bypassesPageCache
+        if store.findings.hasLostChunks || mayHaveSkipped { self.set.noteLoss() }
         if store.findings.torn > 0 {
             self.set.logger.warning(
                 "found corrupt chunks; they will be read from other replicas",
