@@ -44,9 +44,7 @@ extension ClusterOperator {
         for record in records where record.roles.contains(.store) && !record.isRemoved {
             stores[record.id] = await self.cluster.storeStatus(
                 of: record.id, by: self.environment.now + self.cluster.settings.attemptTimeout)
-            guard let status = stores[record.id], status.diskBytes > 0, status.isComplete else {
-                continue
-            }
+            guard let status = stores[record.id], status.diskBytes > 0 else { continue }
             let weight = LayoutPlan.capacity(
                 after: record.descriptor.weight, of: status, shareBytes: 0)
             sizes[record.id] = UInt64(weight) << 30

@@ -67,7 +67,7 @@ package enum LayoutPlan {
         let size = Self.weight(ofBytes: status.diskBytes)
         let refill = max(0, shareBytes - Double(status.sealedBytes))
         let fits = Double(status.freeBytes) - refill > 0.15 * Double(status.diskBytes)
-        return fits ? max(planned, size) : size
+        return fits || !status.isComplete ? max(planned, size) : size
     }
 
     private static func weight(ofBytes bytes: UInt64) -> UInt32 {

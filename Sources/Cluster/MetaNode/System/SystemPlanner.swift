@@ -223,7 +223,7 @@ final class SystemPlanner {
         return true
     }
 
-    /// Records and returns the capacities in bytes of the running stores whose disks are open.
+    /// Records and returns the capacities in bytes of the running stores that have a disk.
     private func capacities(
         of records: [NodeRecord], in layout: Layout, _ meta: MetaNode
     ) async -> [NodeID: UInt64] {
@@ -242,7 +242,7 @@ final class SystemPlanner {
             }
             let status = await self.cluster.storeStatus(
                 of: store, by: now + self.cluster.settings.attemptTimeout)
-            guard let status, status.diskBytes > 0, status.isComplete else { continue }
+            guard let status, status.diskBytes > 0 else { continue }
             self.statuses[store] = (status, now)
             hasMeasured = true
         }
