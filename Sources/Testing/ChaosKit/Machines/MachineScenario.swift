@@ -1,3 +1,4 @@
+import Health
 import Primitives
 
 /// A sequence of faults of disks, power or clocks, which `MachineRun` injects under load.
