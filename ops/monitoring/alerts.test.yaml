@@ -24,6 +24,10 @@ tests:
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="clock_skew"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="certificate_expiring"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="scrub_errors"}', values: 0 1x40}
+      - {series: 'holdfast_health_check{job="holdfast", instance="a", check="no_backup"}', values: 0 1x40}
+      - {series: 'holdfast_health_check{job="holdfast", instance="a", check="backup_incomplete"}', values: 0 1x40}
+      - {series: 'holdfast_health_check{job="holdfast", instance="a", check="backup_damaged"}', values: 0 1x40}
+      - {series: 'holdfast_health_check{job="holdfast", instance="a", check="backup_foreign"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="backup_too_old"}', values: 0 1x40}
     alert_rule_test:
       - {alertname: HoldfastNoQuorum, eval_time: 1m}
@@ -146,6 +150,38 @@ tests:
             exp_annotations:
               summary: A scrub found corrupt chunks
               runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#scrub_errors
+      - {alertname: HoldfastNoBackup, eval_time: 5m30s}
+      - alertname: HoldfastNoBackup
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: warning}
+            exp_annotations:
+              summary: The cluster has no backup
+              runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#no_backup
+      - {alertname: HoldfastBackupIncomplete, eval_time: 5m30s}
+      - alertname: HoldfastBackupIncomplete
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: warning}
+            exp_annotations:
+              summary: The last backup lacks some files
+              runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#backup_incomplete
+      - {alertname: HoldfastBackupDamaged, eval_time: 5m30s}
+      - alertname: HoldfastBackupDamaged
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: warning}
+            exp_annotations:
+              summary: The backup destination had damage
+              runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#backup_damaged
+      - {alertname: HoldfastBackupForeign, eval_time: 5m30s}
+      - alertname: HoldfastBackupForeign
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: warning}
+            exp_annotations:
+              summary: A clone may share the backup destination
+              runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#backup_foreign
       - {alertname: HoldfastBackupTooOld, eval_time: 5m30s}
       - alertname: HoldfastBackupTooOld
         eval_time: 6m

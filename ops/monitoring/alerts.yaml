@@ -124,6 +124,38 @@ groups:
           summary: A scrub found corrupt chunks
           runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#scrub_errors
 
+      - alert: HoldfastNoBackup
+        expr: max by (job) (holdfast_health_check{check="no_backup"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The cluster has no backup
+          runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#no_backup
+
+      - alert: HoldfastBackupIncomplete
+        expr: max by (job) (holdfast_health_check{check="backup_incomplete"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The last backup lacks some files
+          runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#backup_incomplete
+
+      - alert: HoldfastBackupDamaged
+        expr: max by (job) (holdfast_health_check{check="backup_damaged"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The backup destination had damage
+          runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#backup_damaged
+
+      - alert: HoldfastBackupForeign
+        expr: max by (job) (holdfast_health_check{check="backup_foreign"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A clone may share the backup destination
+          runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#backup_foreign
+
       - alert: HoldfastBackupTooOld
         expr: max by (job) (holdfast_health_check{check="backup_too_old"}) == 1
         for: 5m

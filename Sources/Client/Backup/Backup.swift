@@ -10,7 +10,7 @@ import Cryptography
 import Primitives
 import Wire
 
-/// One complete backup. Its file is written last, so everything that it refers to is durable.
+/// One backup. Its file is written last, so everything that it refers to is durable.
 @Wire package struct BackupRecord: WireMessage {
     /// The state of one group at one log index.
     @Wire package struct Group: WireMessage, Equatable {
@@ -27,32 +27,68 @@ import Wire
 
     /// When the backup began, by the cluster's clock. It has every write acknowledged before.
     package let time: Timestamp
-    /// The time in its name, which orders the backups. It is later than `time` only if an earlier
-    /// backup was made while the clock was ahead.
-    package let position: Timestamp
+    /// Orders the backups of a repository, from 1. Their times may be wrong.
+    package let sequence: UInt64
+    /// The name of the newest backup before this one, which may have been pruned since.
+    @Limit(BackupHead.maxNameBytes) package let predecessor: String?
     /// The keys that wrap the secrets in the rows.
     package let masterKeys: MasterKeyRing
     /// All groups in ascending order, starting with group 0. Each slot is in exactly one.
     @Limit(CatalogLimits.groups) package let groups: [Group]
     /// The size of all rows and chunks, including those that earlier backups have too.
     package let sizeBytes: UInt64
+    /// How many chunks it lacked when it was made, because no store supplied them.
+    package let missingCount: UInt64
+    /// The last pack that was verified, after which the next backup continues.
+    @Limit(1024) let scrubPosition: String
+    /// Until when the bucket refuses to delete its files, or `nil` if it isn't locked.
+    package let lockedUntil: Timestamp?
 
-    package var name: String { Self.name(at: self.position) }
+    private static let sequenceDigits = 9
+
+    package var name: String { Self.name(self.sequence, at: self.time) }
+
+    /// Returns the sequence number in a backup's name, or 0 without one.
+    static func sequence(of name: String?) -> UInt64 {
+        name.flatMap { UInt64($0.prefix(Self.sequenceDigits)) } ?? 0
+    }
+
+    static func time(of name: String) -> Timestamp? {
+        Self.parseTime(String(name.dropFirst(Self.sequenceDigits + 1)))
+    }
+
+    /// Parses a time in UTC such as `2026-12-27T10:39:20Z`. It may have a fraction, and omit the
+    /// dashes and colons.
+    package static func parseTime(_ text: String) -> Timestamp? {
+        let zero = UInt8(ascii: "0")
+        let digits = text.utf8.filter { !"-:.TZ".utf8.contains($0) }.map { Int($0 &- zero) }
+        guard text.hasByteSuffix("Z"), digits.count >= 14, digits.allSatisfy({ $0 < 10 }) else {
+            return nil
+        }
+        func number(_ start: Int, _ count: Int = 2) -> Int {
+            (digits + [0, 0, 0])[start..<start + count].reduce(0) { $0 * 10 + $1 }
+        }
+        let time = CalendarTime(
+            year: number(0, 4), month: number(4), day: number(6), hour: number(8),
+            minute: number(10), second: number(12), millisecond: number(14, 3))
+        return CalendarTime(time.timestamp) == time ? time.timestamp : nil
+    }
 
     /// Returns whether a file is a backup, and not what an interrupted write has left.
     static func isName(_ name: String) -> Bool {
         let digit = UInt8(ascii: "0")
         return name.utf8.lazy.map { (digit...digit + 9).contains($0) ? digit : $0 }
-            .elementsEqual("00000000T000000.000Z".utf8)
+            .elementsEqual("000000000-00000000T000000.000Z".utf8)
     }
 
-    /// Returns the time in the form `20261227T103920.123Z`, which sorts in order of time.
-    static func name(at time: Timestamp) -> String {
+    /// Returns a name of the form `000000042-20261227T103920.123Z`, which sorts by sequence.
+    package static func name(_ sequence: UInt64, at time: Timestamp) -> String {
         func digits(_ number: Int, _ count: Int = 2) -> String {
             String(repeating: "0", count: max(0, count - "\(number)".utf8.count)) + "\(number)"
         }
         let time = CalendarTime(time)
-        return digits(time.year, 4) + digits(time.month) + digits(time.day) + "T"
+        let start = digits(Int(clamping: sequence), Self.sequenceDigits) + "-"
+        return start + digits(time.year, 4) + digits(time.month) + digits(time.day) + "T"
             + digits(time.hour) + digits(time.minute) + digits(time.second) + "."
             + digits(time.millisecond, 3) + "Z"
     }

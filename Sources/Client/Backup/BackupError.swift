@@ -25,8 +25,10 @@ package enum BackupError: Error, Equatable, Sendable {
     case busy
     /// Another process has taken the hold since this one acquired it.
     case holdLost
-    /// No store supplied an intact copy of this many chunks.
-    case unreadableChunks(count: Int, first: ChunkName)
+    /// The destination has too little free space.
+    case full(String)
+    /// The repository has this backup, which the cluster doesn't remember making.
+    case foreignBackup(name: String)
     case cancelled
 
     /// Whether something in the repository is lost, so that a retry can't help.
@@ -38,6 +40,14 @@ package enum BackupError: Error, Equatable, Sendable {
         _ work: () async throws(ClusterError) -> Value
     ) async throws(BackupError) -> Value {
         do throws(ClusterError) { return try await work() } catch { throw .cluster(error) }
+    }
+}
+
+extension [BackupError] {
+    /// The error to report after all copies have failed. It is damage only if a retry can't help.
+    var decisive: BackupError? {
+        self.first { !$0.isDamage } ?? self.first { if case .damaged = $0 { true } else { false } }
+            ?? self.first
     }
 }
 
@@ -68,9 +78,10 @@ extension BackupError: CustomStringConvertible {
             "another backup or prune is running; if it was killed, try again in a minute"
         case .holdLost: "another backup or prune began while this one was stalled; try again"
         case .cancelled: "cancelled"
-        case .unreadableChunks(let count, let first):
-            "no store has an intact copy of \(count) chunk(s), such as \(first); check "
-                + "'holdfast status', and retry"
+        case .full(let reason): "\(reason); enlarge the destination, or keep fewer backups"
+        case .foreignBackup(let name):
+            "this cluster didn't make backup \(name), so nothing is pruned; stop any clone of the "
+                + "cluster, and confirm with 'holdfast backup create --adopt'"
         }
     }
 }

@@ -11,6 +11,16 @@ package struct BackupReader: Sendable {
     package let backup: BackupRecord
     let blobs: BlobIndex
 
+    /// Returns a reader of another backup in the repository, which shares this one's index.
+    package func reading(_ other: BackupRecord) -> BackupReader {
+        BackupReader(backup: other, blobs: self.blobs)
+    }
+
+    /// Returns whether the repository has a chunk, without reading it.
+    package func has(_ name: ChunkName, checksum: UInt32) async throws(BackupError) -> Bool {
+        try await self.blobs.missing(among: [BlobID(name, checksum: checksum)]).isEmpty
+    }
+
     /// Returns a cursor over a group's rows in one of the `CatalogFamilies`.
     package func rows(
         of group: BackupRecord.Group, in family: Family, _ range: KeyRange = .all

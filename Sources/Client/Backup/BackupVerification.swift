@@ -20,6 +20,8 @@ package struct BackupVerification: Sendable {
     package private(set) var problemCount = 0
     /// The first problems, one line each.
     package private(set) var problems: [String] = []
+    /// The chunks that are missing or corrupt.
+    package private(set) var damagedChunks: Set<ChunkName> = []
 
     private let reader: BackupReader
     private var progress: ProgressReporter
@@ -37,7 +39,7 @@ package struct BackupVerification: Sendable {
     ) async throws(BackupError) {
         self.reader = reader
         self.progress = ProgressReporter(reader.blobs.repository.environment, to: report)
-        for path in reader.blobs.damagedPacks { try self.note(.damaged("\(path) is corrupt")) }
+        try await self.verifyFiles()
         for group in reader.backup.groups {
             (self.buckets, self.chunks) = ([:], [])
             // Buckets are in an earlier family than their manifests.
@@ -47,6 +49,27 @@ package struct BackupVerification: Sendable {
                 }
             }
         }
+        // These matter only if they may have what the backup lacks.
+        for path in reader.blobs.survey.unreadable where self.problemCount > 0 {
+            try self.note(.damaged("\(path) is corrupt"))
+        }
+    }
+
+    /// Finds the damage that a second copy hides from readers, and a missing newest backup.
+    private mutating func verifyFiles() async throws(BackupError) {
+        let (blobs, repository) = (self.reader.blobs, self.reader.blobs.repository)
+        if let problem = try await repository.checkNewest() { try self.note(.damaged(problem)) }
+        var corrupt = try await repository.checkKeys(repairs: false)
+        corrupt += try await repository.checkBackup(self.reader.backup.name, repairs: false)
+        try await blobs.forEachPack { pack throws(BackupError) in
+            guard try await blobs.header(of: pack).files(of: pack).count > 1 else { return }
+            self.progress.report("verifying \(pack)")
+            do throws(BackupError) { corrupt += try await blobs.inspect(pack).corrupt } catch {
+                // A prune may have just deleted it.
+                guard case .notFound = error else { throw error }
+            }
+        }
+        for path in corrupt { try self.note(.damaged("\(path) is corrupt")) }
     }
 
     private mutating func note(_ error: BackupError) throws(BackupError) {
@@ -117,7 +140,10 @@ package struct BackupVerification: Sendable {
             let results = await batch.concurrentResults { reference throws(BackupError) in
                 try await Self.verify(reference, in: reader)
             }
-            for case .failure(let error) in results { try self.note(error) }
+            for case (let reference, .failure(let error)) in zip(batch, results) {
+                try self.note(error)
+                self.damagedChunks.insert(reference.chunk.name)
+            }
             self.chunkCount += batch.count
             self.progress.report("verified \(self.rowCount) rows and \(self.chunkCount) chunks")
         }

@@ -265,7 +265,7 @@ package final class ClusterClient: Sendable {
                 state.groupTable = table
                 state.allSlots = table.tally
             }
-            if let backup = tables.backup, backup.time >= state.backup?.time ?? backup.time {
+            if let backup = tables.backup, backup.revision >= state.backup?.revision ?? 0 {
                 state.backup = backup
             }
             let versions = tables.versions ?? VersionTable()

@@ -108,7 +108,11 @@ package struct HealthMonitor: Sendable {
             let maxAge = backup.interval.map { $0 * 2 } ?? Self.maxManualBackupAge
             return ClusterStatus.Backup(
                 ageSeconds: (cluster.clock.time - backup.time).components.seconds,
-                maxAgeSeconds: UInt64(clamping: maxAge.components.seconds))
+                maxAgeSeconds: UInt64(clamping: maxAge.components.seconds),
+                missingChunks: backup.missingChunks,
+                secondsSinceDamage: backup.heads.first?.damaged.map {
+                    (backup.time - $0).components.seconds.magnitude
+                }, foreign: backup.heads.first?.foreign.map(NodeReport.text))
         }
         return status
     }

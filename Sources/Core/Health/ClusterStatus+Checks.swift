@@ -5,6 +5,12 @@ extension ClusterStatus {
     /// A certificate is expiring with less time left than this, and than a quarter of its lifetime.
     /// Those that renew themselves do so earlier.
     private static let expiryWarningSeconds: UInt64 = 30 * 86_400
+    /// A cluster needs a backup once it has this age and stores this much, unlike a trial.
+    private static let needsBackup: (seconds: UInt64, bytes: UInt64) = (3 * 86_400, 100_000_000)
+    /// `CertificateAuthority.validity`. The reported lifetime is longer, since roots are backdated.
+    private static let rootValiditySeconds: UInt64 = 36_500 * 86_400
+    /// How long damage to the backups is reported.
+    private static let backupDamageSeconds: UInt64 = 7 * 86_400
 
     func failingChecks(removed: Set<UInt32>) -> [HealthProblem] {
         // The others no longer answer a removed node, so it would report that they are down.
@@ -42,6 +48,16 @@ extension ClusterStatus {
                 let count = report.store?.badChunks ?? 0
                 return count == 0 ? [] : ["found \(Self.counted(count, "corrupt chunk"))"]
             }
+        case .noBackup: self.absentBackup
+        case .backupIncomplete:
+            [self.backup?.missingChunks ?? 0].filter { $0 > 0 }
+                .map { "no store supplied \(Self.counted($0, "chunk"))" }
+        case .backupDamaged:
+            self.backup?.secondsSinceDamage ?? .max < Self.backupDamageSeconds
+                ? ["a recent backup found corrupt or missing files there"] : []
+        case .backupForeign:
+            self.backup?.foreign.map { ["nothing is pruned, because of the unknown backup \($0)"] }
+                ?? []
         case .backupTooOld:
             self.oldBackup + self.onEachNode { $0.isBackupFailing ? ["could not create one"] : [] }
         }
@@ -52,6 +68,17 @@ extension ClusterStatus {
         guard let error = errors.first(where: { $0 != 0 }) else { return [] }
         let span = Self.span(error.magnitude)
         return ["the date " + (error > 0 ? "jumped \(span) ahead" : "is \(span) behind the log")]
+    }
+
+    private var absentBackup: [String] {
+        // The last backup is unknown until the layout is known. The root is as old as the cluster.
+        guard self.backup == nil, self.copies != nil,
+            let root = self.reports.flatMap(\.certificates).first(where: { $0.name == "root" })
+        else { return [] }
+        let age = Self.rootValiditySeconds - min(root.secondsLeft, Self.rootValiditySeconds)
+        let bytes = self.reports.reduce(UInt64(0)) { $0 &+ ($1.store?.usedBytes ?? 0) }
+        guard age >= Self.needsBackup.seconds, bytes >= Self.needsBackup.bytes else { return [] }
+        return ["its stores hold \(bytes / 1_000_000) MB"]
     }
 
     private var oldBackup: [String] {

@@ -19,7 +19,7 @@ public struct ClusterStatus: Codable, Equatable, Sendable {
     public var toleratedLosses: Int?
     /// The zones to which the layout assigns all copies of some chunks, or `nil` without a layout.
     public var soleZones: [String]?
-    /// The last complete backup, or `nil` if there has been none.
+    /// The last backup, or `nil` if there has been none.
     public var backup: Backup?
     /// The cluster's version, or `nil` if it is not known yet.
     public var clusterVersion: Version?
@@ -88,6 +88,12 @@ public struct ClusterStatus: Codable, Equatable, Sendable {
         public let ageSeconds: Int64
         /// The age beyond which it is too old.
         public let maxAgeSeconds: UInt64
+        /// How many chunks it lacks.
+        public var missingChunks: UInt64 = 0
+        /// How long before it a backup last found damage in its repository.
+        public var secondsSinceDamage: UInt64?
+        /// A backup in its repository that the cluster didn't make.
+        public var foreign: String?
     }
 
     /// The cache of an edge or a cache node. The bytes are those served since its process started.

@@ -22,6 +22,10 @@ public enum HealthCheck: String, CaseIterable, Codable, Sendable {
     case clockSkew = "clock_skew"
     case certificateExpiring = "certificate_expiring"
     case scrubErrors = "scrub_errors"
+    case noBackup = "no_backup"
+    case backupIncomplete = "backup_incomplete"
+    case backupDamaged = "backup_damaged"
+    case backupForeign = "backup_foreign"
     case backupTooOld = "backup_too_old"
 
     public enum Severity: String, Codable, Sendable {
@@ -53,6 +57,10 @@ public enum HealthCheck: String, CaseIterable, Codable, Sendable {
         case .clockSkew: "A clock is wrong"
         case .certificateExpiring: "A certificate is expiring"
         case .scrubErrors: "A scrub found corrupt chunks"
+        case .noBackup: "The cluster has no backup"
+        case .backupIncomplete: "The last backup lacks some files"
+        case .backupDamaged: "The backup destination had damage"
+        case .backupForeign: "A clone may share the backup destination"
         case .backupTooOld: "The last backup failed or is too old"
         }
     }
@@ -77,6 +85,10 @@ public enum HealthCheck: String, CaseIterable, Codable, Sendable {
         case .clockSkew: "Fix the node's time synchronization (NTP)."
         case .certificateExpiring: "See the node's log for why it wasn't renewed, or replace it."
         case .scrubErrors: "Check the node's disk. After the repair, holdfast scrub clears this."
+        case .noBackup: "Set up a schedule: see holdfast help backup."
+        case .backupIncomplete: "Start all stores. holdfast backup create lists the files."
+        case .backupDamaged: "Check its disk, and run holdfast backup create --repair."
+        case .backupForeign: "Stop any clone, and run holdfast backup create --adopt."
         case .backupTooOld: "Run holdfast backup create, and fix any error that it reports."
         }
     }

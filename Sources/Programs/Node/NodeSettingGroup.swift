@@ -188,8 +188,23 @@ package struct NodeSettingGroup: Sendable {
                 "backup-interval", Self.upToAYear, \.backups.interval,
                 "The age of the newest backup there at which the next is created."),
             .count(
-                "backup-keep", 1...100_000, \.backups.keep,
-                "How many backups are kept there. Older ones are deleted after each backup."),
+                "backup-keep", 1...100_000, \.backups.retention.newest,
+                "How many of the newest backups are always kept there."),
+            .count(
+                "backup-hourly", 0...10_000, \.backups.retention.hourly,
+                "For how many hours the last backup is kept too."),
+            .count(
+                "backup-daily", 0...10_000, \.backups.retention.daily,
+                "For how many days the last backup is kept too."),
+            .count(
+                "backup-weekly", 0...10_000, \.backups.retention.weekly,
+                "For how many weeks the last backup is kept too."),
+            .count(
+                "backup-monthly", 0...10_000, \.backups.retention.monthly,
+                "For how many months the last backup is kept too."),
+            .duration(
+                "backup-verify", Self.upToAYear, \.backups.verifyPeriod,
+                "The time in which the backups read and repair all that is stored there."),
         ])
 
     private static let garbageCollection = Self(

@@ -98,6 +98,7 @@ extension NodeStartup {
             await self.options.backups.run(
                 cluster: cluster, id: self.configuration.cluster,
                 masterKeys: { meta.masterKeys.ring }, environment: self.environment,
+                indexPlace: IndexPlace(self.stores, cache: self.data.directory + "/backup-index"),
                 logger: self.logger.component("backup")
             ) { status.isBackupFailing.store($0, ordering: .relaxed) }
         }

@@ -42,6 +42,7 @@ extension FuzzTarget {
         },
         Self("disk.cache-block", bytes: [Self.blockSample], Self.block),
         .text("disk.cache-name", "1-2.0.100.ab") { BlockFiles.entry(named: $0) },
+        .text("disk.backup-time", "2026-12-27T10:39:20.123Z") { BackupRecord.parseTime($0) },
         .text("disk.backup-name", "packs/ab-100") { BlobIndex.headerBytes(of: $0) },
         Self(
             "disk.backup-file",

@@ -13,8 +13,8 @@ struct MessageCodec {
 
     /// Valid inputs that `SampleSearch` cannot guess.
     private static let validSamples = [
-        "wire.Backup.BackupRecord": "05" + Self.zeros(16) + Self.prefixed(FuzzTarget.ring.text)
-            + Self.zeros(12),
+        "wire.Backup.BackupRecord": "09" + Self.zeros(17) + Self.prefixed(FuzzTarget.ring.text)
+            + Self.zeros(25),
         "wire.PeerTransport.Hello": "050001" + Self.zeros(24),
     ]
 

@@ -74,13 +74,29 @@ struct BackupWorld: Sendable {
     }
 
     @discardableResult
-    func create() async throws -> BackupRun.Created {
-        try await self.operate { try await self.makeRun().create() }
+    func create(
+        _ adjust: @escaping @Sendable (inout BackupRun) -> Void = { _ in }
+    ) async throws -> BackupRun.Created {
+        try await self.operate {
+            var run = self.makeRun()
+            adjust(&run)
+            return try await run.create()
+        }
+    }
+
+    /// Returns the cluster's record of the last backup, once the first node has learnt of it.
+    func status() async throws -> BackupStatus {
+        let cluster = try self.testbed.node(0).cluster
+        let newest = try await self.operate { try await self.repository().backupNames().last }
+        try await self.testbed.wait("nodes learn of it") { _ in
+            cluster.backupStatus?.heads.first?.newest == newest
+        }
+        return try #require(cluster.backupStatus)
     }
 
     @discardableResult
     func prune(keeping count: Int) async throws -> RepositoryPrune.Summary {
-        try await self.operate { try await self.makeRun().prune(keeping: count) }
+        try await self.operate { try await self.makeRun().prune(keeping: .init(newest: count)) }
     }
 
     /// Runs `work` until it changes a file whose path has `part`, then `meanwhile`, then the rest.

@@ -28,10 +28,10 @@ import Wire
             for (path, file) in world.storage.files {
                 #expect(file.firstRange(of: Array("secret-plan".utf8)) == nil, "\(path)")
             }
-            let status = BackupStatus(time: backup.time, interval: nil, masterKeys: world.keys.ids)
-            let cluster = try world.testbed.node(0).cluster
-            try await world.testbed.wait("nodes learn of it") { _ in cluster.backupStatus == status
-            }
+            let status = try await world.status()
+            #expect(status.time == backup.time && status.interval == nil)
+            #expect(status.masterKeys == world.keys.ids && status.missingChunks == 0)
+            #expect(status.heads.map(\.damaged) == [nil] && status.heads.map(\.foreign) == [nil])
         }
     }
 
@@ -142,8 +142,10 @@ import Wire
         }
     }
 
-    @Test func `a backup that lacks a chunk doesn't count`() throws {
+    @Test func `a backup that lacks a file finishes, and the one before the loss stays`() throws {
         try BackupWorld.run { world in
+            try await world.put("large", 100 << 10, seed: 2)
+            try await world.create()
             try await world.put("large", 100 << 10)
             let row = try #require(try await world.liveObjects().last)
             let name = try #require(try ManifestRow(decoding: row.value).chunks.first).name
@@ -151,10 +153,17 @@ import Wire
             _ = await world.testbed.cluster.run(on: world.testbed[0]) {
                 (try? await store.delete([name])) != nil
             }
-            await #expect(throws: BackupError.unreadableChunks(count: 1, first: name)) {
-                try await world.create()
-            }
-            try await world.expectChunks([])
+            try await world.put("other", 100 << 10, seed: 3)
+            let first = try await world.create().backup
+            try await world.create()
+            #expect(try await world.status().missingChunks == 1)
+            #expect(try await world.prune(keeping: 1).deletedBackups == [first.name])
+            #expect(try await world.verify().map(\.damagedChunks) == [[], [name]])
+
+            try await world.delete("large")
+            try await world.create()
+            try await world.prune(keeping: 1)
+            try await world.expectChunks([1])
         }
     }
 
@@ -198,7 +207,8 @@ import Wire
                     "AWS_SECRET_ACCESS_KEY": cluster.credentials.secret,
                 ])
             var settings = BackupSchedule()
-            (settings.location, settings.interval, settings.keep) = (location, .seconds(8), 2)
+            (settings.location, settings.interval) = (location, .seconds(8))
+            settings.retention = BackupRetention(newest: 2)
             let schedule = settings
             let tasks = try (0..<3).map { index in
                 let (node, environment) = (

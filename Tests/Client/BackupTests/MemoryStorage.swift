@@ -12,7 +12,12 @@ final class MemoryStorage: RepositoryStorage {
         /// The next write or removal of a path that contains this waits for `isStalled` to clear.
         var stallAt: String?
         var isStalled = false
-        var readBytes = 0
+        var reads: [(path: String, start: Int)] = []
+        /// A file with a bad sector at its end.
+        var unreadable: String?
+        var capacityBytes = Int.max
+        var lockedUntil: Timestamp?
+        var extended: [String] = []
     }
 
     let location = "memory"
@@ -32,22 +37,36 @@ final class MemoryStorage: RepositoryStorage {
     func resume() { self.state.withLock { $0.isStalled = false } }
     func fail(after changes: Int) { self.state.withLock { $0.changesLeft = changes } }
 
-    func list(_ directory: String) -> [String] {
+    func entries(in directory: String) -> [RepositoryEntry] {
         let prefix = directory.isEmpty ? "" : directory + "/"
         let names = self.files.keys.filter { $0.hasBytePrefix(prefix) }.map {
             String(String($0.dropFirst(prefix.count)).splitBytes(separator: "/")[0])
         }
-        return Set(names).sorted()
+        return Set(names).sorted().map {
+            RepositoryEntry(name: $0, sizeBytes: UInt64(self.files[prefix + $0]?.count ?? 0))
+        }
+    }
+
+    func freeBytes() async throws(BackupError) -> UInt64? {
+        UInt64(clamping: self.state.withLock { $0.capacityBytes } - self.sizeBytes)
+    }
+
+    var lockedUntil: Timestamp? { self.state.withLock { $0.lockedUntil } }
+    func extendLock(of path: String) async throws(BackupError) {
+        self.state.withLock { $0.extended.append(path) }
     }
 
     func read(_ path: String, _ range: Range<Int>) throws(BackupError) -> [UInt8] {
         guard let file = self.files[path] else { throw .notFound(path: path) }
-        let bytes = Array(file[range.clamped(to: file.indices)])
-        self.state.withLock { $0.readBytes += bytes.count }
-        return bytes
+        self.state.withLock { $0.reads.append((path, range.lowerBound)) }
+        if self.state.withLock({ $0.unreadable }) == path, range.upperBound >= file.count {
+            throw .storage("bad sector")
+        }
+        return Array(file[range.clamped(to: file.indices)])
     }
 
     func write(_ path: String, _ bytes: [UInt8]) async throws(BackupError) {
+        guard try await bytes.count <= self.freeBytes() ?? 0 else { throw .full("no space") }
         try await self.change(path, to: bytes)
     }
 

@@ -22,19 +22,21 @@ import Testing
             try await Self.createHistory(world)
             try await world.put("new", 100 << 10)
             let before = world.storage.files
-            // The key, the rows, the chunks and the backup's file.
-            for changes in 0..<4 {
+            // The rows twice, the chunks, the backup's file twice, and its name.
+            for changes in 0..<6 {
                 world.storage.files = before
                 world.storage.fail(after: changes)
                 await #expect(throws: BackupError.storage("the disk failed")) {
                     try await world.create()
                 }
-                try await world.expectChunks([2, 1])
+                let history = changes < 4 ? [2, 1] : [2, 1, 2]
+                try await world.expectChunks(history)
 
                 world.storage.fail(after: .max)
-                let writtenBytes = try await world.create().writtenBytes
-                #expect((writtenBytes < 100 << 10) == (changes == 3))
-                try await world.expectChunks([2, 1, 2])
+                let created = try await world.create()
+                #expect((created.writtenBytes < 100 << 10) == (changes >= 3))
+                #expect(created.foreign == nil)
+                try await world.expectChunks(history + [2])
             }
         }
     }
@@ -47,7 +49,7 @@ import Testing
                 world.storage.files = before
                 world.storage.fail(after: changes)
                 let isDone = (try? await world.prune(keeping: 1)) != nil
-                try await world.expectChunks(changes == 0 ? [2, 1] : [1])
+                try await world.expectChunks(changes < 2 ? [2, 1] : [1])
 
                 world.storage.fail(after: .max)
                 try await world.prune(keeping: 1)
@@ -69,7 +71,7 @@ import Testing
                 masterKeys: world.keys, environment: machine.environment)
             func prune() async -> Bool? {
                 await world.testbed.cluster.run(on: machine) {
-                    (try? await run.prune(keeping: 1)) != nil
+                    (try? await run.prune(keeping: .init(newest: 1))) != nil
                 }
             }
             await #expect(throws: BackupError.holdLost) {
@@ -85,20 +87,22 @@ import Testing
         }
     }
 
-    @Test func `a flipped bit in any file is found, and a backup replaces a removed pack`() throws {
+    @Test func `a flipped bit in any file is found, and the next backup repairs it`() throws {
         try BackupWorld.run { world in
             try await world.put("large", 100 << 10)
             try await world.create()
             let intact = world.storage.files
-            #expect(intact.count == 4)
+            #expect(intact.count == 8)
             for (path, file) in intact.sorted(by: { $0.key < $1.key }) {
                 for offset in [0, file.count / 2, file.count - 1] {
                     world.storage.files = intact
                     world.storage.files[path]?[offset] ^= 1
-                    let results = try? await world.verify()
-                    #expect(results?.first?.problemCount != 0, "\(path) at \(offset)")
+                    #expect(try await world.verify()[0].problemCount != 0, "\(path) at \(offset)")
+                    #expect(try await world.savedObjects() == world.liveObjects())
+                    try await world.create()
+                    try await world.expectChunks([1, 1])
                 }
-                guard path.contains("/packs/") else { continue }
+                world.storage.files = intact
                 world.storage.files[path] = nil
                 try await world.create()
                 let newest = try #require(try await world.verify().last)

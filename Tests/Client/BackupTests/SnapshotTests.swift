@@ -48,6 +48,27 @@ import Wire
         }
     }
 
+    @Test func `a backup that the cluster didn't make stops prunes until it is adopted`() throws {
+        try BackupWorld.run { world in
+            let machine = world.testbed.cluster.machines[0]
+            try await world.create()
+            let snapshot = machine.snapshotDisk()
+            let foreign = try await world.create().backup.name
+            machine.restoreDisk(snapshot)
+            world.testbed.cluster.restart(machine)
+            try await world.sleep(5)
+            for sequence: UInt64 in 3...4 {
+                await #expect(throws: BackupError.foreignBackup(name: foreign)) {
+                    try await world.prune(keeping: 1)
+                }
+                let created = try await world.create()
+                #expect(created.foreign == foreign && created.backup.sequence == sequence)
+            }
+            try await world.create { $0.adoptsForeign = true }
+            #expect(try await world.prune(keeping: 1).deletedBackups.count == 4)
+        }
+    }
+
     @Test func `a chunk with a known name and another checksum is neither reused nor read`() throws
     {
         try BackupWorld.run { world in
@@ -68,9 +89,7 @@ import Wire
                 try store.write(batch, .unlogged)
                 return row.checksum
             }
-            await #expect(throws: BackupError.unreadableChunks(count: 1, first: key.name)) {
-                try await world.create()
-            }
+            #expect(try await world.create().backup.missingCount == 1)
             await #expect(throws: BackupError.damaged("chunk \(key.name) is missing")) {
                 try await world.operate {
                     try await world.repository().reader().chunk(key.name, checksum: checksum)

@@ -60,7 +60,31 @@ struct HealthCheckTests {
         case .scrubErrors:
             cluster.reports[1]?.store?.badChunks = 2
             return "node 1 found 2 corrupt chunks"
-        case .backupTooOld:
+        case .noBackup, .backupIncomplete, .backupDamaged, .backupForeign, .backupTooOld:
+            return self.cause(forBackups: check, in: &cluster)
+        }
+    }
+
+    private func cause(forBackups check: HealthCheck, in cluster: inout Cluster) -> String {
+        cluster.known.backup = .init(ageSeconds: 0, maxAgeSeconds: 60)
+        switch check {
+        case .noBackup:
+            cluster.known.backup = nil
+            cluster.reports[1]?.store?.usedBytes = 200_000_000
+            cluster.reports[1]?.certificates = [
+                .init(name: "root", secondsLeft: 36_496 * 86_400, lifetimeSeconds: 40_150 * 86_400)
+            ]
+            return "its stores hold 200 MB"
+        case .backupIncomplete:
+            cluster.known.backup?.missingChunks = 1
+            return "no store supplied 1 chunk"
+        case .backupDamaged:
+            cluster.known.backup?.secondsSinceDamage = 86_400
+            return "a recent backup found corrupt or missing files there"
+        case .backupForeign:
+            cluster.known.backup?.foreign = "7"
+            return "nothing is pruned, because of the unknown backup 7"
+        default:
             cluster.known.backup = .init(ageSeconds: 49 * 3_600, maxAgeSeconds: 48 * 3_600)
             return "it was made 49 hours ago"
         }

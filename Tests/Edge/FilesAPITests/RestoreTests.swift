@@ -285,10 +285,14 @@ private final class BackupStore: RepositoryStorage {
         return try #require(result)
     }
 
-    func list(_ directory: String) -> [String] {
+    func entries(in directory: String) -> [RepositoryEntry] {
         let prefix = directory.isEmpty || directory.hasSuffix("/") ? directory : directory + "/"
         let paths = self.files.withLock { $0.keys.filter { $0.hasPrefix(prefix) } }
         return Set(paths.map { String($0.dropFirst(prefix.count).prefix { $0 != "/" }) }).sorted()
+            .map { name in
+                let size = self.files.withLock { $0[prefix + name]?.count ?? 0 }
+                return RepositoryEntry(name: name, sizeBytes: UInt64(size))
+            }
     }
 
     func read(_ path: String, _ range: Range<Int>) throws(BackupError) -> [UInt8] {

@@ -219,6 +219,29 @@ class Outages:
     def scrub_errors(self):
         corrupt_chunk(self.cluster, 1)
 
+    def no_backup(self):
+        user = self.cluster.add_user()
+        user.send("PUT", f"content/{user.name}/random", os.urandom(40_000_000), status=201)
+        with shifted_clock(self.cluster.directory, 4 * 86_400):
+            restart(self.cluster, 1, 2, 3)
+
+    def backup_incomplete(self):
+        self.data_lost()
+        directory = self.cluster.directory
+        result = subprocess.run([PROGRAM, "backup", "create", "--dir", directory, "--to", directory / "backups"],
+                                capture_output=True, text=True, timeout=60)
+        assert result.returncode == 1 and "/random" in result.stdout, result
+
+    def backup_damaged(self):
+        back_up(self.cluster)
+        next(self.cluster.directory.glob("backups/*/keys/*")).write_bytes(b"")
+        back_up(self.cluster)
+
+    def backup_foreign(self):
+        back_up(self.cluster)
+        (next(self.cluster.directory.glob("backups/*/backups")) / "000000002-20260101T000000.000Z").touch()
+        back_up(self.cluster)
+
     def backup_too_old(self):
         back_up(self.cluster)
         with shifted_clock(self.cluster.directory, 8 * 86_400):

@@ -22,6 +22,8 @@ ROOT = pathlib.Path(__file__).resolve().parents[3]
 PROGRAM = os.environ.get("HOLDFAST_PROGRAM", str(ROOT / ".build/release/holdfast"))
 # The tests must pass on a machine whose disk is nearly full.
 os.environ["HOLDFAST_SPACE_WARNING_PERCENT"] = "100"
+# Backups then use a temporary index, and leave nothing in the home directory.
+os.environ["HOLDFAST_BACKUP_INDEX"] = os.devnull
 # The smallest PNG image.
 PIXEL = bytes.fromhex(
     "89504e470d0a1a0a0000000d4948445200000001000000010802000000907753de"

@@ -1,6 +1,7 @@
 import Catalog
 import ClusterClient
 import Cryptography
+import FileClient
 import IORuntime
 import OrderedStorage
 import Primitives
@@ -21,6 +22,11 @@ package struct BackupRun: Sendable {
     let environment: any Environment
     /// Receives a line of progress every few seconds.
     package var report: @Sendable (String) -> Void = { _ in }
+    package var indexPlace: IndexPlace?
+    /// The share of the repository that a backup verifies and repairs first, from 0 to 1.
+    package var verifiedShare = 1.0 / 30
+    /// Whether the operator confirms that the repository's backups are this cluster's to prune.
+    package var adoptsForeign = false
 
     package init(
         cluster: ClusterClient, id: ClusterID, storage: any RepositoryStorage,
@@ -34,77 +40,173 @@ package struct BackupRun: Sendable {
     package struct Created: Sendable {
         package let backup: BackupRecord
         package let writtenBytes: UInt64
+        /// The damage that it has found in the repository, and doesn't depend on.
+        package let damage: [String]
+        /// A backup that this cluster didn't make, because of which nothing is pruned.
+        package let foreign: String?
     }
 
     /// Creates a backup. After a failure, the next one reuses the packs that were written.
     ///
-    /// - Throws: `BackupError` if the backup is incomplete, or the cluster hasn't recorded it.
+    /// It leaves out the chunks that no store supplies: see `BackupRecord.missingCount`.
+    ///
+    /// - Throws: `BackupError` if there is no new backup, or the cluster hasn't recorded it.
     @discardableResult
     package func create() async throws(BackupError) -> Created {
-        try await ActiveHold.holding(in: self.cluster, self.environment) {
-            hold async throws(BackupError) in try await self.create(under: hold, interval: nil)
+        try await self.holding { hold, store async throws(BackupError) in
+            try await self.create(under: hold, store, interval: nil)
         }
     }
 
-    /// Deletes all but the newest `count` backups, and what only they needed.
+    /// Deletes the backups that `retention` doesn't keep, and what only they needed.
     ///
-    /// - Throws: `BackupError.damaged`, without deleting any pack, if the rows of a remaining
-    ///   backup can't be read.
+    /// - Throws: Without deleting anything, `BackupError.foreignBackup`, or `.damaged` if the rows
+    ///   of a remaining backup can't be read.
     @discardableResult
-    package func prune(keeping count: Int) async throws(BackupError) -> RepositoryPrune.Summary {
-        try await ActiveHold.holding(in: self.cluster, self.environment) {
-            hold async throws(BackupError) in try await self.prune(keeping: count, under: hold)
+    package func prune(
+        keeping retention: BackupRetention
+    ) async throws(BackupError) -> RepositoryPrune.Summary {
+        try await self.holding { hold, store async throws(BackupError) in
+            try await self.prune(keeping: retention, freesSpace: true, under: hold, store)
         }
+    }
+
+    /// Reads a backup with this run's index, so that only the headers of new packs are read.
+    package func reading(
+        _ backup: BackupRecord, _ body: (BackupReader) async throws(BackupError) -> Void
+    ) async throws(BackupError) {
+        let repository = try await Repository.open(
+            self.storage, of: self.id, masterKeys: self.masterKeys, environment: self.environment)
+        try await self.withIndex { store async throws(BackupError) in
+            var blobs = BlobIndex(repository: repository, store: store)
+            try await blobs.refresh()
+            try await body(BackupReader(backup: backup, blobs: blobs))
+        }
+    }
+
+    /// Runs `body` under the hold, with the index open.
+    func holding<Value>(
+        _ body: (ActiveHold, IndexStore) async throws(BackupError) -> Value
+    ) async throws(BackupError) -> Value {
+        try await ActiveHold.holding(in: self.cluster, self.environment) {
+            (hold) async throws(BackupError) -> Value in
+            try await self.withIndex { store async throws(BackupError) in
+                try await body(hold, store)
+            }
+        }
+    }
+
+    private func withIndex<Value>(
+        _ body: (IndexStore) async throws(BackupError) -> Value
+    ) async throws(BackupError) -> Value {
+        let store = try await IndexStore.open(self.indexPlace, self.environment)
+        let result: Result<Value, BackupError>
+        do throws(BackupError) { result = .success(try await body(store)) } catch {
+            result = .failure(error)
+        }
+        await self.environment.blocking(.cache) { store.close() }
+        return try result.get()
     }
 
     func prune(
-        keeping count: Int, under hold: ActiveHold
+        keeping retention: BackupRetention, freesSpace: Bool, under hold: ActiveHold,
+        _ store: IndexStore
     ) async throws(BackupError) -> RepositoryPrune.Summary {
         let repository = try await Repository.open(
-            self.storage, of: self.id, masterKeys: self.masterKeys, environment: self.environment)
+            try await self.storage.forWriting(), of: self.id, masterKeys: self.masterKeys,
+            environment: self.environment)
+        let history = try await BackupHistory(of: repository, self)
+        if let name = history.head.foreign { throw .foreignBackup(name: name) }
+        if let loss = history.loss { throw .damaged("\(loss); create another one first") }
         var prune = RepositoryPrune(
-            repository, under: hold, ProgressReporter(self.environment, to: self.report))
-        return try await prune.run(keeping: count)
+            BlobIndex(repository: repository, store: store), under: hold,
+            ProgressReporter(self.environment, to: self.report))
+        return try await prune.run(history.names, keeping: retention, freesSpace: freesSpace)
     }
 
-    func create(under hold: ActiveHold, interval: Duration?) async throws(BackupError) -> Created {
+    func create(
+        under hold: ActiveHold, _ store: IndexStore, interval: Duration?
+    ) async throws(BackupError) -> Created {
         var progress = ProgressReporter(self.environment, to: self.report)
-        let time = self.cluster.clock.time
-        var views = try await self.openViews(under: hold)
+        let (time, storage) = (self.cluster.clock.time, try await self.storage.forWriting())
+        let lockedUntil = storage.lockedUntil
+        // Views check the master keys, which a new repository needs first. Otherwise they wait for
+        // the scrub, because they pin disk space.
+        let isNew = try await storage.list("\(self.id)/\(RepositoryFormat.keys)").isEmpty
+        var views = isNew ? try await self.openViews(under: hold) : []
         let repository = try await Repository.openOrCreate(
-            self.storage, of: self.id, masterKeys: self.masterKeys, environment: self.environment)
+            storage, of: self.id, masterKeys: self.masterKeys, environment: self.environment)
+        let names = try await repository.backupNames()
+        let (scrub, previous) = try await self.prepare(repository, store, under: hold)
+
         var packs = PackWriter(repository)
-        var rows = try await RowCopy(from: self.cluster, to: repository)
+        var rows = RowCopy(from: self.cluster, to: scrub.blobs, after: previous)
         for attempt in 1...Self.rowAttempts {
+            if attempt > 1 || !isNew { views = try await self.openViews(under: hold) }
             do throws(BackupError) {
                 try await rows.copy(views, into: &packs, &progress)
                 break
-            } catch {
-                guard case .cluster = error, attempt < Self.rowAttempts else { throw error }
-                views = try await self.openViews(under: hold)
-            }
+            } catch { guard case .cluster = error, attempt < Self.rowAttempts else { throw error } }
         }
+        try await self.requireSpace(for: rows.missingBytes)
+        try await packs.flush()
         var chunks = ChunkCopy(from: self.cluster, to: repository)
-        try await chunks.copy(rows.missingChunks, into: &packs, &progress)
+        let missingCount = try await chunks.copy(
+            rows.missingBytes, listedIn: store, into: &packs, &progress)
 
-        let backup = BackupRecord(
-            time: time,
-            position: rows.previous.map { max(time, $0.position + .milliseconds(1)) } ?? time,
-            masterKeys: self.masterKeys, groups: rows.groups,
-            sizeBytes: rows.sizeBytes)
-        // A prune by another holder may have deleted blobs that this backup relies on.
+        var history = try await BackupHistory(of: repository, self)
+        // A prune by a clone or another holder may have deleted blobs that this backup relies on.
+        if history.names != names { try await scrub.blobs.confirmPacks(and: packs.firstPack) }
         try await hold.confirm()
-        try await repository.add(backup)
-        let status = BackupStatus(
-            time: backup.time, interval: interval, masterKeys: self.masterKeys.ids)
-        _ = try await BackupError.mapping { () async throws(ClusterError) in
-            try await self.cluster.submitIdempotent(
-                RecordBackup(status), deadline: self.environment.now + ActiveHold.callTimeout)
+        let backup = BackupRecord(
+            time: time, sequence: BackupRecord.sequence(of: history.newest) + 1,
+            predecessor: history.newest, masterKeys: self.masterKeys, groups: rows.groups,
+            sizeBytes: rows.sizeBytes, missingCount: missingCount, scrubPosition: scrub.position,
+            lockedUntil: lockedUntil)
+        let damage = scrub.damage + [history.loss].compactMap { $0 }
+        if self.verifiedShare >= 1, interval == nil { history.head.damaged = nil }
+        if !damage.isEmpty { history.head.damaged = time }
+        if self.adoptsForeign { history.head.foreign = nil }
+        try await history.add(backup, to: repository, interval: interval)
+        // A clone may still need the keys that this cluster has retired.
+        if history.head.foreign == nil {
+            try await repository.removeKeys(views[0].masterKeys.retired, under: hold)
         }
-        for id in views[0].masterKeys.retired where self.masterKeys[id] == nil {
-            try await repository.remove("\(RepositoryFormat.keys)/\(id)")
+        return Created(
+            backup: backup, writtenBytes: packs.writtenBytes, damage: damage,
+            foreign: history.head.foreign)
+    }
+
+    /// Indexes, verifies and locks what the repository has. Also returns its newest backup.
+    private func prepare(
+        _ repository: Repository, _ store: IndexStore, under hold: ActiveHold
+    ) async throws(BackupError) -> (RepositoryScrub, BackupRecord?) {
+        var previous: BackupRecord?
+        do throws(BackupError) { previous = try await repository.backup() } catch {
+            if error != .noBackup(name: nil) { try await repository.tolerate(error) }
         }
-        return Created(backup: backup, writtenBytes: packs.writtenBytes)
+        var scrub = RepositoryScrub(
+            blobs: BlobIndex(repository: repository, store: store), hold: hold,
+            progress: ProgressReporter(self.environment, to: self.report),
+            position: previous?.scrubPosition ?? "")
+        if let until = repository.storage.lockedUntil {
+            if until != previous?.lockedUntil { try await repository.extendLocks(&scrub.progress) }
+        } else if previous?.lockedUntil != nil {
+            scrub.damage.append("the bucket no longer has a default retention")
+        }
+        scrub.damage += try await repository.checkKeys(repairs: true).map { "\($0) is corrupt" }
+        try await scrub.blobs.refresh()
+        try await scrub.run(share: self.verifiedShare)
+        return (scrub, previous)
+    }
+
+    /// Refuses to copy chunks that don't fit, or would leave a prune no space to rewrite a pack.
+    private func requireSpace(for sizeBytes: UInt64) async throws(BackupError) {
+        let needed = sizeBytes + sizeBytes / 100 + min(sizeBytes / 4, UInt64(PackWriter.packBytes))
+        guard let free = try await self.storage.freeBytes(), free < needed else { return }
+        throw .full(
+            "the backup needs \(TransferText.size(needed)), but \(self.storage.location) has only "
+                + "\(TransferText.size(free)) free")
     }
 
     /// Returns a view of every group, in order, which together own each slot exactly once.

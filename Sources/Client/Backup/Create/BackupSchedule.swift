@@ -11,12 +11,15 @@ package struct BackupSchedule: Sendable {
     private static let checkPeriod = Duration.seconds(60)
     /// The pause after a failure, at most.
     private static let failurePause = Duration.seconds(15 * 60)
+    /// How often a prune frees space. It is under a day, so that each daily backup has one.
+    private static let sweepPeriod = Duration.seconds(20 * 3_600)
 
     /// A directory or an `s3://` URL, or `nil` if the node creates no backups.
     package var destination: String?
     package var interval = Duration.seconds(24 * 60 * 60)
-    /// How many backups a prune keeps.
-    package var keep = 30
+    package var retention = BackupRetention(newest: 8, hourly: 24, daily: 30, weekly: 8, monthly: 6)
+    /// The time in which the backups verify the whole repository.
+    package var verifyPeriod = Duration.seconds(30 * 86_400)
     /// The parsed `destination`.
     package var location: RepositoryLocation?
 
@@ -25,18 +28,18 @@ package struct BackupSchedule: Sendable {
     /// Creates a backup and prunes whenever the destination has none from the last interval, until
     /// the task is cancelled.
     ///
-    /// The destination decides, not the cluster's record. So nodes that share one take turns, and a
-    /// backup to another place doesn't postpone this one.
+    /// Only this cluster's backups in this destination count. So nodes that share one take turns,
+    /// and neither a clone's backup nor one to another place postpones this one.
     ///
     /// - Parameter didCheck: Receives whether each round has failed.
     package func run(
         cluster: ClusterClient, id: ClusterID, masterKeys: @Sendable () -> MasterKeyRing,
-        environment: any Environment, logger: Logger,
+        environment: any Environment, indexPlace: IndexPlace? = nil, logger: Logger,
         didCheck: (_ hasFailed: Bool) -> Void = { _ in }
     ) async {
         guard let location = self.location else { return }
         let period = min(self.interval / 4, Self.checkPeriod)
-        var pause = period
+        var (pause, nextSweep) = (period, environment.now)
         while true {
             do { try await cluster.loop.sleep(for: pause) } catch { return }
             pause = period
@@ -45,7 +48,14 @@ package struct BackupSchedule: Sendable {
                     cluster: cluster, id: id, storage: try await location.storage(environment),
                     masterKeys: masterKeys(), environment: environment)
                 run.report = { logger.debug("backup in progress", ["progress": $0]) }
-                try await self.performIfDue(run, logger)
+                (run.indexPlace, run.verifiedShare) = (
+                    indexPlace, self.interval / self.verifyPeriod
+                )
+                if try await self.isDue(run, cluster.backupStatus) {
+                    try await run.holding { hold, store async throws(BackupError) in
+                        try await self.perform(run, under: hold, store, &nextSweep, logger)
+                    }
+                }
                 didCheck(false)
             } catch {
                 guard error != .busy, !Task.isCancelled else { continue }
@@ -56,45 +66,62 @@ package struct BackupSchedule: Sendable {
         }
     }
 
-    private func performIfDue(_ run: BackupRun, _ logger: Logger) async throws(BackupError) {
-        guard try await self.isDue(run) else { return }
-        try await ActiveHold.holding(in: run.cluster, run.environment) {
-            hold async throws(BackupError) in
-            // Another node may have finished one just now.
-            guard try await self.isDue(run) else { return }
-            let created = try await run.create(under: hold, interval: self.interval)
-            logger.info(
-                "backup created",
-                [
-                    "name": created.backup.name, "bytes": created.backup.sizeBytes,
-                    "written": created.writtenBytes,
-                ])
-            let pruned = try await run.prune(keeping: self.keep, under: hold)
+    private func perform(
+        _ run: BackupRun, under hold: ActiveHold, _ store: IndexStore, _ nextSweep: inout Instant,
+        _ logger: Logger
+    ) async throws(BackupError) {
+        // Another node may have finished one just now.
+        guard try await self.isDue(run, try await BackupHistory.status(run)) else { return }
+        func prune(freesSpace: Bool, for upcoming: Timestamp? = nil) async throws(BackupError) {
+            var retention = self.retention
+            retention.upcoming = upcoming
+            let pruned = try await run.prune(
+                keeping: retention, freesSpace: freesSpace, under: hold, store)
             guard pruned != RepositoryPrune.Summary() else { return }
             logger.info(
                 "backups pruned",
                 ["deleted": pruned.deletedBackups.count, "freed": pruned.freedBytes])
         }
+        func create() async throws(BackupError) -> BackupRun.Created {
+            do throws(BackupError) {
+                return try await run.create(under: hold, store, interval: self.interval)
+            } catch { guard case .full = error else { throw error } }
+            do throws(BackupError) {
+                try await prune(freesSpace: true, for: run.cluster.clock.time)
+            } catch {
+                logger.warning("cannot prune the full destination", ["reason": "\(error)"])
+            }
+            return try await run.create(under: hold, store, interval: self.interval)
+        }
+        let created = try await create()
+        logger.info(
+            "backup created",
+            [
+                "name": created.backup.name, "bytes": created.backup.sizeBytes,
+                "written": created.writtenBytes, "missing": created.backup.missingCount,
+            ])
+        for line in created.damage { logger.warning("backup found damage", ["damage": line]) }
+        guard created.foreign == nil else { return }
+        let now = run.environment.now
+        try await prune(freesSpace: now >= nextSweep)
+        if now >= nextSweep { nextSweep = now + Self.sweepPeriod }
     }
 
-    private func isDue(_ run: BackupRun) async throws(BackupError) -> Bool {
-        let names = try await run.storage.list("\(run.id)/\(RepositoryFormat.backups)")
-        if names.isEmpty, run.storage is DirectoryStorage, run.cluster.backupStatus?.interval != nil
+    private func isDue(_ run: BackupRun, _ status: BackupStatus?) async throws(BackupError) -> Bool
+    {
+        let names = try await run.storage.originals(in: "\(run.id)/\(RepositoryFormat.backups)")
+        if names.isEmpty, run.storage is DirectoryStorage, status?.interval != nil,
+            try await run.storage.list("\(run.id)/\(RepositoryFormat.keys)").isEmpty
         {
             throw .storage(
                 "\(run.storage.location) has none of the earlier backups. Mount its disk, or start "
                     + "a new history there with `holdfast backup create`")
         }
-        guard names.contains(where: BackupRecord.isName) else { return true }
-        do throws(BackupError) {
-            let repository = try await Repository.open(
-                run.storage, of: run.id, masterKeys: run.masterKeys, environment: run.environment)
-            let age = run.cluster.clock.time - (try await repository.backup().time)
-            // A backup that a wrong clock has dated in the future must not postpone the next one.
-            return age >= self.interval || age < Self.checkPeriod * -1
-        } catch {
-            guard error.isDamage else { throw error }
-            return true
-        }
+        guard let newest = status?.heads.compactMap(\.newest).first(where: { names.contains($0) }),
+            let time = BackupRecord.time(of: newest)
+        else { return true }
+        let age = run.cluster.clock.time - time
+        // A backup that a wrong clock has dated in the future must not postpone the next one.
+        return age >= self.interval || age < Self.checkPeriod * -1
     }
 }

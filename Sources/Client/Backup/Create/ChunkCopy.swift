@@ -2,6 +2,7 @@ import Catalog
 import ChunkProtocol
 import ClusterClient
 import IORuntime
+import OrderedStorage
 import PeerTransport
 import Placement
 import Primitives
@@ -28,40 +29,41 @@ struct ChunkCopy {
         self.repository = repository
     }
 
-    /// Copies the chunks, and makes them durable.
+    /// Copies the chunks whose rows are in `IndexStore.work`, and makes them durable.
     ///
-    /// - Throws: `BackupError.unreadableChunks` after all others have been copied.
+    /// - Returns: The number of chunks that no store has supplied.
     mutating func copy(
-        _ chunks: [Wanted], into packs: inout PackWriter, _ progress: inout ProgressReporter
-    ) async throws(BackupError) {
-        let totalBytes = chunks.reduce(UInt64(0)) { $0 + UInt64($1.sealedBytes) }
-        var (left, copiedBytes) = (chunks, UInt64(0))
-        for pass in 0..<Self.passes where !left.isEmpty {
+        _ totalBytes: UInt64, listedIn store: IndexStore, into packs: inout PackWriter,
+        _ progress: inout ProgressReporter
+    ) async throws(BackupError) -> UInt64 {
+        var (left, copiedBytes): (UInt64, UInt64) = (0, 0)
+        for pass in 0..<Self.passes where pass == 0 || left > 0 {
             if pass > 0 { try await self.cluster.loop.pause(for: Self.passPause) }
-            var rest = left[...]
-            left = []
-            while !rest.isEmpty {
-                var sizeBytes = 0
-                let batch = rest.prefix(Self.concurrentChunks).prefix {
+            left = 0
+            var rest = try await store.rows(in: IndexStore.work, after: [])[...]
+            while let last = rest.last {
+                var (sizeBytes, copied): (Int, [[UInt8]]) = (0, [])
+                let batch = try Array(rest.prefix(Self.concurrentChunks)).referencedChunks().prefix
+                {
                     sizeBytes += Int($0.sealedBytes)
                     return sizeBytes <= PackWriter.packBytes || sizeBytes == Int($0.sealedBytes)
                 }
-                rest.removeFirst(batch.count)
                 for (chunk, blob) in zip(batch, try await self.fetch(Array(batch))) {
-                    guard let blob else {
-                        left.append(chunk)
-                        continue
-                    }
+                    let row = rest.removeFirst()
+                    guard let blob else { continue }
                     try await packs.add(blob)
+                    copied.append(row.key)
                     copiedBytes += UInt64(chunk.sealedBytes)
                 }
+                left += UInt64(batch.count - copied.count)
+                try await store.write { for key in copied { $0.delete(IndexStore.work, key) } }
                 progress.report("copied \(copiedBytes >> 20) of \(totalBytes >> 20) MiB of chunks")
+                guard rest.isEmpty else { continue }
+                rest = try await store.rows(in: IndexStore.work, after: last.key)[...]
             }
         }
         try await packs.flush()
-        if let first = left.first {
-            throw .unreadableChunks(count: left.count, first: first.key.name)
-        }
+        return left
     }
 
     private mutating func fetch(_ chunks: [Wanted]) async throws(BackupError) -> [PackWriter.Blob?]

@@ -66,7 +66,14 @@ struct PageWriter {
     private mutating func endRange(_ packs: inout PackWriter) async throws(BackupError) {
         var base = self.previous.popFirst()
         guard !self.rows.isEmpty else { return }
-        // Even an unchanged page is read, or its damage would pass to every later backup.
+        let whole = await self.encode(RowChange.between([], and: self.rows))
+        if let base, base.digest == whole.id,
+            try await self.blobs.missing(among: base.layers).isEmpty
+        {
+            self.pages.append(base)
+            (self.rows, self.rowBytes) = ([], 0)
+            return
+        }
         var old: [KeyValue] = []
         do throws(BackupError) {
             if let base { old = try await self.blobs.rows(of: base) }
@@ -74,11 +81,7 @@ struct PageWriter {
             guard error.isDamage else { throw error }
             base = nil
         }
-        let whole = await self.encode(RowChange.between([], and: self.rows))
-        if let base, base.digest == whole.id {
-            self.pages.append(base)
-            (self.rows, self.rowBytes) = ([], 0)
-        } else if let base, let layer = await self.changes(since: base, old),
+        if let base, let layer = await self.changes(since: base, old),
             Int(base.layerBytes) + layer.content.count <= 2 * whole.content.count
         {
             try await self.endPage(digest: whole.id, adding: layer, to: base, &packs)

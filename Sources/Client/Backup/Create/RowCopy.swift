@@ -6,29 +6,26 @@ import Primitives
 /// Copies every row of every group into a repository, and notes which chunks it lacks for them.
 struct RowCopy {
     private let cluster: ClusterClient
-    private var blobs: BlobIndex
+    private let blobs: BlobIndex
     /// The newest backup, unless there is none or it is damaged.
-    private(set) var previous: BackupRecord?
+    private let previous: BackupRecord?
 
     private(set) var groups: [BackupRecord.Group] = []
-    private(set) var missingChunks: [ChunkCopy.Wanted] = []
+    /// The size of the chunks to copy, whose rows are in `IndexStore.work`.
+    private(set) var missingBytes: UInt64 = 0
     /// The size of the rows and of all their chunks.
     private(set) var sizeBytes: UInt64 = 0
 
-    init(from cluster: ClusterClient, to repository: Repository) async throws(BackupError) {
-        self.cluster = cluster
-        self.blobs = try await BlobIndex(of: repository)
-        try await self.blobs.dropTruncatedBlobs()
-        do throws(BackupError) { self.previous = try await repository.backup() } catch {
-            guard error.isDamage || error == .noBackup(name: nil) else { throw error }
-        }
+    init(from cluster: ClusterClient, to blobs: BlobIndex, after previous: BackupRecord?) {
+        (self.cluster, self.blobs, self.previous) = (cluster, blobs, previous)
     }
 
     /// Copies the views and closes them. It discards the results of an earlier attempt.
     mutating func copy(
         _ views: [GroupView], into packs: inout PackWriter, _ progress: inout ProgressReporter
     ) async throws(BackupError) {
-        (self.groups, self.missingChunks, self.sizeBytes) = ([], [], 0)
+        (self.groups, self.missingBytes, self.sizeBytes) = ([], 0, 0)
+        try await self.blobs.store.clearWork()
         for view in views {
             var lists: [BlobID] = []
             for family in CatalogFamilies.all {
@@ -39,8 +36,6 @@ struct RowCopy {
                 BackupRecord.Group(
                     id: view.group, applied: view.applied, slots: view.slots, pageLists: lists))
         }
-        // Pages become garbage sooner than chunks, so they get packs of their own.
-        try await packs.flush()
     }
 
     private mutating func copy(
@@ -58,7 +53,7 @@ struct RowCopy {
             start = last.key + [0]
             count += rows.count
             self.sizeBytes += UInt64(rows.reduce(0) { $0 + $1.sizeBytes })
-            if family == CatalogFamilies.rows { try self.noteChunks(in: rows, of: view) }
+            if family == CatalogFamilies.rows { try await self.noteChunks(in: rows, of: view) }
             try await writer.add(rows, to: &packs)
             progress.report("read \(count) \(family) of group \(view.group)")
         }
@@ -74,13 +69,23 @@ struct RowCopy {
         }
     }
 
-    private mutating func noteChunks(in rows: [KeyValue], of view: GroupView) throws(BackupError) {
-        for chunk in try rows.referencedChunks()
-        where view.slots.contains(where: { $0.contains(chunk.key.slot) }) {
+    private mutating func noteChunks(in rows: [KeyValue], of view: GroupView)
+        async throws(BackupError)
+    {
+        var chunks: [(id: BlobID, sizeBytes: UInt64, row: KeyValue)] = []
+        for row in rows where BackupRows.chunks.contains(row.key) {
+            guard let chunk = try [row].referencedChunks().first,
+                view.slots.contains(where: { $0.contains(chunk.key.slot) })
+            else { continue }
             self.sizeBytes += UInt64(chunk.sealedBytes)
-            if !self.blobs.contains(BlobID(chunk.key.name, checksum: chunk.checksum)) {
-                self.missingChunks.append(chunk)
-            }
+            let id = BlobID(chunk.key.name, checksum: chunk.checksum)
+            chunks.append((id, UInt64(chunk.sealedBytes), row))
+        }
+        let missing = try await self.blobs.missing(among: chunks.map(\.id))
+        chunks.removeAll { !missing.contains($0.id) }
+        self.missingBytes += chunks.reduce(0) { $0 + $1.sizeBytes }
+        try await self.blobs.store.write {
+            for chunk in chunks { $0.put(IndexStore.work, chunk.row.key, chunk.row.value) }
         }
     }
 }

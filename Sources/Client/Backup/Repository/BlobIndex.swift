@@ -1,50 +1,35 @@
 import Compression
 import IORuntime
+import OrderedStorage
 import Primitives
 import Wire
 
-/// The location of every blob in a repository, from the headers of its packs. It takes 50 to 100
-/// bytes of memory per blob.
+/// The location of every blob in a repository, from the headers of its packs.
 ///
-/// There are no index files that could disagree with the packs: once a damaged pack is deleted, its
-/// blobs are absent, and the next backup stores them again.
+/// It is only a cache, which `refresh` compares with the list of packs. So once a damaged pack is
+/// deleted, its blobs are absent, and the next backup stores them again.
 package struct BlobIndex: Sendable {
-    struct Location: Equatable, Sendable {
-        /// The position in `packs`.
-        let pack: UInt32
-        let offset: UInt32
-        let sealedBytes: UInt32
+    struct Location: Sendable {
+        let pack: String
+        let range: Range<Int>
     }
 
-    private static let concurrentReads = 16
+    /// What the last `refresh` has found.
+    struct Survey: Sendable {
+        var packCount = 0
+        /// The packs whose headers can't be read.
+        var unreadable: [String] = []
+        /// The packs that have the wrong size, or lack their second copy.
+        var irregular: [String] = []
+        /// What interrupted writes have left.
+        var leftovers: [String] = []
+        /// Whether a pack is gone that the index had.
+        var hasLostPacks = false
+    }
 
     let repository: Repository
-    /// The paths of the packs whose headers are intact.
-    private(set) var packs: [String] = []
-    /// The total size of the blobs in each of `packs`.
-    private(set) var packBytes: [Int] = []
-    private(set) var damagedPacks: [String] = []
-    private(set) var locations: [BlobID: Location] = [:]
-
-    /// Reads the headers. Of several copies of a blob, it chooses an intact one.
-    init(of repository: Repository) async throws(BackupError) {
-        self.repository = repository
-        let paths = try await repository.list(RepositoryFormat.packs)
-            .map { "\(RepositoryFormat.packs)/\($0)" }.filter { Self.headerBytes(of: $0) != nil }
-        for batch in paths.batches(of: Self.concurrentReads) {
-            let headers = await batch.concurrentResults { path throws(BackupError) in
-                try await Self.header(of: path, in: repository)
-            }
-            for (path, header) in zip(batch, headers) {
-                switch header {
-                case .success(let entries): try await self.add(entries, in: path)
-                case .failure(.damaged): self.damagedPacks.append(path)
-                case .failure(.notFound): continue  // A prune has just deleted it.
-                case .failure(let error): throw error
-                }
-            }
-        }
-    }
+    let store: IndexStore
+    var survey = Survey()
 
     /// Returns the size of a pack's header, or `nil` if the file is not a pack.
     package static func headerBytes(of path: String) -> Int? {
@@ -55,34 +40,31 @@ package struct BlobIndex: Sendable {
         return size
     }
 
-    static func header(
-        of path: String, in repository: Repository
-    ) async throws(BackupError) -> [PackEntry] {
-        let header: PackHeader = try await repository.readSealed(
-            path, sizeBytes: Self.headerBytes(of: path) ?? 0)
-        return header.entries
-    }
-
-    private mutating func add(_ entries: [PackEntry], in path: String) async throws(BackupError) {
-        let start = UInt32(Self.headerBytes(of: path) ?? 0)
-        var offset = start
-        self.packs.append(path)
-        for entry in entries {
-            if try await !self.hasIntact(entry.id) {
-                self.locations[entry.id] = Location(
-                    pack: UInt32(self.packs.count - 1), offset: offset,
-                    sealedBytes: entry.sealedBytes)
+    /// Returns the places of each blob. It has several after an interrupted prune.
+    func locations(of ids: [BlobID]) async throws(BackupError) -> [[Location]] {
+        guard !ids.isEmpty else { return [] }
+        return try await self.store.use { store in
+            try ids.map(\.indexKey).map { key in
+                let cursor = store.scan(IndexStore.blobs, KeyRange(prefix: key))
+                var found: [Location] = []
+                while let row = try cursor.next() {
+                    var reader = ByteReader(row.value)
+                    let start = Int(try reader.read(UInt32.self))
+                    let end = start + Int(try reader.read(UInt32.self))
+                    let pack = String(decoding: row.key[key.count...], as: UTF8.self)
+                    found.append(Location(pack: pack, range: start..<end))
+                }
+                return found
             }
-            offset += entry.sealedBytes
         }
-        self.packBytes.append(Int(offset - start))
     }
 
-    func contains(_ id: BlobID) -> Bool { self.locations[id] != nil }
+    func missing(among ids: [BlobID]) async throws(BackupError) -> Set<BlobID> {
+        Set(zip(ids, try await self.locations(of: ids)).filter { $1.isEmpty }.map { $0.0 })
+    }
 
     /// Returns whether a blob is present and authentic, which takes reading it.
     func hasIntact(_ id: BlobID) async throws(BackupError) -> Bool {
-        guard self.contains(id) else { return false }
         do throws(BackupError) { _ = try await self.content(of: id) } catch {
             guard error.isDamage else { throw error }
             return false
@@ -90,47 +72,33 @@ package struct BlobIndex: Sendable {
         return true
     }
 
-    /// Forgets the blobs that are cut off the end of their packs.
-    mutating func dropTruncatedBlobs() async throws(BackupError) {
-        var truncated: Set<UInt32> = []
-        for batch in Array(self.packs.indices).batches(of: Self.concurrentReads) {
-            let lastBytes = await batch.concurrentResults { [self] pack throws(BackupError) in
-                let end = (Self.headerBytes(of: self.packs[pack]) ?? 0) + self.packBytes[pack]
-                return try await self.repository.read(self.packs[pack], end - 1..<end)
-            }
-            for (pack, last) in zip(batch, lastBytes) where try last.get().isEmpty {
-                truncated.insert(UInt32(pack))
-            }
-        }
-        guard !truncated.isEmpty else { return }
-        let suspects = self.locations.filter { truncated.contains($0.value.pack) }
-        for (id, _) in suspects.sorted(by: {
-            ($0.value.pack, $0.value.offset) < ($1.value.pack, $1.value.offset)
-        }) {
-            if try await !self.hasIntact(id) { self.locations[id] = nil }
-        }
-    }
-
     /// Reads, authenticates and decodes a blob.
     func read<Message: WireMessage>(
         _ id: BlobID, as type: Message.Type = Message.self
     ) async throws(BackupError) -> Message {
-        let content = try await self.content(of: id)
+        let content = try await self.content(of: id).bytes
         do { return try Message(decoding: content) } catch { throw .damaged("\(id): \(error)") }
     }
 
-    func content(of id: BlobID) async throws(BackupError) -> [UInt8] {
-        guard let location = self.locations[id] else { throw .damaged("\(id) is missing") }
-        let (path, start) = (self.packs[Int(location.pack)], Int(location.offset))
-        let sealed = try await self.repository.read(path, start..<start + Int(location.sealedBytes))
+    /// Returns the first intact copy of a blob, and its pack.
+    func content(of id: BlobID) async throws(BackupError) -> (bytes: [UInt8], pack: String) {
         let key = self.repository.key
-        let content = await self.repository.environment.blocking(.compute) {
-            RepositoryFormat.open(sealed, as: id.encoded, key: key).flatMap {
-                id.isChunk ? $0 : Self.decompress($0)
+        var errors: [BackupError] = []
+        for place in try await self.locations(of: [id])[0] {
+            for path in RepositoryFormat.copies(of: place.pack, isMirrored: !id.isChunk) {
+                do throws(BackupError) {
+                    let sealed = try await self.repository.read(path, place.range)
+                    let content = await self.repository.environment.blocking(.compute) {
+                        RepositoryFormat.open(sealed, as: id.encoded, key: key).flatMap {
+                            id.isChunk ? $0 : Self.decompress($0)
+                        }
+                    }
+                    if let content { return (content, place.pack) }
+                    errors.append(.damaged("\(id) in \(path) is corrupt"))
+                } catch { errors.append(error) }
             }
         }
-        guard let content else { throw .damaged("\(id) in \(path) is corrupt") }
-        return content
+        throw errors.decisive ?? .damaged("\(id) is missing")
     }
 
     /// Returns metadata as it is stored: its size, then a zstd frame.

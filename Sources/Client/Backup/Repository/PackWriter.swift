@@ -20,6 +20,7 @@ struct PackWriter {
     private var added: Set<BlobID> = []
     /// The total size of the packs written so far.
     private(set) var writtenBytes: UInt64 = 0
+    private(set) var firstPack: String?
 
     init(_ repository: Repository) { self.repository = repository }
 
@@ -43,17 +44,27 @@ struct PackWriter {
     }
 
     mutating func flush() async throws(BackupError) {
-        guard !self.blobs.isEmpty else { return }
+        let blobs = self.blobs
+        (self.blobs, self.blobBytes) = ([], 0)
+        // Pages are mirrored, and become garbage sooner, so they get packs of their own.
+        try await self.write(blobs.filter { !$0.id.isChunk })
+        try await self.write(blobs.filter(\.id.isChunk))
+    }
+
+    private mutating func write(_ blobs: [Blob]) async throws(BackupError) {
+        guard !blobs.isEmpty else { return }
         let header = PackHeader(
-            self.blobs.map { PackEntry(id: $0.id, sealedBytes: UInt32($0.sealed.count)) })
+            blobs.map { PackEntry(id: $0.id, sealedBytes: UInt32($0.sealed.count)) })
         let headerBytes = header.encoded.count + RepositoryFormat.overheadBytes
         let name = Hex.encode(self.repository.environment.randomBytes(16))
-        let path = "\(RepositoryFormat.packs)/\(name)-\(headerBytes)"
-        var pack = self.repository.seal(header, for: path)
-        pack.reserveCapacity(headerBytes + self.blobBytes)
-        for blob in self.blobs { pack += blob.sealed }
-        (self.blobs, self.blobBytes) = ([], 0)
-        try await self.repository.write(path, pack)
-        self.writtenBytes += UInt64(pack.count)
+        let path = "\(RepositoryFormat.packs)/\(name.prefix(2))/\(name)-\(headerBytes)"
+        var pack = self.repository.seal(header.encoded, for: path)
+        pack.reserveCapacity(headerBytes + header.entries.sealedBytes)
+        for blob in blobs { pack += blob.sealed }
+        self.firstPack = self.firstPack ?? path
+        for file in header.files(of: path) {
+            try await self.repository.write(file, pack)
+            self.writtenBytes += UInt64(pack.count)
+        }
     }
 }

@@ -9,12 +9,19 @@ import Wire
 /// `BackupError.storage` if the storage fails, and `.damaged` if what they read isn't authentic.
 package struct Repository: Sendable {
     private static let keyContext = "backup repository key"
+    static let concurrentRequests = 16
 
     let storage: any RepositoryStorage
     let environment: any Environment
     let key: SymmetricKey
     /// The repository's directory in the storage, with a trailing slash unless it is the root.
     private let root: String
+    private let masterKeys: MasterKeyRing
+    /// Where readers keep their index.
+    package var indexPlace: IndexPlace?
+
+    /// Identifies the repository, wherever it is mounted, and reveals nothing about its key.
+    var id: UInt64 { StableHash.of(self.key.derived(for: Array("repository".utf8)).bytes) }
 
     // MARK: Opening
 
@@ -31,7 +38,9 @@ package struct Repository: Sendable {
                     continue
                 }
                 opened.append(
-                    Repository(storage: storage, environment: environment, key: key, root: root))
+                    Repository(
+                        storage: storage, environment: environment, key: key, root: root,
+                        masterKeys: masterKeys))
             } catch {
                 guard case .wrongMasterKeys(let keys) = error else { throw error }
                 needed += keys
@@ -57,11 +66,13 @@ package struct Repository: Sendable {
         guard let key = try await Self.key(in: storage, at: root, masterKeys) else {
             throw .noRepository(location: "\(storage.location)/\(cluster)")
         }
-        return Repository(storage: storage, environment: environment, key: key, root: root)
+        return Repository(
+            storage: storage, environment: environment, key: key, root: root, masterKeys: masterKeys
+        )
     }
 
-    /// Opens or creates a cluster's repository, and lets all the master keys open it. The caller
-    /// has the hold.
+    /// Opens or creates a cluster's repository. The caller has the hold, and calls `checkKeys` to
+    /// store the key before it writes anything else.
     static func openOrCreate(
         _ storage: any RepositoryStorage, of cluster: ClusterID, masterKeys: MasterKeyRing,
         environment: any Environment
@@ -75,16 +86,37 @@ package struct Repository: Sendable {
             key = SymmetricKey(bytes: environment.randomBytes(SymmetricKey.sizeBytes))
         }
         guard let key else { brokenInvariant("a key has 32 bytes") }
-        let repository = Repository(
-            storage: storage, environment: environment, key: key, root: root)
-        for master in masterKeys.keys {
-            let nonce = environment.randomBytes(MasterKey.nonceSizeBytes)
-            try await repository.write(
-                "\(RepositoryFormat.keys)/\(master.id)",
+        return Repository(
+            storage: storage, environment: environment, key: key, root: root, masterKeys: masterKeys
+        )
+    }
+
+    /// Returns the corrupt key files. With `repairs`, every master key then opens the repository.
+    func checkKeys(repairs: Bool) async throws(BackupError) -> [String] {
+        var corrupt: [String] = []
+        for master in self.masterKeys.keys {
+            let nonce = self.environment.randomBytes(MasterKey.nonceSizeBytes)
+            let file =
                 [RepositoryFormat.version]
-                    + master.wrap(key.bytes, context: Self.keyContext, nonce: nonce))
+                + master.wrap(self.key.bytes, context: Self.keyContext, nonce: nonce)
+            corrupt += try await self.checkCopies(
+                of: "\(RepositoryFormat.keys)/\(master.id)", repairs: repairs, original: file
+            ) { Self.unwrap($0, with: master) == self.key.bytes }
         }
-        return repository
+        return corrupt
+    }
+
+    /// Deletes the files of the retired master keys that the key ring no longer has.
+    func removeKeys(_ retired: [MasterKeyID], under hold: ActiveHold) async throws(BackupError) {
+        let dropped = retired.filter { self.masterKeys[$0] == nil }.map(\.description)
+        let names = try await self.list(RepositoryFormat.keys)
+            .filter { dropped.contains(RepositoryFormat.original(of: $0)) }
+        try await self.remove(names.map { "\(RepositoryFormat.keys)/\($0)" }, under: hold)
+    }
+
+    private static func unwrap(_ file: [UInt8], with master: MasterKey) -> [UInt8]? {
+        guard file.first == RepositoryFormat.version else { return nil }
+        return master.unwrap(Array(file.dropFirst()), context: Self.keyContext)
     }
 
     /// Returns the repository's key, or `nil` if there is no repository.
@@ -92,20 +124,21 @@ package struct Repository: Sendable {
         in storage: any RepositoryStorage, at root: String, _ masterKeys: MasterKeyRing
     ) async throws(BackupError) -> SymmetricKey? {
         let directory = root + RepositoryFormat.keys
-        let ids = try await storage.list(directory).compactMap { MasterKeyID($0) }
+        let ids = try await storage.originals(in: directory).compactMap { MasterKeyID($0) }
         guard !ids.isEmpty else { return nil }
         let held = ids.compactMap { masterKeys[$0] }
         guard !held.isEmpty else { throw .wrongMasterKeys(needed: ids.map(\.description)) }
-        var versions: [UInt8] = []
+        var (versions, errors): ([UInt8], [BackupError]) = ([], [])
         for master in held {
-            let file = try await storage.read("\(directory)/\(master.id)", 0..<1024)
-            versions += file.prefix(1)
-            if file.first == RepositoryFormat.version,
-                let bytes = master.unwrap(Array(file.dropFirst()), context: Self.keyContext)
-            {
-                return SymmetricKey(bytes: bytes)
+            for path in RepositoryFormat.copies(of: "\(directory)/\(master.id)") {
+                do throws(BackupError) {
+                    let file = try await storage.read(path, 0..<1024)
+                    if let key = Self.unwrap(file, with: master) { return SymmetricKey(bytes: key) }
+                    versions += file.prefix(1)
+                } catch { errors.append(error) }
             }
         }
+        if let error = errors.decisive, !error.isDamage { throw error }
         guard versions.isEmpty || versions.contains(RepositoryFormat.version) else {
             throw .unknownFormat(location: storage.location)
         }
@@ -114,9 +147,10 @@ package struct Repository: Sendable {
 
     // MARK: Backups
 
-    /// Returns the names of the complete backups, oldest first.
+    /// Returns the names of the backups, oldest first.
     package func backupNames() async throws(BackupError) -> [String] {
-        try await self.list(RepositoryFormat.backups).filter(BackupRecord.isName)
+        try await self.storage.originals(in: self.root + RepositoryFormat.backups).filter(
+            BackupRecord.isName)
     }
 
     /// Reads a backup's file, by default the newest.
@@ -130,19 +164,99 @@ package struct Repository: Sendable {
     /// Prepares to read a backup, by default the newest. This reads the header of every pack.
     package func reader(of name: String? = nil) async throws(BackupError) -> BackupReader {
         let backup = try await self.backup(named: name)
-        return BackupReader(backup: backup, blobs: try await BlobIndex(of: self))
+        let store = try await IndexStore.open(self.indexPlace, self.environment)
+        var blobs = BlobIndex(repository: self, store: store)
+        try await blobs.refresh(skipsFailures: false)
+        return BackupReader(backup: backup, blobs: blobs)
     }
 
     /// Writes a backup's file. Everything that it refers to must be durable.
     func add(_ backup: BackupRecord) async throws(BackupError) {
         let path = "\(RepositoryFormat.backups)/\(backup.name)"
-        try await self.write(path, self.seal(backup, for: path))
+        guard BackupRecord.isName(backup.name) else { throw .damaged("\(path) is no valid name") }
+        let (sealed, marker) = (self.seal(backup.encoded, for: path), RepositoryFormat.newest)
+        for file in RepositoryFormat.copies(of: path) { try await self.write(file, sealed) }
+        try await self.write(marker, self.seal(Array(backup.name.utf8), for: marker))
+    }
+
+    /// Returns why the last of the backups may not be the newest that was made, or `nil` if it is.
+    package func checkNewest() async throws(BackupError) -> String? {
+        let marker = RepositoryFormat.newest
+        do throws(BackupError) {
+            guard let plain = self.open(try await self.read(marker, 0..<1024), at: marker) else {
+                return "the file '\(marker)' is corrupt"
+            }
+            let name = String(decoding: plain, as: UTF8.self)
+            return try await self.backupNames().last ?? "" < name
+                ? "the newest backup, \(name), is missing" : nil
+        } catch {
+            try await self.tolerate(error)
+            // The first backup may have been interrupted just before it wrote the file.
+            return BackupRecord.sequence(of: try await self.backupNames().last) > 1
+                ? "\(error), so a newer backup may be missing" : nil
+        }
+    }
+
+    /// Returns the corrupt copies of a backup's file.
+    func checkBackup(_ name: String, repairs: Bool) async throws(BackupError) -> [String] {
+        let path = "\(RepositoryFormat.backups)/\(name)"
+        return try await self.checkCopies(of: path, repairs: repairs) {
+            self.open($0, at: path) != nil
+        }
+    }
+
+    /// Returns the corrupt copies of a mirrored file. With `repairs`, it replaces them, and also a
+    /// missing copy, which is what an interrupted write leaves.
+    private func checkCopies(
+        of path: String, repairs: Bool, original: [UInt8]? = nil, isIntact: ([UInt8]) -> Bool
+    ) async throws(BackupError) -> [String] {
+        var (intact, corrupt, missing) = (original, [String](), [String]())
+        for copy in RepositoryFormat.copies(of: path) {
+            do throws(BackupError) {
+                let file = try await self.read(copy, 0..<RepositoryFormat.maxBlobBytes)
+                if isIntact(file) { intact = file } else { corrupt.append(copy) }
+            } catch {
+                try await self.tolerate(error)
+                if case .notFound = error { missing.append(copy) } else { corrupt.append(copy) }
+            }
+        }
+        if repairs, let intact {
+            for copy in missing + corrupt { try await self.write(copy, intact) }
+        }
+        return corrupt
     }
 
     // MARK: Files
 
     func list(_ directory: String) async throws(BackupError) -> [String] {
         try await self.storage.list(self.root + directory)
+    }
+
+    func entries(in directory: String) async throws(BackupError) -> [RepositoryEntry] {
+        try await self.storage.entries(in: self.root + directory)
+    }
+
+    /// Throws unless a read has failed because of its file, as with a bad sector.
+    func tolerate(_ error: BackupError) async throws(BackupError) {
+        guard !error.isDamage else { return }
+        guard case .storage = error,
+            try await Self.key(in: self.storage, at: self.root, self.masterKeys) != nil
+        else { throw error }
+    }
+
+    /// Extends the retention of every file to the storage's `lockedUntil`.
+    func extendLocks(_ progress: inout ProgressReporter) async throws(BackupError) {
+        let packs = try await self.list(RepositoryFormat.packs)
+            .map { "\(RepositoryFormat.packs)/\($0)" }
+        for directory in [RepositoryFormat.keys, RepositoryFormat.backups] + packs {
+            progress.report("extending the retention of \(directory)")
+            for batch in try await self.list(directory).batches(of: Self.concurrentRequests) {
+                let results = await batch.concurrentResults { name throws(BackupError) in
+                    try await self.storage.extendLock(of: "\(self.root)\(directory)/\(name)")
+                }
+                for result in results { try result.get() }
+            }
+        }
     }
 
     func read(_ path: String, _ range: Range<Int>) async throws(BackupError) -> [UInt8] {
@@ -153,24 +267,38 @@ package struct Repository: Sendable {
         try await self.storage.write(self.root + path, bytes)
     }
 
-    func remove(_ path: String) async throws(BackupError) {
-        try await self.storage.remove(self.root + path)
+    func remove(_ paths: [String], under hold: ActiveHold) async throws(BackupError) {
+        for path in paths {
+            // A backup by another holder may rely on the file.
+            try await hold.confirm()
+            try await self.storage.remove(self.root + path)
+        }
     }
 
-    /// Reads a message that is sealed under the file's path, from at most its first `sizeBytes`.
+    /// Reads a message that is sealed under the file's path, from either copy's first `sizeBytes`.
     func readSealed<Message: WireMessage>(
         _ path: String, sizeBytes: Int
     ) async throws(BackupError) -> Message {
-        let sealed = try await self.read(path, 0..<sizeBytes)
-        guard let plain = RepositoryFormat.open(sealed, as: Array(path.utf8), key: self.key) else {
-            throw .damaged("\(path) is corrupt")
+        var errors: [BackupError] = []
+        for copy in RepositoryFormat.copies(of: path) {
+            do throws(BackupError) {
+                guard let plain = self.open(try await self.read(copy, 0..<sizeBytes), at: path)
+                else { throw .damaged("\(copy) is corrupt") }
+                do throws(FormatError) { return try Message(decoding: plain) } catch {
+                    throw .damaged("\(copy): \(error)")
+                }
+            } catch { errors.append(error) }
         }
-        do { return try Message(decoding: plain) } catch { throw .damaged("\(path): \(error)") }
+        throw errors.decisive ?? .notFound(path: path)
     }
 
-    func seal(_ message: some WireMessage, for path: String) -> [UInt8] {
+    private func open(_ sealed: [UInt8], at path: String) -> [UInt8]? {
+        RepositoryFormat.open(sealed, as: Array(path.utf8), key: self.key)
+    }
+
+    func seal(_ plain: [UInt8], for path: String) -> [UInt8] {
         RepositoryFormat.seal(
-            message.encoded, as: Array(path.utf8), key: self.key,
+            plain, as: Array(path.utf8), key: self.key,
             nonce: self.environment.randomBytes(AES256GCM.nonceSizeBytes))
     }
 }

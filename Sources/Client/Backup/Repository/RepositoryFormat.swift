@@ -2,26 +2,39 @@ import Cryptography
 import Primitives
 import Wire
 
-/// The files of a repository, format 3. Integers are little-endian.
+/// The files of a repository, format 4. Integers are little-endian.
 ///
-///     keys/<master key ID>          the version, then the repository's key in an envelope
-///     packs/<random>-<header size>  a sealed header that lists the blobs, then the sealed blobs
-///     backups/<time>                a sealed `BackupRecord`
+///     keys/<master key ID>             the version, then the repository's key in an envelope
+///     packs/<xx>/<random>-<head size>  a sealed header that lists the blobs, then the sealed blobs
+///     backups/<sequence>-<time>        a sealed `BackupRecord`
+///     newest                           the sealed name of the newest backup
 ///
-/// *Sealed* bytes are the version (3), a random nonce, the ciphertext and the tag of AES-256-GCM.
+/// Keys, backups and packs of rows are *mirrored*: `<name>.copy` has the same bytes.
+///
+/// *Sealed* bytes are the version (4), a random nonce, the ciphertext and the tag of AES-256-GCM.
 /// Their key is derived from the repository's key and their path or `BlobID`, so they don't open
 /// under another name.
 package enum RepositoryFormat {
     static let keys = "keys"
     static let packs = "packs"
     static let backups = "backups"
+    static let newest = "newest"
+    private static let copySuffix = ".copy"
 
     /// The maximum size of a blob or of a backup's file, before compression.
     static let maxBlobBytes = 256 << 20
 
-    static let version: UInt8 = 3
+    static let version: UInt8 = 4
     private static let headBytes = 1 + AES256GCM.nonceSizeBytes
     static let overheadBytes = Self.headBytes + AES256GCM.tagSizeBytes
+
+    static func copies(of path: String, isMirrored: Bool = true) -> [String] {
+        isMirrored ? [path, path + Self.copySuffix] : [path]
+    }
+
+    static func original(of name: String) -> String {
+        name.hasByteSuffix(Self.copySuffix) ? String(name.dropLast(Self.copySuffix.count)) : name
+    }
 
     package static func seal(_ plain: [UInt8], as name: [UInt8], key: SymmetricKey, nonce: [UInt8])
         -> [UInt8]
@@ -57,6 +70,16 @@ package enum RepositoryFormat {
         self.isChunk = false
     }
 
+    /// Sorts chunks as their rows are sorted, so that consecutive lookups read the same blocks.
+    var indexKey: [UInt8] {
+        var writer = ByteWriter()
+        writer.write(UInt8(self.isChunk ? 1 : 2))
+        writer.write(self.high.byteSwapped)
+        writer.write(self.low)
+        writer.write(self.checksum)
+        return writer.bytes
+    }
+
     var description: String {
         (self.isChunk ? "chunk " : "page ")
             + "\(ChunkName(high: self.high, low: self.low))"
@@ -73,10 +96,18 @@ package enum RepositoryFormat {
 @Wire struct PackHeader: WireMessage {
     @Label("_") @Limit(RepositoryFormat.maxBlobBytes) let entries: [PackEntry]
 
-    private var isWellFormed: Bool {
-        let size = self.entries.reduce(0) { $0 + Int($1.sealedBytes) }
-        return size <= Int(UInt32.max) - RepositoryFormat.maxBlobBytes
+    /// Returns the paths of the pack's copies.
+    func files(of pack: String) -> [String] {
+        RepositoryFormat.copies(of: pack, isMirrored: self.entries.first?.id.isChunk == false)
     }
+
+    private var isWellFormed: Bool {
+        self.entries.sealedBytes <= Int(UInt32.max) - RepositoryFormat.maxBlobBytes
+    }
+}
+
+extension [PackEntry] {
+    var sealedBytes: Int { self.reduce(0) { $0 + Int($1.sealedBytes) } }
 }
 
 /// An array as a message of its own: a page's layer or a list of pages.

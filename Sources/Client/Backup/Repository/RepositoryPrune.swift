@@ -14,114 +14,195 @@ package struct RepositoryPrune {
 
     /// A pack is rewritten once a quarter of it is garbage.
     private static let garbageDivisor = 4
+    private static let marksPerWrite = 4_096
 
-    private let repository: Repository
+    private var blobs: BlobIndex
     private let hold: ActiveHold
     private var progress: ProgressReporter
     private var summary = Summary()
 
-    init(_ repository: Repository, under hold: ActiveHold, _ progress: ProgressReporter) {
-        (self.repository, self.hold, self.progress) = (repository, hold, progress)
+    private var repository: Repository { self.blobs.repository }
+
+    init(_ blobs: BlobIndex, under hold: ActiveHold, _ progress: ProgressReporter) {
+        (self.blobs, self.hold, self.progress) = (blobs, hold, progress)
     }
 
-    mutating func run(keeping count: Int) async throws(BackupError) -> Summary {
-        invariant(count > 0, "a prune keeps the newest backup")
-        let names = try await self.repository.backupNames()
-        let blobs = try await BlobIndex(of: self.repository)
-        // This is first, so that old backups aren't deleted in favour of unreadable ones.
-        var needed = try await self.neededBlobs(of: names.suffix(1), in: blobs)
-        guard needed.allSatisfy(blobs.contains) else {
-            throw .damaged("the newest backup lacks some of its data; create another one first")
+    /// - Parameter freesSpace: Whether to delete blobs too, which takes reading every backup. It
+    ///   may be `false` only just after a backup, because the newest isn't checked then.
+    mutating func run(
+        _ names: [String], keeping retention: BackupRetention, freesSpace: Bool
+    ) async throws(BackupError) -> Summary {
+        let kept = retention.kept(of: names).union(try await self.lastBeforeLosses(in: names))
+        var isWhole = true
+        if freesSpace {
+            try await self.blobs.refresh()
+            try await self.blobs.store.clearWork()
+            // This is first, so that old backups aren't deleted in favour of unreadable ones.
+            for name in names.reversed() where kept.contains(name) {
+                let backup = try await self.repository.backup(named: name)
+                let missing = try await self.mark(backup)
+                guard name != names.last || missing <= backup.missingCount else {
+                    throw .damaged("the newest backup has lost some data; create another one first")
+                }
+                isWhole = isWhole && missing == 0
+            }
         }
-        needed.formUnion(try await self.neededBlobs(of: names.suffix(count).dropLast(), in: blobs))
-        for name in names.dropLast(count) {
-            try await self.remove("\(RepositoryFormat.backups)/\(name)")
+        for name in names where !kept.contains(name) {
+            let files = RepositoryFormat.copies(of: "\(RepositoryFormat.backups)/\(name)")
+            try await self.repository.remove(files, under: self.hold)
             self.summary.deletedBackups.append(name)
         }
-        for name in try await self.repository.list(RepositoryFormat.packs)
-        where name.hasByteSuffix(".new") {
-            try await self.remove("\(RepositoryFormat.packs)/\(name)")
-        }
-        var neededBytes = [Int](repeating: 0, count: blobs.packs.count)
-        for id in needed {
-            guard let location = blobs.locations[id] else { continue }
-            neededBytes[Int(location.pack)] += Int(location.sealedBytes)
-        }
-        // Unused packs are first, which makes space for rewriting the others.
-        for pack in blobs.packs.indices where neededBytes[pack] == 0 {
-            try await self.remove(blobs.packs[pack])
-            self.summary.freedBytes += UInt64(blobs.packBytes[pack])
-        }
-        var (batch, batchBytes): ([Int], Int) = ([], 0)
-        for pack in blobs.packs.indices where neededBytes[pack] > 0 {
-            let garbageBytes = blobs.packBytes[pack] - neededBytes[pack]
-            guard garbageBytes * Self.garbageDivisor >= blobs.packBytes[pack] else { continue }
-            if batchBytes + neededBytes[pack] > PackWriter.packBytes {
-                try await self.rewrite(batch, keeping: needed, in: blobs)
-                (batch, batchBytes) = ([], 0)
-            }
-            batch.append(pack)
-            batchBytes += neededBytes[pack]
-            self.summary.freedBytes += UInt64(garbageBytes)
-        }
-        try await self.rewrite(batch, keeping: needed, in: blobs)
+        guard freesSpace else { return self.summary }
+        // An unreadable pack may have what a backup lacks.
+        let unreadable = isWhole ? self.blobs.survey.unreadable : []
+        try await self.repository.remove(
+            self.blobs.survey.leftovers + unreadable.flatMap { RepositoryFormat.copies(of: $0) },
+            under: self.hold)
+        try await self.sweep()
+        try await self.blobs.store.clearWork()
         return self.summary
     }
 
-    private mutating func neededBlobs(
-        of names: ArraySlice<String>, in blobs: BlobIndex
-    ) async throws(BackupError) -> Set<BlobID> {
-        var needed: Set<BlobID> = []
-        var pagesRead: Set<BlobID> = []
-        for name in names {
-            self.progress.report("reading backup \(name)")
-            for group in try await self.repository.backup(named: name).groups {
-                needed.formUnion(group.pageLists)
+    /// While the newest backup lacks files, returns the last backup before each loss. It may have
+    /// the only readable version of such a file.
+    private func lastBeforeLosses(in names: [String]) async throws(BackupError) -> [String] {
+        var (kept, later): ([String], UInt64?) = ([], nil)
+        for name in names.reversed() where later != 0 {
+            let missing = try await self.repository.backup(named: name).missingCount
+            if let later, missing < later { kept.append(name) }
+            later = missing
+        }
+        return kept
+    }
+
+    // MARK: Marking
+
+    /// Marks the blobs of a backup as needed. Returns how many are missing, in the pages that no
+    /// backup marked before has too.
+    private mutating func mark(_ backup: BackupRecord) async throws(BackupError) -> Int {
+        var missing = 0
+        do throws(BackupError) {
+            for group in backup.groups {
+                missing += try await self.mark(group.pageLists)
                 for family in CatalogFamilies.all {
-                    let pages = try await blobs.pages(of: group, in: family)
-                    needed.formUnion(pages.flatMap(\.layers))
+                    let pages = try await self.blobs.pages(of: group, in: family)
+                    missing += try await self.mark(pages.flatMap(\.layers))
                     guard family == CatalogFamilies.rows else { continue }
-                    for page in pages.covering(BackupRows.chunks)
-                    where pagesRead.insert(page.digest).inserted {
-                        let chunks = try await blobs.rows(of: page).referencedChunks()
-                        needed.formUnion(chunks.map { BlobID($0.key.name, checksum: $0.checksum) })
+                    for page in pages.covering(BackupRows.chunks) {
+                        self.progress.report("reading backup \(backup.name)")
+                        missing += try await self.markChunks(in: page, of: group)
                     }
                 }
             }
+        } catch {
+            guard case .damaged(let what) = error else { throw error }
+            throw .damaged("backup \(backup.name): \(what)")
         }
-        return needed
+        return missing
     }
 
-    /// Moves the needed blobs of some packs into a new one.
-    private mutating func rewrite(
-        _ packs: [Int], keeping needed: Set<BlobID>, in blobs: BlobIndex
-    ) async throws(BackupError) {
-        var writer = PackWriter(self.repository)
-        for pack in packs {
-            let path = blobs.packs[pack]
-            self.progress.report("rewriting \(path)")
-            let entries = try await BlobIndex.header(of: path, in: self.repository)
-            let start = BlobIndex.headerBytes(of: path) ?? 0
-            var rest = try await self.repository.read(path, start..<start + blobs.packBytes[pack])[
-                ...]
-            for entry in entries {
-                let sealed = rest.prefix(Int(entry.sealedBytes))
-                rest.removeFirst(sealed.count)
-                guard needed.contains(entry.id), blobs.locations[entry.id]?.pack == UInt32(pack)
-                else { continue }
-                guard sealed.count == entry.sealedBytes else {
-                    throw .damaged("\(path) is truncated")
+    private func markChunks(
+        in page: BackupPage, of group: BackupRecord.Group
+    ) async throws(BackupError) -> Int {
+        let key = page.digest.indexKey + [0]
+        guard try await self.blobs.store.use({ try $0.get(IndexStore.work, key) == nil }) else {
+            return 0
+        }
+        try await self.blobs.store.write { $0.put(IndexStore.work, key, []) }
+        var chunks = try await self.blobs.rows(of: page).referencedChunks()
+        let owned = chunks.partition { chunk in group.slots.contains { $0.contains(chunk.key.slot) }
+        }
+        let ids = chunks.map { BlobID($0.key.name, checksum: $0.checksum) }
+        // Another backup may have the same page, and own the other slots.
+        _ = try await self.mark(Array(ids[..<owned]))
+        return try await self.mark(Array(ids[owned...]))
+    }
+
+    /// Marks blobs, each with the pack that is to keep it if several have it. Counts the missing.
+    private func mark(_ ids: [BlobID]) async throws(BackupError) -> Int {
+        var missing = 0
+        for batch in ids.batches(of: Self.marksPerWrite) {
+            let locations = try await self.blobs.locations(of: batch)
+            missing += locations.count { $0.isEmpty }
+            var keepers: [BlobID: String] = [:]
+            for (id, places) in zip(batch, locations) where places.count > 1 {
+                do throws(BackupError) {
+                    keepers[id] = try await self.blobs.content(of: id).pack
+                } catch { try await self.repository.tolerate(error) }
+            }
+            try await self.blobs.store.write {
+                for id in batch {
+                    $0.put(IndexStore.work, id.indexKey, Array(keepers[id, default: ""].utf8))
                 }
-                try await writer.add(PackWriter.Blob(id: entry.id, sealed: Array(sealed)))
             }
         }
-        try await writer.flush()
-        for pack in packs { try await self.remove(blobs.packs[pack]) }
+        return missing
     }
 
-    private func remove(_ path: String) async throws(BackupError) {
-        // A backup by another holder may rely on the file.
-        try await self.hold.confirm()
-        try await self.repository.remove(path)
+    // MARK: Sweeping
+
+    private struct PackUse: Sendable {
+        let pack: String
+        let needed: [PackEntry]
+        let garbageBytes: Int
+    }
+
+    private func use(of pack: String) async throws(BackupError) -> PackUse {
+        let entries = try await self.blobs.header(of: pack).entries
+        let needed = try await self.blobs.store.use { store in
+            try entries.filter { entry in
+                let keeper = try store.get(IndexStore.work, entry.id.indexKey)
+                return keeper == [] || keeper == Array(pack.utf8)
+            }
+        }
+        return PackUse(
+            pack: pack, needed: needed, garbageBytes: entries.sealedBytes - needed.sealedBytes)
+    }
+
+    private mutating func sweep() async throws(BackupError) {
+        let blobs = self.blobs
+        // Unused packs are first, which needs no space, and makes some for rewriting the others.
+        try await blobs.forEachPack { pack throws(BackupError) in
+            let use = try await self.use(of: pack)
+            if use.needed.isEmpty { try await self.rewrite([use]) }
+        }
+        let freeBytes = try await self.repository.storage.freeBytes() ?? .max
+        let maxBytes = min(PackWriter.packBytes, Int(freeBytes / 4))
+        var (batch, batchBytes): ([PackUse], Int) = ([], 0)
+        try await blobs.forEachPack { pack throws(BackupError) in
+            let use = try await self.use(of: pack)
+            let bytes = use.needed.sealedBytes
+            guard use.garbageBytes * Self.garbageDivisor >= use.garbageBytes + bytes else { return }
+            if batchBytes + bytes > maxBytes {
+                try await self.rewrite(batch)
+                (batch, batchBytes) = ([], 0)
+            }
+            batch.append(use)
+            batchBytes += bytes
+        }
+        try await self.rewrite(batch)
+    }
+
+    /// Moves the needed blobs of some packs into a new one. Damaged packs are left to the scrub.
+    private mutating func rewrite(_ uses: [PackUse]) async throws(BackupError) {
+        var writer = PackWriter(self.repository)
+        var emptied = uses.filter(\.needed.isEmpty)
+        for use in uses where !use.needed.isEmpty {
+            self.progress.report("rewriting \(use.pack)")
+            let needed = Set(use.needed.map(\.id))
+            var intact: [PackWriter.Blob] = []
+            do throws(BackupError) { intact = try await self.blobs.inspect(use.pack).intact } catch
+            {
+                try await self.repository.tolerate(error)
+            }
+            guard needed.isSubset(of: intact.map(\.id)) else { continue }
+            for blob in intact where needed.contains(blob.id) { try await writer.add(blob) }
+            emptied.append(use)
+        }
+        try await writer.flush()
+        for use in emptied {
+            try await self.blobs.delete(use.pack, under: self.hold)
+            self.summary.freedBytes += UInt64(use.garbageBytes)
+        }
     }
 }

@@ -11,10 +11,21 @@ package struct DirectoryStorage: RepositoryStorage {
         self.environment = environment
     }
 
-    package func list(_ directory: String) async throws(BackupError) -> [String] {
-        try await self.use(directory) { files, path throws(FileError) in
-            try files.status(path)?.isDirectory == true ? try files.list(path) : []
+    package func entries(in directory: String) async throws(BackupError) -> [RepositoryEntry] {
+        try await self.use(directory) { (files, path) throws(FileError) -> [RepositoryEntry] in
+            guard try files.status(path)?.isDirectory == true else { return [] }
+            return try files.list(path).map { name throws(FileError) in
+                RepositoryEntry(
+                    name: name, sizeBytes: try files.status("\(path)/\(name)")?.sizeBytes ?? 0)
+            }
         }
+    }
+
+    package func freeBytes() async throws(BackupError) -> UInt64? {
+        let space = try await self.use("") { files, path throws(FileError) in try files.space(path)
+        }
+        // Some network file systems report no size.
+        return space.totalBytes == 0 ? nil : space.freeBytes
     }
 
     package func read(_ path: String, _ range: Range<Int>) async throws(BackupError) -> [UInt8] {
@@ -58,6 +69,7 @@ package struct DirectoryStorage: RepositoryStorage {
             }
         } catch {
             if case .notFound = error { throw .notFound(path: path) }
+            if case .full = error { throw .full("\(error)") }
             throw .storage("\(error)")
         }
     }

@@ -47,11 +47,13 @@ package struct RepositoryLocation: Sendable {
 
     /// Returns the storage, which only tasks of the environment's first loop may use.
     ///
+    /// - Parameter time: Makes reads see a versioned bucket as it was then.
     /// - Throws: `BackupError.storage` if the CA certificates can't be read.
     package func storage(
-        _ environment: any Environment
+        _ environment: any Environment, asOf time: Timestamp? = nil
     ) async throws(BackupError) -> any RepositoryStorage {
         guard let bucket = self.bucket else {
+            guard time == nil else { throw .storage("--as-of needs a versioned S3 bucket") }
             return DirectoryStorage(self.text, environment: environment)
         }
         var security: TLSChannelSecurity?
@@ -67,6 +69,9 @@ package struct RepositoryLocation: Sendable {
                 }
             } catch { throw .storage("AWS_CA_BUNDLE: \(error)") }
         }
-        return S3Storage(bucket, location: self.text, security: security, environment: environment)
+        let storage = S3Storage(
+            bucket, location: self.text, security: security, environment: environment)
+        guard let time else { return storage }
+        return PastS3Storage(storage, asOf: time)
     }
 }

@@ -1,12 +1,14 @@
+import Primitives
+
 /// The files of a repository: in a directory, or under an S3 prefix. Paths are relative, and use
 /// slashes. Calls throw `BackupError.storage` if the device or the endpoint fails.
 package protocol RepositoryStorage: Sendable {
     /// The directory or URL, for messages.
     var location: String { get }
 
-    /// Returns the sorted names of the files and directories in a directory, or none if it doesn't
+    /// Returns the files and directories in a directory, sorted by name, or none if it doesn't
     /// exist. The root is `""`.
-    func list(_ directory: String) async throws(BackupError) -> [String]
+    func entries(in directory: String) async throws(BackupError) -> [RepositoryEntry]
 
     /// Reads a range of a file. The result is short only at the end of the file.
     ///
@@ -14,8 +16,48 @@ package protocol RepositoryStorage: Sendable {
     func read(_ path: String, _ range: Range<Int>) async throws(BackupError) -> [UInt8]
 
     /// Creates or replaces a file, atomically and durably.
+    ///
+    /// - Throws: `BackupError.full` if there is no space for it.
     func write(_ path: String, _ bytes: [UInt8]) async throws(BackupError)
 
     /// Removes a file durably. It succeeds if there is none.
     func remove(_ path: String) async throws(BackupError)
+
+    /// Returns the free space, or `nil` if it is unknown.
+    func freeBytes() async throws(BackupError) -> UInt64?
+
+    /// Returns this storage, having found out whether it locks its files.
+    func forWriting() async throws(BackupError) -> any RepositoryStorage
+
+    /// Until when a file that is written now can't be destroyed. It advances in large steps.
+    var lockedUntil: Timestamp? { get }
+
+    /// Locks an existing file at least until `lockedUntil`.
+    func extendLock(of path: String) async throws(BackupError)
+}
+
+/// A file or directory in a listing.
+package struct RepositoryEntry: Sendable {
+    let name: String
+    let sizeBytes: UInt64
+
+    package init(name: String, sizeBytes: UInt64) {
+        (self.name, self.sizeBytes) = (name, sizeBytes)
+    }
+}
+
+extension RepositoryStorage {
+    package func freeBytes() async throws(BackupError) -> UInt64? { nil }
+    package func forWriting() async throws(BackupError) -> any RepositoryStorage { self }
+    package var lockedUntil: Timestamp? { nil }
+    package func extendLock(of path: String) async throws(BackupError) {}
+
+    package func list(_ directory: String) async throws(BackupError) -> [String] {
+        try await self.entries(in: directory).map(\.name)
+    }
+
+    /// Returns the sorted names of the mirrored files of which either copy exists.
+    func originals(in directory: String) async throws(BackupError) -> [String] {
+        Set(try await self.list(directory).map(RepositoryFormat.original)).sorted()
+    }
 }

@@ -21,6 +21,7 @@ struct S3Storage: RepositoryStorage {
 
     /// The pauses before the retries of a request, in seconds.
     private static let retryPauses = [1, 2, 4, 8, 15]
+    private static let transientStatuses = [429, 500, 502, 503, 504]
     /// The time for a response's head, to which each 32 KiB of the request add a second.
     private static let timeout = Duration.seconds(60)
     private static let maxDocumentBytes = 8 << 20
@@ -31,6 +32,8 @@ struct S3Storage: RepositoryStorage {
     private let bucket: Bucket
     private let environment: any Environment
     private let http: HTTPClient
+    /// The default retention of the bucket's Object Lock, once `forWriting` has found one.
+    private var lock: (mode: String, days: Int64)?
 
     init(
         _ bucket: Bucket, location: String, security: (any ChannelSecurity)?,
@@ -40,35 +43,60 @@ struct S3Storage: RepositoryStorage {
         self.http = HTTPClient(environment, loop: environment.loops[0], security: security)
     }
 
-    func list(_ directory: String) async throws(BackupError) -> [String] {
-        let prefix = self.bucket.prefix + (directory.isEmpty ? "" : directory + "/")
-        var (names, token): ([String], String?) = ([], nil)
+    func entries(in directory: String) async throws(BackupError) -> [RepositoryEntry] {
+        var entries: [RepositoryEntry] = []
+        try await self.list(directory.isEmpty ? "" : directory + "/", versions: false) { entry, _ in
+            if !entry.name.isEmpty { entries.append(entry) }
+        }
+        return entries.sorted { $0.name < $1.name }
+    }
+
+    /// Calls `found` for each element of a listing, with the rest of its name after `start`.
+    func list(
+        _ start: String, versions: Bool, _ found: (RepositoryEntry, XMLElement) -> Void
+    ) async throws(BackupError) {
+        let prefix = self.bucket.prefix + start
+        let markers =
+            versions
+            ? [("key-marker", "NextKeyMarker"), ("version-id-marker", "NextVersionIdMarker")]
+            : [("continuation-token", "NextContinuationToken")]
+        var next: [(String, String)] = []
         for _ in 0..<Self.maxListPages {
             var request = self.request(.get, key: nil)
-            request.append("list-type", "2")
+            request.append(versions ? "versions" : "list-type", versions ? "" : "2")
             request.append("delimiter", "/")
             request.append("prefix", prefix)
-            if let token { request.append("continuation-token", token) }
+            for (name, value) in next { request.append(name, value) }
             let reply = try await self.send(.get, request)
-            guard reply.status == .ok, let page = reply.document, page.name == "ListBucketResult"
-            else { throw self.failure("list", directory, reply) }
-            let keys =
-                page.all("Contents").compactMap { $0.first("Key")?.text }
-                + page.all("CommonPrefixes").compactMap { $0.first("Prefix")?.text }
-            names += keys.compactMap { key in
-                String(decoding: key.utf8.dropFirst(prefix.utf8.count), as: UTF8.self)
-                    .splitBytes(separator: "/").first.map { String($0) }
+            guard reply.status == .ok, let page = reply.document,
+                page.name == (versions ? "ListVersionsResult" : "ListBucketResult")
+            else { throw self.failure("list", start, reply) }
+            for element in page.children {
+                guard let key = element.first("Key") ?? element.first("Prefix") else { continue }
+                let name = key.text.utf8.dropFirst(prefix.utf8.count)
+                    .prefix { $0 != UInt8(ascii: "/") }
+                let entry = RepositoryEntry(
+                    name: String(decoding: name, as: UTF8.self),
+                    sizeBytes: element.first("Size").flatMap { UInt64($0.text) } ?? 0)
+                found(entry, element)
             }
-            guard page.first("IsTruncated")?.text == "true" else { return names.sorted() }
-            token = page.first("NextContinuationToken")?.text
-            if token == nil { break }
+            guard page.first("IsTruncated")?.text == "true" else { return }
+            next = markers.map { ($0, page.first($1)?.text ?? "") }.filter { !$1.isEmpty }
+            if next.isEmpty { break }
         }
         throw .storage("cannot list \(self.location): the listing doesn't end")
     }
 
     func read(_ path: String, _ range: Range<Int>) async throws(BackupError) -> [UInt8] {
+        try await self.read(path, range, version: nil)
+    }
+
+    func read(
+        _ path: String, _ range: Range<Int>, version: String?
+    ) async throws(BackupError) -> [UInt8] {
         guard !range.isEmpty else { return [] }
         var request = self.request(.get, key: path)
+        if let version { request.append("versionId", version) }
         request.headers.append(.init("range", "bytes=\(range.lowerBound)-\(range.upperBound - 1)"))
         let reply = try await self.send(.get, request, limit: range.count)
         switch reply.status {
@@ -81,7 +109,12 @@ struct S3Storage: RepositoryStorage {
     }
 
     func write(_ path: String, _ bytes: [UInt8]) async throws(BackupError) {
-        let reply = try await self.send(.put, self.request(.put, key: path), body: bytes)
+        var request = self.request(.put, key: path)
+        if let lock, let until = self.lockedUntil.map(ISOTime.textInSeconds) {
+            request.headers.append(.init("x-amz-object-lock-mode", lock.mode))
+            request.headers.append(.init("x-amz-object-lock-retain-until-date", until))
+        }
+        let reply = try await self.send(.put, request, body: bytes)
         guard reply.status == .ok else { throw self.failure("write", path, reply) }
     }
 
@@ -90,6 +123,55 @@ struct S3Storage: RepositoryStorage {
         guard reply.status.isSuccess || reply.status == .notFound else {
             throw self.failure("delete", path, reply)
         }
+    }
+
+    // MARK: Object Lock
+
+    func forWriting() async throws(BackupError) -> any RepositoryStorage {
+        var request = self.request(.get, key: nil)
+        request.append("object-lock", "")
+        let reply = try await self.send(.get, request)
+        // Services refuse in many ways if they have no locks, or the key may not ask.
+        guard !Self.transientStatuses.contains(Int(reply.status.rawValue)) else {
+            throw self.failure("read the Object Lock of", "", reply)
+        }
+        guard let rule = reply.document?.first("Rule")?.first("DefaultRetention") else {
+            return self
+        }
+        func number(_ name: String) -> Int64 { Int64(UInt16(rule.first(name)?.text ?? "") ?? 0) }
+        var storage = self
+        storage.lock = (
+            rule.first("Mode")?.text == "COMPLIANCE" ? "COMPLIANCE" : "GOVERNANCE",
+            max(1, number("Days") + 365 * number("Years"))
+        )
+        return storage
+    }
+
+    /// One to two default retentions from now. All writers compute the same steps, and the service
+    /// refuses the signatures of one whose clock is wrong.
+    var lockedUntil: Timestamp? {
+        guard let step = self.lock.map({ $0.days * 86_400_000 }) else { return nil }
+        return Timestamp(milliseconds: (self.environment.wallClock.milliseconds / step + 2) * step)
+    }
+
+    func extendLock(of path: String) async throws(BackupError) {
+        guard let lock, let until = self.lockedUntil else { return }
+        var (put, get) = (self.request(.put, key: path), self.request(.get, key: path))
+        put.append("retention", "")
+        get.append("retention", "")
+        func extend(_ mode: String) async throws(BackupError) -> Reply {
+            let body =
+                "<Retention xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\"><Mode>\(mode)</Mode>"
+                + "<RetainUntilDate>\(ISOTime.textInSeconds(until))</RetainUntilDate></Retention>"
+            return try await self.send(.put, put, body: Array(body.utf8))
+        }
+        if try await extend(lock.mode).status.isSuccess { return }
+        // An earlier rule may have locked it for longer, or in a mode that can't be changed.
+        let current = try await self.send(.get, get).document
+        let end = current?.first("RetainUntilDate").flatMap { BackupRecord.parseTime($0.text) }
+        if let end, end >= until { return }
+        let reply = try await extend(current?.first("Mode")?.text ?? lock.mode)
+        guard reply.status.isSuccess else { throw self.failure("lock", path, reply) }
     }
 
     // MARK: Requests
@@ -117,14 +199,19 @@ struct S3Storage: RepositoryStorage {
     private func send(
         _ method: Method, _ request: SignableRequest, body: [UInt8]? = nil, limit: Int = 0
     ) async throws(BackupError) -> Reply {
-        let hash = await self.environment.blocking(.compute) { SHA256.hash(body ?? []) }
+        let (hash, md5) = await self.environment.blocking(.compute) {
+            (SHA256.hash(body ?? []), body.map { MD5.hash($0) })
+        }
+        var request = request
+        // Buckets with Object Lock demand a checksum, and every service knows this one.
+        if let md5 { request.headers.append(.init("content-md5", Base64.encode(md5))) }
         var pauses = Self.retryPauses[...]
         var overload = EdgeAttempts(edgeCount: 1, first: 0)
         while true {
             var pause: Duration?
             do {
                 let reply = try await self.attempt(method, request, body, hash: hash, limit: limit)
-                guard [429, 500, 502, 503, 504].contains(reply.status.rawValue) else {
+                guard Self.transientStatuses.contains(Int(reply.status.rawValue)) else {
                     return reply
                 }
                 if reply.status == .tooManyRequests
@@ -167,8 +254,10 @@ struct S3Storage: RepositoryStorage {
 
     private func failure(_ verb: String, _ path: String, _ reply: Reply) -> BackupError {
         let details = ["Code", "Message"].compactMap { reply.document?.first($0)?.text }
-        return .storage(
+        let text =
             "cannot \(verb) \(self.location)/\(path): "
-                + (["\(reply.status)"] + details).joined(separator: ": "))
+            + (["\(reply.status)"] + details).joined(separator: ": ")
+        let isOverQuota = details.first?.hasByteSuffix("QuotaExceeded") == true
+        return isOverQuota || reply.status.rawValue == 507 ? .full(text) : .storage(text)
     }
 }

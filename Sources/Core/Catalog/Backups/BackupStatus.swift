@@ -2,8 +2,9 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// Group 0's record of the last complete backup.
+/// Group 0's record of the last backup.
 @Wire public struct BackupStatus: WireMessage, Equatable {
+    public static let maxHeads = 16
 
     /// When the backup began. It has every write that was acknowledged before.
     public let time: Timestamp
@@ -11,11 +12,32 @@ import Wire
     public let interval: Duration?
     /// The master keys that open its repository.
     @Limit(255) public let masterKeys: [MasterKeyID]
+    /// How many chunks it lacks, because no store supplied them.
+    public var missingChunks: UInt64 = 0
+    /// Counts the changes of this row. Times can't order them, since a clock may be wrong.
+    public var revision: UInt64 = 0
+    /// The cluster's repositories, most recently used first.
+    @Limit(Self.maxHeads) public var heads: [BackupHead] = []
 
     private var isWellFormed: Bool { (self.interval ?? .zero) <= .seconds(UInt32.max) }
 }
 
-/// Records a complete backup, unless a later one is recorded that isn't dated in the future.
+/// What the cluster remembers about one repository.
+@Wire public struct BackupHead: WireMessage, Equatable {
+    public static let maxNameBytes = 64
+
+    public let repository: UInt64
+    /// The last backup that this cluster made there.
+    @Limit(Self.maxNameBytes) public var newest: String?
+    /// A later one, whose file it may have written.
+    @Limit(Self.maxNameBytes) public var pending: String?
+    /// A backup that it didn't make. Nothing is pruned until the operator confirms.
+    @Limit(Self.maxNameBytes) public var foreign: String?
+    /// When a backup last found damage there, unless a full verification has found none since.
+    public var damaged: Timestamp?
+}
+
+/// Replaces the `BackupStatus`, unless a later revision is recorded.
 @Wire public struct RecordBackup: Command {
     public static let rules = CommandRules(
         tag: 167, scope: .systemGroup, proposer: .metaNode, isIdempotent: true)
@@ -27,8 +49,7 @@ import Wire
     }
 
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        let last = (try entry.view.backupStatus() ?? self.status).time
-        if self.status.time >= last || last > entry.now + GroupClock.tolerance {
+        if try entry.view.backupStatus().map({ $0.revision < self.status.revision }) ?? true {
             entry.put(Tables.backupStatus.key, self.status)
         }
         return .backupRecorded

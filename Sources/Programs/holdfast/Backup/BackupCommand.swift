@@ -21,6 +21,7 @@ enum BackupCommand {
             \(Self.verbs.summaries)
 
               --dir DIR           the cluster's or the server's directory
+              --as-of TIME        read a versioned bucket as it was at TIME, in UTC
               --master-keys FILE  the master keys (default: those in DIR)
 
             """,
@@ -28,17 +29,19 @@ enum BackupCommand {
 
     private static let verbs: [Verb] = [
         Verb(
-            "create", "[--to PLACE]", also: "[--master-keys FILE]",
-            help: "back up the running cluster; if it fails, run it again", run: Self.create),
+            "create", "[--to PLACE] [--repair] [--adopt]", also: "[--master-keys FILE]",
+            help: "back up the running cluster; --repair checks all of PLACE first, "
+                + "and --adopt allows pruning a clone's backups", run: Self.create),
         Verb(
-            "list", "[--from PLACE]", also: "[--master-keys FILE]",
+            "list", "[--from PLACE]", also: "[--master-keys FILE] [--as-of TIME]",
             help: "list the backups, oldest first", run: Self.list),
         Verb(
-            "verify", "[--from PLACE] [NAME]", also: "[--master-keys FILE]",
+            "verify", "[--from PLACE] [NAME]", also: "[--master-keys FILE] [--as-of TIME]",
             help: "read and decrypt all of a backup, by default the newest", run: Self.verify),
         Verb(
-            "prune", "[--from PLACE] --keep N", also: "[--master-keys FILE]",
-            help: "delete all but the newest N backups of the running cluster", run: Self.prune),
+            "prune", "[--from PLACE] --keep N",
+            also: "[--master-keys FILE] [--hourly N] [--daily N] [--weekly N] [--monthly N]",
+            help: "keep N, and --hourly, --daily, --weekly or --monthly N more", run: Self.prune),
         Verb(
             "restore", "[--from PLACE] --master-keys FILE [NAME]", also: "[--as-of TIME]",
             help: "fill a new, running cluster; if interrupted, run it again", run: Self.restore),
@@ -49,11 +52,29 @@ enum BackupCommand {
     ]
 
     private static func create(_ call: Invocation) async throws {
-        let created = try await Self.run(at: "to", call).create()
+        var run = try await Self.run(at: "to", call)
+        run.adoptsForeign = call.options.flag("adopt")
+        if call.options.flag("repair") { run.verifiedShare = 1 }
+        let created = try await run.create()
+        for line in created.damage { ErrorLine.note("warning: \(line)") }
+        if let name = created.foreign {
+            ErrorLine.note("warning: \(BackupError.foreignBackup(name: name))")
+        }
         OutputLine.write(
-            "created backup \(created.backup.name): "
-                + "\(TransferText.size(created.backup.sizeBytes)), "
+            "created backup \(created.backup.name): \(Self.details(of: created.backup)), "
                 + "\(TransferText.size(created.writtenBytes)) written")
+        guard created.backup.missingCount > 0 else { return }
+        try await run.reading(created.backup) { reader throws(BackupError) in
+            try await reader.lackingFiles { OutputLine.write("\($0)") }
+        }
+        throw CommandError.failed(
+            "the backup lacks these files, which no store could supply; see 'holdfast status'")
+    }
+
+    private static func details(of backup: BackupRecord) -> String {
+        let lock = backup.lockedUntil.map { ", locked until \(ISOTime.textInSeconds($0))" } ?? ""
+        let missing = backup.missingCount == 0 ? "" : ", without \(backup.missingCount) chunk(s)"
+        return TransferText.size(backup.sizeBytes) + missing + lock
     }
 
     private static func list(_ call: Invocation) async throws {
@@ -61,11 +82,7 @@ enum BackupCommand {
         for name in try await repository.backupNames() {
             do throws(BackupError) {
                 let backup = try await repository.backup(named: name)
-                // Names keep ascending after a clock that was ahead is corrected.
-                let note =
-                    backup.time == backup.position
-                    ? "" : "  made at \(ISOTime.textInSeconds(backup.time))"
-                OutputLine.write("\(name)  \(TransferText.size(backup.sizeBytes))\(note)")
+                OutputLine.write("\(name)  \(Self.details(of: backup))")
             } catch {
                 guard case .damaged = error else { throw error }
                 OutputLine.write("\(name)  damaged")
@@ -77,10 +94,13 @@ enum BackupCommand {
         let reader = try await Self.reader(call)
         let result = try await BackupVerification(of: reader, report: { ErrorLine.note($0) })
         for problem in result.problems { OutputLine.write(problem) }
+        if !result.damagedChunks.isEmpty {
+            try await reader.files(using: result.damagedChunks) { OutputLine.write("\($0)") }
+        }
         guard result.problemCount == 0 else {
             throw CommandError.failed(
-                "backup \(reader.backup.name) has \(result.problemCount) problem(s); move any "
-                    + "corrupt packs out of the repository, and create a new backup")
+                "backup \(reader.backup.name) has \(result.problemCount) problem(s); "
+                    + "'holdfast backup create --repair' repairs what the cluster still has")
         }
         OutputLine.write(
             "backup \(reader.backup.name) is intact: \(result.rowCount) rows, "
@@ -91,7 +111,16 @@ enum BackupCommand {
         guard let count = call.options.value("keep").flatMap({ Int($0) }), count > 0 else {
             throw CommandError.usage("prune requires --keep with a number of backups, at least 1")
         }
-        let summary = try await Self.run(at: "from", call).prune(keeping: count)
+        func periods(_ name: String) throws -> Int {
+            guard let count = UInt16(call.options.value(name) ?? "0") else {
+                throw CommandError.usage("--\(name): expected a number of backups")
+            }
+            return Int(count)
+        }
+        let retention = try BackupRetention(
+            newest: count, hourly: periods("hourly"), daily: periods("daily"),
+            weekly: periods("weekly"), monthly: periods("monthly"))
+        let summary = try await Self.run(at: "from", call).prune(keeping: retention)
         for name in summary.deletedBackups { OutputLine.write("deleted backup \(name)") }
         OutputLine.write("freed \(TransferText.size(summary.freedBytes))")
     }
@@ -115,6 +144,7 @@ enum BackupCommand {
             cluster: admin.cluster, id: identity.configuration.cluster, storage: storage,
             masterKeys: keys, environment: call.environment)
         run.report = { ErrorLine.note($0) }
+        run.indexPlace = BackupOptions.indexPlace(caching: storage.location)
         return run
     }
 }

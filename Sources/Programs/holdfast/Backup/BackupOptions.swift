@@ -3,12 +3,13 @@ import Cryptography
 import IORuntime
 import Node
 import Primitives
+import RocksStore
 import Settings
 
 /// Finds the repository and the master keys for the commands that read or write backups.
 enum BackupOptions {
     /// The options that `repository` reads.
-    static let values = ["from", "master-keys", "dir"]
+    static let values = ["from", "master-keys", "dir", "as-of"]
 
     /// Opens the repository at `--from`.
     static func repository(
@@ -16,7 +17,26 @@ enum BackupOptions {
     ) async throws -> Repository {
         let storage = try await Self.storage("from", options, environment)
         let keys = try await Self.masterKeys(options, environment)
-        return try await Repository.open(storage, masterKeys: keys, environment: environment)
+        var repository = try await Repository.open(
+            storage, masterKeys: keys, environment: environment)
+        repository.indexPlace = Self.indexPlace(caching: nil)
+        if let problem = try await repository.checkNewest() {
+            ErrorLine.note("warning: \(problem)")
+        }
+        return repository
+    }
+
+    /// Returns the place for an index: the user's cache for a destination, or a temporary one.
+    static func indexPlace(caching location: String?) -> IndexPlace {
+        let variables = ProgramEnvironment.variables.filter { !$0.value.isEmpty }
+        let base = variables["XDG_CACHE_HOME"] ?? variables["HOME"].map { $0 + "/.cache" }
+        let caches = variables["HOLDFAST_BACKUP_INDEX"] ?? base.map { $0 + "/holdfast" }
+        var cache: String?
+        if let caches, let location {
+            cache = "\(caches)/backup-\(StableHash.of(Array(location.utf8)))"
+        }
+        return IndexPlace(
+            RocksStoreFactory(), cache: cache, temporary: variables["TMPDIR"] ?? "/var/tmp")
     }
 
     /// Returns the storage that an option names, by default that of `HOLDFAST_BACKUP_TO`.
@@ -27,8 +47,16 @@ enum BackupOptions {
         guard let text = options.value(option) ?? variables["HOLDFAST_BACKUP_TO"] else {
             throw CommandError.usage("missing option '--\(option)'")
         }
+        let asOf = options.declares("as-of") ? options.value("as-of") : nil
+        let time = try asOf.map { text in
+            guard let time = BackupRecord.parseTime(text) else {
+                throw CommandError.usage("--as-of: expected a time such as 2026-12-27T10:00:00Z")
+            }
+            return time
+        }
         do throws(BackupError) {
-            return try await RepositoryLocation(text, variables: variables).storage(environment)
+            return try await RepositoryLocation(text, variables: variables).storage(
+                environment, asOf: time)
         } catch { throw CommandError.usage("\(error)") }
     }
 
