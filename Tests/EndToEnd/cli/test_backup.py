@@ -109,13 +109,15 @@ def test_a_backup_needs_less_than_500_mb_of_memory(tmp_path):
 @pytest.fixture
 def minio(tmp_path, monkeypatch):
     """A client of a MinIO server, which backups use too."""
-    if not shutil.which("minio"):
-        pytest.skip("needs minio")
+    program = shutil.which("minio") or ROOT / ".build/minio/bin/minio"
+    if not os.path.exists(program):  # Debian has no package.
+        subprocess.run(["micromamba", "create", "--yes", "--prefix", ROOT / ".build/minio", "--channel", "conda-forge",
+                        "minio-server"], check=True, timeout=600)
     address = f"127.0.0.1:{free_base_port()}"
     for name in ("MINIO_ROOT_USER", "MINIO_ROOT_PASSWORD", "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"):
         monkeypatch.setenv(name, "locked-bucket")
     monkeypatch.setenv("AWS_ENDPOINT_URL", f"http://{address}")
-    command = ["minio", "server", "--quiet", "--address", address, "--certs-dir", tmp_path / "certs", tmp_path / "minio"]
+    command = [program, "server", "--quiet", "--address", address, "--certs-dir", tmp_path / "certs", tmp_path / "minio"]
     with subprocess.Popen(command, env=os.environ | {"MINIO_BROWSER": "off", "MINIO_UPDATE": "off"}) as server:
         try:
             probe = ["curl", "-sf", f"{address}/minio/health/cluster"]
