@@ -7,6 +7,7 @@ import Primitives
 /// | family     | key                   | value                                   |
 /// |------------|-----------------------|-----------------------------------------|
 /// | `chunks`   | name                  | `Location` of the live record           |
+/// | `records`  | segment, offset       | name of the live record                 |
 /// | `dead`     | name, segment, offset | size of a dead record not yet reclaimed |
 /// | `segments` | segment               | `SegmentUsage`                          |
 /// | `metadata` | `watermark`, `totals` | end of the indexed records; `Totals`    |
@@ -43,9 +44,9 @@ package struct ChunkIndex: Sendable {
     }
 
     /// A position in the segments, ordered as the records were written.
-    package struct Position: Equatable, Comparable, Sendable {
-        var segment: UInt64
-        var offset: UInt64
+    @Memberwise package struct Position: Equatable, Comparable, Sendable {
+        package var segment: UInt64
+        package var offset: UInt64
         static let start = Position(segment: 0, offset: 0)
         package static func < (a: Self, b: Self) -> Bool {
             (a.segment, a.offset) < (b.segment, b.offset)
@@ -73,8 +74,9 @@ package struct ChunkIndex: Sendable {
     static let metadata = Family(index: 1, name: "metadata")
     static let segments = Family(index: 2, name: "segments")
     static let dead = Family(index: 3, name: "dead")
+    static let records = Family(index: 4, name: "records")
     package static let options = StoreOptions(
-        families: [chunks, metadata, segments, dead], isLogged: false)
+        families: [chunks, metadata, segments, dead, records], isLogged: false)
     private static let watermarkKey = Array("watermark".utf8)
     private static let totalsKey = Array("totals".utf8)
 
@@ -99,7 +101,7 @@ package struct ChunkIndex: Sendable {
         guard let value = try self.store.get(Self.metadata, Self.watermarkKey) else {
             return .start
         }
-        return try Self.reading("watermark", value) { reader throws(FormatError) in
+        return try Self.reading("watermark", value, version: 2) { reader throws(FormatError) in
             Position(segment: try reader.read(), offset: try reader.readCounter(field: "offset"))
         }
     }
@@ -135,6 +137,23 @@ package struct ChunkIndex: Sendable {
         var locations: [(ChunkName, Location)] = []
         while locations.count < limit, let row = try cursor.next() {
             locations.append((try Self.name(row.key), try Self.location(from: row.value)))
+        }
+        return locations
+    }
+
+    /// Returns up to `limit` chunks whose records follow `position`, in the order of the segments.
+    func locations(
+        following position: Position, limit: Int
+    ) throws(StoreError) -> [(name: ChunkName, location: Location)] {
+        let range = KeyRange(start: Self.key(position) + [0], end: nil)
+        let cursor = self.store.scan(Self.records, range)
+        var locations: [(ChunkName, Location)] = []
+        while locations.count < limit, let row = try cursor.next() {
+            let name = try Self.name(row.value)
+            // A record that has moved since the scan began appears again at its new position.
+            if let found = try self.location(of: name), Self.key(found.position) == row.key {
+                locations.append((name, found))
+            }
         }
         return locations
     }
@@ -193,6 +212,11 @@ extension ChunkIndex {
         writer.write(location.slot.rawValue)
         writer.write(location.storedAt.milliseconds)
         batch.put(Self.chunks, Self.key(name), writer.bytes)
+        batch.put(Self.records, Self.key(location.position), Self.key(name))
+    }
+
+    static func removeRecord(at position: Position, from batch: inout WriteBatch) {
+        batch.delete(Self.records, Self.key(position))
     }
 
     static func remove(_ name: ChunkName, from batch: inout WriteBatch) {
@@ -227,7 +251,7 @@ extension ChunkIndex {
 
     static func set(_ watermark: Position, in batch: inout WriteBatch) {
         var writer = ByteWriter(capacity: 17)
-        writer.write(UInt8(1))
+        writer.write(UInt8(2))
         writer.write(watermark.segment)
         writer.write(watermark.offset)
         batch.put(Self.metadata, Self.watermarkKey, writer.bytes)
@@ -254,12 +278,12 @@ extension ChunkIndex {
         return writer.bytes
     }
 
+    private static func key(_ position: Position) -> [UInt8] {
+        Self.key(position.segment) + Self.key(position.offset)
+    }
+
     private static func key(_ dead: DeadRecord) -> [UInt8] {
-        var writer = ByteWriter(capacity: 32)
-        writer.writeRaw(Self.key(dead.name))
-        writer.writeBigEndian(dead.position.segment)
-        writer.writeBigEndian(dead.position.offset)
-        return writer.bytes
+        Self.key(dead.name) + Self.key(dead.position)
     }
 
     private static func name(_ key: [UInt8]) throws(StoreError) -> ChunkName {

@@ -17,6 +17,8 @@ extension ChunkStore {
         /// Segments that compaction cannot empty, because a corrupt header hides a record that must
         /// not vanish silently. They are retried after a restart.
         var stuck: Set<UInt64> = []
+        /// The candidates for compaction, so that a delete needn't read every segment's usage.
+        var sparse: [UInt64: SegmentUsage]
         /// The callers of `maintenanceFinished`.
         var waiters: [UnsafeContinuation<Void, Never>] = []
     }
@@ -92,18 +94,10 @@ extension ChunkStore {
     private func compactSparsest() async -> Bool {
         let index = self.index
         let (current, stuck) = (self.writer.current?.number, self.maintenance.stuck)
-        let sparsest: UInt64?
-        do throws(StoreError) {
-            sparsest = try await self.environment.blocking(.disk) { () throws(StoreError) in
-                try index.usages()
-                    .filter { $0.segment != current && !stuck.contains($0.segment) && $0.isSparse }
-                    .min { $0.isSparser($1) }?.segment
-            }
-        } catch {
-            await self.diskFailed("index: \(error)")
-            return false
+        let candidates = self.maintenance.sparse.values.lazy.filter {
+            $0.segment != current && !stuck.contains($0.segment)
         }
-        guard let victim = sparsest else { return false }
+        guard let victim = candidates.min(by: { $0.isSparser($1) })?.segment else { return false }
         guard let seen = await self.copyLive(outOf: victim) else { return false }
         switch await self.submit(.beginRemoval(victim)) {
         case .done: break
@@ -125,6 +119,7 @@ extension ChunkStore {
         case .done: break
         }
         guard await self.submit(.finishRemoval(victim, seen)) == .done else { return false }
+        self.maintenance.sparse[victim] = nil
         self.counters.segmentsCompacted.add()
         return true
     }

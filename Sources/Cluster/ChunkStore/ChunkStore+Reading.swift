@@ -11,6 +11,7 @@ package struct InventoryRow: Equatable, Sendable {
     /// When the chunk was written, by the store's clock.
     package let storedAt: Timestamp
     package let sealedBytes: UInt32
+    package internal(set) var position = ChunkIndex.Position.start
 }
 
 /// The result of verifying a chunk's checksums.
@@ -69,8 +70,7 @@ extension ChunkStore {
     package nonisolated func check(_ name: ChunkName) async -> ChunkCheck {
         await self.withLocation(name, fromDevice: true) {
             reader, location throws(SegmentReader.Failure) -> ChunkCheck in
-            let frames = try reader.frames(0..<Int(location.frameCount), of: name, at: location)
-            let bad = frames.lengths.indices.filter { frames.lengths[$0] == 0 }
+            let bad = try reader.whole(name, at: location).bad
             return bad.isEmpty ? .intact(sealedBytes: location.sealedBytes) : .bad(frames: bad)
         } isBad: {
             if case .bad = $0 { true } else { false }
@@ -91,11 +91,8 @@ extension ChunkStore {
     ) async -> (CopyChunkResponse, [UInt8]) {
         await self.withLocation(name, fromDevice: fromDevice) {
             reader, location throws(SegmentReader.Failure) -> (CopyChunkResponse, [UInt8]) in
-            let record = try reader.record(of: name, at: location)
-            let (lengths, sealed) = try reader.frames(
-                0..<record.frames.count, of: name, at: location)
-            let bad = lengths.indices.filter { lengths[$0] == 0 }.map { UInt16($0) }
-            return (.found(frames: record.frames, bad: bad), sealed)
+            let (frames, bad, sealed) = try reader.whole(name, at: location)
+            return (.found(frames: frames, bad: bad.map { UInt16($0) }), sealed)
         } isBad: {
             if case .found(_, let bad) = $0.0 { !bad.isEmpty } else { false }
         } onError: { error in
@@ -113,13 +110,45 @@ extension ChunkStore {
     package nonisolated func inventory(
         after name: ChunkName?, limit: Int
     ) async throws(ChunkStoreError) -> [InventoryRow] {
+        try await self.rows { index throws(StoreError) in
+            try index.locations(after: name, limit: limit)
+        }
+    }
+
+    /// Returns up to `limit` chunks after `position`, in the order in which they lie on the disk.
+    package nonisolated func inventory(
+        following position: ChunkIndex.Position, limit: Int
+    ) async throws(ChunkStoreError) -> [InventoryRow] {
+        try await self.rows { index throws(StoreError) in
+            try index.locations(following: position, limit: limit)
+        }
+    }
+
+    /// Returns the chunks among `names` that the store has.
+    package nonisolated func inventory(
+        among names: [ChunkName]
+    ) async throws(ChunkStoreError) -> [InventoryRow] {
+        try await self.rows { index throws(StoreError) in
+            var found: Locations = []
+            for name in names {
+                if let location = try index.location(of: name) { found.append((name, location)) }
+            }
+            return found
+        }
+    }
+
+    private typealias Locations = [(name: ChunkName, location: ChunkIndex.Location)]
+
+    private nonisolated func rows(
+        _ find: @escaping @Sendable (ChunkIndex) throws(StoreError) -> Locations
+    ) async throws(ChunkStoreError) -> [InventoryRow] {
         let index = self.index
         do throws(StoreError) {
             return try await self.environment.blocking(.disk) { () throws(StoreError) in
-                try index.locations(after: name, limit: limit).map {
+                try find(index).map {
                     InventoryRow(
                         name: $0.name, slot: $0.location.slot, storedAt: $0.location.storedAt,
-                        sealedBytes: $0.location.sealedBytes)
+                        sealedBytes: $0.location.sealedBytes, position: $0.location.position)
                 }
             }
         } catch {
@@ -135,14 +164,7 @@ extension ChunkStore {
     package nonisolated func missing(
         among names: [ChunkName]
     ) async throws(ChunkStoreError) -> Set<ChunkName> {
-        let index = self.index
-        do throws(StoreError) {
-            return try await self.environment.blocking(.disk) { () throws(StoreError) in
-                var missing: Set<ChunkName> = []
-                for name in names where try index.location(of: name) == nil { missing.insert(name) }
-                return missing
-            }
-        } catch { throw .index("\(error)") }
+        Set(names).subtracting(try await self.inventory(among: names).map(\.name))
     }
 
     /// Returns the usage of every segment, in segment order.

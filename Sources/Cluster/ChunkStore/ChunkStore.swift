@@ -48,7 +48,7 @@ package actor ChunkStore {
     /// The callers of `close` that wait for the last commit.
     private var closers: [UnsafeContinuation<Void, Never>] = []
     private(set) var writer: SegmentWriter
-    var maintenance = Maintenance()
+    var maintenance: Maintenance
 
     package nonisolated let counters: Counters
 
@@ -103,6 +103,8 @@ package actor ChunkStore {
             limits: SegmentWriter.Limits(
                 segmentBytes: settings.segmentBytes, reserveBytes: settings.reserveBytes),
             findings: opened.findings)
+        self.maintenance = Maintenance(
+            sparse: opened.findings.sparse.reduce(into: [:]) { $0[$1.segment] = $1 })
         self.counters.recordsRecovered.add(UInt64(opened.findings.records))
         self.counters.recordsTorn.add(UInt64(opened.findings.torn))
         if opened.findings.isRebuild { self.counters.indexRebuilds.add() }
@@ -189,6 +191,9 @@ package actor ChunkStore {
             case .done(let result):
                 let hasEnded = self.writer.current?.number != result.writer.current?.number
                 self.writer = result.writer
+                for (segment, usage) in result.usages {
+                    self.maintenance.sparse[segment] = usage.isSparse ? usage : nil
+                }
                 self.counters.syncs.add(result.syncs)
                 self.counters.chunksDeleted.add(result.tombstones)
                 for (intake, answer) in zip(group, result.answers) {
@@ -216,7 +221,7 @@ package actor ChunkStore {
         let (disk, segments) = await self.lane.run {
             () -> ((totalBytes: UInt64, freeBytes: UInt64), Int) in
             do throws(FileError) {
-                return (try fileSystem.space(directory), try files.numbers().count)
+                return (try fileSystem.space(directory), files.count)
             } catch { return ((0, 0), 0) }
         }
         let totals = self.writer.totals

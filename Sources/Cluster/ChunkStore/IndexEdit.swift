@@ -13,7 +13,7 @@ struct IndexEdit {
     /// The changed chunks. A `nil` value marks a removal.
     private var locations: [ChunkName: ChunkIndex.Location?] = [:]
     /// The changed segments.
-    private var usages: [UInt64: SegmentUsage] = [:]
+    private(set) var usages: [UInt64: SegmentUsage] = [:]
 
     init(_ index: ChunkIndex, totals: ChunkIndex.Totals) {
         self.index = index
@@ -57,6 +57,7 @@ struct IndexEdit {
         _ name: ChunkName, _ known: ChunkIndex.Location
     ) throws(StoreError) {
         self.totals.sealedBytes -= UInt64(known.sealedBytes)
+        ChunkIndex.removeRecord(at: known.position, from: &self.batch)
         let recordBytes = known.recordBytes
         try self.change(known.segment) { $0.liveBytes -= min($0.liveBytes, recordBytes) }
         try self.markDead(name, known.position, recordBytes: recordBytes)

@@ -19,6 +19,8 @@ final class SegmentFiles: Sendable {
     private let mode: FileMode
     private let marker: String?
     private let open = Mutex(Open())
+    /// The segments of the last listing, with the changes since.
+    private let known = Mutex<Set<UInt64>>([])
 
     /// - Parameter mode: `.read` for read-only access.
     init(files: any FileSystem, directory: String, mode: FileMode = .update, marker: String? = nil)
@@ -41,12 +43,17 @@ final class SegmentFiles: Sendable {
 
     func freeBytes() throws(FileError) -> UInt64 { try self.files.space(self.directory).freeBytes }
 
+    /// The number of segments, once they have been listed. It doesn't block.
+    var count: Int { self.known.withLock { $0.count } }
+
     /// Returns the segment numbers in ascending order.
     func numbers() throws(FileError) -> [UInt64] {
-        try self.files.list(self.directory).compactMap { name in
+        let numbers = try self.files.list(self.directory).compactMap { name -> UInt64? in
             guard name.hasSuffix(Self.suffix) else { return nil }
             return UInt64(name.dropLast(Self.suffix.count), radix: 16)
-        }.sorted()
+        }
+        self.known.withLock { $0 = Set(numbers) }
+        return numbers.sorted()
     }
 
     /// Creates a segment file, preallocates `bytes` and syncs the directory.
@@ -62,6 +69,7 @@ final class SegmentFiles: Sendable {
             do throws(FileError) { try self.files.remove(self.path(number)) } catch {}
             throw error
         }
+        self.known.withLock { _ = $0.insert(number) }
         self.keep(file, number)
         return file
     }
@@ -84,6 +92,7 @@ final class SegmentFiles: Sendable {
         do throws(FileError) { try self.files.remove(self.path(number)) } catch {
             guard case .notFound = error else { throw error }
         }
+        self.known.withLock { _ = $0.remove(number) }
         try self.files.syncDirectory(self.directory)
     }
 
@@ -127,6 +136,7 @@ extension SegmentFiles {
         guard let status = try self.files.status(path) else { return nil }
         try self.checkMarker()
         try self.files.rename(path, to: self.path(number))
+        self.known.withLock { _ = $0.insert(number) }
         try self.files.syncDirectory(self.directory)
         return (try self.file(number), status.sizeBytes)
     }

@@ -29,7 +29,31 @@ struct SegmentReader {
                 range.count, at: location.offset + UInt64(headerBytes + range.lowerBound),
                 fromDevice: self.bypassesPageCache)
         }
-        let frames = Array(record.frames[run])
+        return Self.intact(Array(record.frames[run]), in: sealed)
+    }
+
+    /// Reads a record's header and all its frames with one request to the disk.
+    func whole(
+        _ name: ChunkName, at location: ChunkIndex.Location
+    ) throws(Failure) -> (frames: [SealedFrame], bad: [Int], sealed: [UInt8]) {
+        let headerBytes = SegmentFormat.headerBytes(frameCount: Int(location.frameCount))
+        var bytes = try Self.reading { () throws(FileError) in
+            try self.files.file(location.segment).read(
+                headerBytes + Int(location.sealedBytes), at: location.offset,
+                fromDevice: self.bypassesPageCache)
+        }
+        let header = Array(bytes.prefix(headerBytes))
+        guard case .chunk(let record)? = Self.header(header, location.segment, location.offset),
+            record.name == name
+        else { throw .noRecord }
+        bytes.removeFirst(header.count)
+        let (lengths, sealed) = Self.intact(record.frames, in: bytes)
+        return (record.frames, lengths.indices.filter { lengths[$0] == 0 }, sealed)
+    }
+
+    private static func intact(
+        _ frames: [SealedFrame], in sealed: [UInt8]
+    ) -> (lengths: [UInt32], sealed: [UInt8]) {
         let intact = FrameChecksums.check([sealed], frames)
         guard intact.contains(false) else { return (frames.map(\.sealedBytes), sealed) }
         var lengths: [UInt32] = []

@@ -38,6 +38,7 @@ struct SegmentScan {
         var hasLostChunks = false
         var nextSegment: UInt64 = 1
         var totals = ChunkIndex.Totals()
+        var sparse: [SegmentUsage] = []
         /// The end of the last record.
         var watermark = ChunkIndex.Position.start
     }
@@ -98,6 +99,9 @@ struct SegmentScan {
         }
         if findings.records + findings.tombstones + findings.torn > 0 {
             _ = try Failure.onIndex { () throws(StoreError) in try self.index.flush() }
+        }
+        findings.sparse = try Failure.onIndex { () throws(StoreError) in
+            try self.index.usages().filter(\.isSparse)
         }
         return findings
     }

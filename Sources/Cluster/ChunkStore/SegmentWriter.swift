@@ -71,6 +71,8 @@ struct SegmentWriter: Sendable {
         var answers: [Answer] = []
         var syncs: UInt64 = 0
         var tombstones: UInt64 = 0
+        /// The segments whose usage has changed.
+        var usages: [UInt64: SegmentUsage] = [:]
     }
 
     enum Outcome: Sendable {
@@ -132,6 +134,7 @@ struct SegmentWriter: Sendable {
                 try WriteError.onFiles { () throws(FileError) in try current.file.sync() }
                 result.syncs += 1
             }
+            result.usages = edit.usages
             result.writer.unwritten = (edit.finished(result.writer.end), edit.totals)
             if try !result.writer.writeUnwritten(),
                 try !result.writer.writeUnwritten(afterReclaiming: edit.newlyDead)

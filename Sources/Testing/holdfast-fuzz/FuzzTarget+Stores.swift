@@ -72,7 +72,7 @@ extension FuzzTarget {
     private static var chunkIndexSample: [Row] {
         func ones(_ count: Int) -> [UInt8] { Array(repeating: 1, count: count) }
         return [
-            (0, ones(16), ones(33)), (1, Array("watermark".utf8), ones(17)),
+            (0, ones(16), ones(33)), (1, Array("watermark".utf8), [2] + ones(16)),
             (1, Array("totals".utf8), ones(17)), (2, ones(8), ones(30)), (3, ones(32), ones(5)),
         ]
     }

@@ -54,6 +54,17 @@ struct MaintenanceTests {
         for chunk in chunks { model.deleted.add(chunk) }
     }
 
+    @Test func `the live chunks are listed in the order of their records`() {
+        StoreMachine().run { store in
+            let chunks = [TestChunk(4), TestChunk(2), TestChunk(3), TestChunk(1)]
+            for chunk in chunks { #expect(await store.put(chunk.request, chunk.body) == .stored) }
+            try await store.delete([chunks[1].name])
+            let first = try await store.inventory(following: .init(segment: 0, offset: 0), limit: 2)
+            let rest = try await store.inventory(following: first[1].position, limit: 2)
+            #expect((first + rest).map(\.name) == [chunks[0].name, chunks[2].name, chunks[3].name])
+        }
+    }
+
     @Test func `compaction rereads from the device what is corrupt in the page cache`() throws {
         let machine = self.machine(seed: 1)
         let live = TestChunk(1, plainBytes: 4000)

@@ -214,7 +214,7 @@ package final class DiskSet: Sendable {
         }
     }
 
-    func noteLoss() { self.state.withLock { $0.losses += 1 } }
+    package func noteLoss() { self.state.withLock { $0.losses += 1 } }
 
     /// How often chunks have become missing, because a disk was lost, removed or found stale.
     package var losses: Int { self.state.withLock { $0.losses } }
@@ -226,7 +226,7 @@ package final class DiskSet: Sendable {
     }
 
     /// A disk that is unavailable but not lost, so that any chunk may be on it.
-    var awaitedDisk: ChunkDisk? {
+    package var awaitedDisk: ChunkDisk? {
         self.disks.first { $0.state.withLock { !$0.isOnline && !$0.isLost } }
     }
 
