@@ -219,6 +219,25 @@ import Testing
         #expect(try self.row(group).repair == nil)
     }
 
+    @Test(arguments: [false, true])
+    func `a returning holder needn't reread its copy, unless it was reported`(isBad: Bool) throws {
+        let group = try Self.group(holders: [1, 2, 3])
+        try self.place([2, 3, 4], in: group, without: [1])
+        #expect(try self.pending(4, group).copies[0].heldUntil == nil)
+        if isBad { try self.report(1, in: group) }
+        try self.place([1, 2, 3], in: group)
+        #expect(try (self.pending(1, group).copies[0].heldUntil == nil) == isBad)
+        try self.confirm(1, in: group)
+        #expect(try self.row(group).formerHolders == [])
+    }
+
+    @Test func `one report names many lost copies`() throws {
+        let group = try Self.group(holders: [1, 2, 3])
+        let report = ReportBadCopy(chunks: [1, 2, 1].map { chunkKey($0) }, node: NodeID(1))
+        #expect(try group.apply(operation: report) == .chunks([.done, .absent, .done]))
+        #expect(try self.row(group).repair?.pendingCopies == [NodeID(1)])
+    }
+
     @Test func `a store that reports a chunk's only copy is asked to verify it`() throws {
         let group = try Self.group(holders: [1, 2, 3])
         try self.place([4, 5, 6], in: group, without: [1, 2, 3])

@@ -51,7 +51,7 @@ struct FrameReadTests {
             try await world.loop.sleep(for: .seconds(1))
             #expect(world.cluster.reported.map(\.node) == [first])
             let slot = try AccessWorld.bucket.slot
-            #expect(world.cluster.reported.first?.chunk.slot == slot)
+            #expect(world.cluster.reported.first?.slot == slot)
         }
     }
 

@@ -71,7 +71,8 @@ extension CatalogView {
             let others = (row.repair?.pendingCopies ?? []).filter { $0 != list.node }
             let copy = PendingCopy(
                 key: place.key, sealedLength: row.sealedLength,
-                sources: row.holders[turn...] + row.holders[..<turn] + others)
+                sources: row.holders[turn...] + row.holders[..<turn] + others,
+                heldUntil: row.formerHolders.first { $0.node == list.node }?.until)
             return (copy, place)
         }
         return PendingCopyPage(asOf: asOf, copies: copies)

@@ -29,8 +29,8 @@ import Wire
 /// - *A slot moves.* Its rows move with it, and the new group checks them against its own layout.
 /// - *The chunk is marked for deletion.* Its pending copies are suspended, and resume if a recount
 ///   restores the chunk.
-/// - *A node is removed, or unreachable for a long time.* It stops being a holder. If it returns,
-///   its copies are strays, which its store reports to the groups.
+/// - *A node is removed, or unreachable for a long time.* It becomes a `FormerHolder`. If it
+///   returns as a home, it confirms the copies that it has kept, and reports the others as strays.
 @Wire public struct ChunkRepair: WireMessage, Equatable {
     /// The log time since which the chunk has needed repair.
     public var since: Timestamp
@@ -83,6 +83,10 @@ extension ChunkRow {
         var row = self
         var repair = self.repair ?? ChunkRepair(since: time)
         let counted = self.holders.filter { !uncounted.contains($0) }
+        for node in self.holders where uncounted.contains(node) {
+            row.formerHolders = Array(row.formerHolders.suffix(FormerHolder.maxCount - 1))
+            row.formerHolders.append(FormerHolder(node: node, until: time))
+        }
         let pendingCopies = homes.filter { !counted.contains($0) }.sorted()
         var pendingDeletions = repair.pendingDeletions
         if pendingCopies.isEmpty {

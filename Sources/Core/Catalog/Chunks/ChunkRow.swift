@@ -29,6 +29,8 @@ import Wire
     /// The fingerprint of the plaintext, if the client supplied its hash. It is cleared when the
     /// chunk is marked for deletion.
     public var fingerprint: ChunkFingerprint?
+    /// The last nodes whose verified copies stopped counting only because they were unreachable.
+    @Limit(CatalogLimits.nodesPerChunk) public var formerHolders: [FormerHolder] = []
 
     /// The reference count. A manifest that lists the chunk twice counts twice.
     public var references: UInt64 {
@@ -37,6 +39,16 @@ import Wire
         case .unreferenced, .markedForDeletion, .authorized, .deleted: 0
         }
     }
+}
+
+/// A node that had a verified copy. If it returns with that copy, it needn't read it again.
+@Wire public struct FormerHolder: WireMessage, Equatable {
+    /// The number that a row keeps, since removed nodes never return.
+    static let maxCount = 2
+
+    public let node: NodeID
+    /// The log time at which its copy stopped counting.
+    public let until: Timestamp
 }
 
 /// The state of a chunk, from its first reference until its last copy is deleted.

@@ -31,6 +31,7 @@ import Wire
                 var row = before
                 row.holders = (before.holders + [self.node]).sorted()
                 row.repair = repair
+                row.formerHolders.removeAll { $0.node == self.node }
                 try entry.chunks.setRow(of: key, to: row, from: before)
                 try self.countCopy(sealedLength: row.sealedLength, in: entry)
                 return .done

@@ -13,3 +13,16 @@ import Wire
 }
 
 public typealias HoldingsPage = Page<ChunkKey, ChunkKey>
+
+/// One store's share of one step of a leader's scan of all chunk rows.
+@Wire public struct HoldingsBatch: WireMessage, Equatable {
+    /// The number of rows per step.
+    public static let maxChunks = 4_096
+
+    public let group: GroupID
+    /// The previous batch's `next`, or `nil` for the first.
+    public let after: ChunkKey?
+    /// The last row that was scanned, or `nil` for the last batch.
+    public let next: ChunkKey?
+    @Limit(HoldingsBatch.maxChunks) public let chunks: [ChunkKey]
+}

@@ -10,6 +10,8 @@ import Wire
     @Limit(1...CatalogLimits.chunksPerSweep) public let limit: Int
     /// Whether the node's disk is full, in which case leaders shorten the grace period.
     public let isDiskFull: Bool
+    /// Whether the node asks the leader to send it its `HoldingsBatch`es.
+    public private(set) var wantsHoldings = false
 }
 
 /// One page of the chunks that a node must delete.

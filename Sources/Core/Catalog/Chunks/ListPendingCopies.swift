@@ -29,6 +29,9 @@ import Wire
     public let sealedLength: UInt32
     /// The other nodes that may have a copy, starting with the verified holders.
     @Limit(CatalogLimits.nodesPerChunk) public let sources: [NodeID]
+    /// If the node is a `FormerHolder`, the time until which its copy counted. A record that it
+    /// wrote later may be torn.
+    public private(set) var heldUntil: Timestamp?
 }
 
 /// One page of a node's pending copies.
