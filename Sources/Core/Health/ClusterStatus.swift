@@ -119,8 +119,10 @@ public struct ClusterStatus: Codable, Equatable, Sendable {
 
     /// The pending copies of the data groups whose leaders have reported them.
     public var repairs: NodeReport.Repairs {
-        self.groups.compactMap { self.leaderReplica(of: $0)?.repairs }
-            .reduce(into: NodeReport.Repairs()) { $0.add($1) }
+        var total = NodeReport.Repairs()
+        total.isCounting = self.reports.contains(where: \.hasLostChunks)
+        return self.groups.compactMap { self.leaderReplica(of: $0)?.repairs }
+            .reduce(into: total) { $0.add($1) }
     }
 
     /// The data groups that `repairs` leaves out. Group 0 has no chunks.

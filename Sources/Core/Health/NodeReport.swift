@@ -84,12 +84,17 @@ import Wire
         public var bytesPending: UInt64 = 0
         public var chunksWithOneCopy: UInt64 = 0
         public var chunksWithoutCopy: UInt64 = 0
-        /// The time to create them at the recent rate, or `nil` if that is unknown.
-        public var secondsLeft: UInt64?
         /// A lower bound of the chunks with several copies, all in the same of several zones.
         public var chunksInOneZone: UInt64 = 0
+        /// The recent rate of repair, or `nil` if nothing was repaired.
+        public var bytesPerSecond: UInt64?
 
-        /// Adds another group's counts. Groups repair in parallel, so the slowest sets the time.
+        /// The time to create the copies at that rate, or `nil` until they are counted.
+        public var secondsLeft: UInt64? {
+            self.isCounting ? nil : self.bytesPerSecond.map { self.bytesPending / max(1, $0) }
+        }
+
+        /// Adds another group's counts. The groups share the stores, so their rates add up too.
         mutating func add(_ other: Repairs) {
             self.isCounting = self.isCounting || other.isCounting
             self.copiesPending &+= other.copiesPending
@@ -97,7 +102,9 @@ import Wire
             self.chunksInOneZone &+= other.chunksInOneZone
             self.chunksWithOneCopy &+= other.chunksWithOneCopy
             self.chunksWithoutCopy &+= other.chunksWithoutCopy
-            self.secondsLeft = [self.secondsLeft, other.secondsLeft].compactMap { $0 }.max()
+            if let rate = other.bytesPerSecond {
+                self.bytesPerSecond = (self.bytesPerSecond ?? 0) &+ rate
+            }
         }
     }
 

@@ -88,13 +88,18 @@ struct StatusTableTests {
             ])
     }
 
-    @Test func `pending copies show their size and the time left`() {
+    @Test func `pending copies show their size, and the time left once they are counted`() {
         var status = self.status
         var repairs = NodeReport.Repairs()
-        (repairs.copiesPending, repairs.bytesPending, repairs.secondsLeft) = (4, 3_000, 9)
-        repairs.isCounting = true
+        (repairs.copiesPending, repairs.bytesPending, repairs.bytesPerSecond) = (4, 3_000, 333)
         status.nodes[0].report?.groups[1].repairs = repairs
-        #expect(StatusTable(status).lines.contains("copies: 4 or more pending (3.0 kB), 9 s left"))
+        #expect(StatusTable(status).lines.contains("copies: 4 pending (3.0 kB), 9 s left"))
+        var wiped = status
+        wiped.nodes[0].report?.hasLostChunks = true
+        status.nodes[0].report?.groups[1].repairs?.isCounting = true
+        for status in [status, wiped] {
+            #expect(StatusTable(status).lines.contains("copies: 4 or more pending (3.0 kB)"))
+        }
     }
 
     @Test func `a cache node is up if any edge has heard from it`() {

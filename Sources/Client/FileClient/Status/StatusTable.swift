@@ -162,7 +162,7 @@ package struct StatusTable: Sendable {
             words.append(
                 "\(repairs.copiesPending)\(isCounting ? " or more" : "") pending "
                     + "(\(TransferText.size(repairs.bytesPending)))")
-            if let left = repairs.secondsLeft {
+            if uncounted.isEmpty, let left = repairs.secondsLeft {
                 words.append("\(TransferText.span(seconds: left)) left")
             }
         } else if isCounting {

@@ -36,8 +36,6 @@ extension NodeReport.Repairs {
         self.chunksInOneZone = UInt64(progress.chunksInOneZone)
         self.chunksWithOneCopy = count.chunksWithOneCopy
         self.chunksWithoutCopy = count.chunksWithoutCopy
-        if count.bytesPending > 0, progress.bytesPerSecond > 0 {
-            self.secondsLeft = count.bytesPending / progress.bytesPerSecond
-        }
+        if progress.bytesPerSecond > 0 { self.bytesPerSecond = progress.bytesPerSecond }
     }
 }
