@@ -55,7 +55,7 @@ package enum CallTable {
 
             // Repair and garbage collection, which involve only chunk names and encrypted frames.
             Row(
-                callers: .store, kinds: [StoreCallKind.copyChunk],
+                callers: .store, kinds: [StoreCallKind.copyChunk, StoreCallKind.copyChunks],
                 commands: [
                     ConfirmCopies.self, ConfirmDeletions.self, MarkChunksForDeletion.self,
                     ReportBadCopy.self,
@@ -73,7 +73,7 @@ package enum CallTable {
                     MetaCallKind.snapshotManifest, MetaCallKind.snapshotPiece,
                     MetaCallKind.snapshotWanted, MetaCallKind.forwarded,
                     MetaCallKind.heldMasterKeys, EdgeMessageKind.resumeJobs.rawValue,
-                    EdgeMessageKind.assignWork.rawValue,
+                    EdgeMessageKind.assignWork.rawValue, StoreCallKind.holdings,
                 ],
                 commands: CommandTable.commands(proposedBy: .metaNode)),
 
@@ -82,7 +82,7 @@ package enum CallTable {
                 callers: [.meta, .operator], kinds: [MetaCallKind.view, StoreCallKind.copyChunk],
                 commands: [SetBackupHold.self, RecordBackup.self]),
 
-            Row(callers: .operator, kinds: [StoreCallKind.scrub]),
+            Row(callers: .operator, kinds: [StoreCallKind.scrub, StoreCallKind.throttle]),
             Row(callers: .operator, commands: CommandTable.commands(proposedBy: .operator)),
             // Restoring a backup.
             Row(

@@ -23,10 +23,11 @@ package enum GarbagePlan {
     ///
     /// - Parameters:
     ///   - age: The time since the store wrote the chunk, by its own clock.
+    ///   - isAwaited: Whether the group will probably ask this node for a copy.
     ///   - isLive: Whether a node's store responds.
     package static func finding(
         _ state: ChunkState, on node: NodeID, age: Duration, orphanGrace: Duration,
-        isLive: (NodeID) -> Bool
+        isAwaited: Bool = false, isLive: (NodeID) -> Bool
     ) -> Finding {
         switch state {
         case .slotNotOwned: return .elsewhere
@@ -37,7 +38,7 @@ package enum GarbagePlan {
                 if row.nodes.contains(node) { return .expected }
                 // This may be the last copy.
                 if row.holders.isEmpty { return .orphaned }
-                guard age >= orphanGrace else { return .expected }
+                guard age >= orphanGrace, !isAwaited else { return .expected }
                 return row.holders.allSatisfy(isLive) ? .orphaned : .surplus
             case .markedForDeletion: return row.nodes.contains(node) ? .expected : .orphaned
             case .authorized(let holders): return holders.contains(node) ? .expected : .orphaned

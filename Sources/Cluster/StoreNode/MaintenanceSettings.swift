@@ -1,7 +1,8 @@
 import Primitives
 import Telemetry
+import Wire
 
-/// The configuration of `StoreMaintenance`. The pull, scan and holdings periods vary by 25%.
+/// The configuration of `StoreMaintenance`. The pull and scan periods vary by 25%.
 package struct MaintenanceSettings: Sendable, Equatable {
     /// The time between polls for deletions and pending copies.
     package var pullPeriod: Duration = .seconds(5)
@@ -19,11 +20,11 @@ package struct MaintenanceSettings: Sendable, Equatable {
     /// The time from the end of one scan to the start of the next.
     package var scanPeriod: Duration = .seconds(600)
     /// The number of pending copies that are listed and confirmed together.
-    package var copiesPerPage = 64
-    /// The maximum number of concurrent repairs. Each may use twice a chunk's size in memory.
-    package var maxConcurrentCopies = 4
-    /// The rate limit for repair and scrubbing.
-    package var copyBytesPerSecond = 64 << 20
+    package var copiesPerPage = 512
+    /// The rate limit for repair, per disk.
+    package var copyBytesPerSecond = 160 << 20
+    /// The rate limit for scrubbing, per disk. It reads 20 TB in 53 hours.
+    package var scrubBytesPerSecond = 100 << 20
     /// How long repair runs before the next poll for deletions.
     package var repairRoundDuration: Duration = .seconds(5)
     /// How long a repair pass runs before it restarts with the most urgent chunks.
@@ -34,16 +35,18 @@ package struct MaintenanceSettings: Sendable, Equatable {
     package var firstHoldingsCheck: Duration = .seconds(60)
     /// The time between later holdings checks.
     package var holdingsCheckPeriod: Duration = .seconds(86_400)
-    /// The number of rows per step of the check. At most `CatalogLimits.chunksPerSweep`.
-    package var rowsPerHoldingsStep = 1_024
-    /// The pause between those steps, which bounds the load on the leaders.
-    package var holdingsStepPause: Duration = .milliseconds(100)
     /// The free space below which the store reports a full disk to the groups.
     package var lowSpaceBytes: UInt64 = 2 << 30
     /// The timeout of a call to a group or another store.
     package var callTimeout: Duration = .seconds(10)
 
     package init() {}
+}
+
+/// A store's rate limits in bytes per second and disk. In a request, 0 leaves a limit as it is.
+@Wire package struct MaintenanceRates: WireMessage, Equatable {
+    package var repair: UInt64
+    package var scrub: UInt64
 }
 
 /// The metrics of garbage collection, repair and scrubs.
@@ -88,7 +91,7 @@ package struct MaintenanceCounters: Sendable {
             help: "Chunks that this store should have held but did not.")
         self.holdingsChecks = registry.counter(
             "holdfast_store_holdings_checks_total",
-            help: "Completed checks for chunks that this store has lost.")
+            help: "Completed checks of a group for chunks that this store has lost.")
         self.errors = registry.counter(
             "holdfast_maintenance_errors_total",
             help: "Failed steps of garbage collection, repair and scrubs.")

@@ -1,9 +1,25 @@
 import Catalog
+import ChunkProtocol
 import Primitives
 
 /// One pass over a store's pending copies. It always continues in the group whose next chunks have
 /// the fewest copies.
 package struct RepairPass {
+    /// Copies of one page that are fetched with one call, and so share a sync.
+    package struct Batch: Sendable {
+        let group: GroupID
+        let asOf: LogIndex
+        /// The node that is asked first.
+        package let source: NodeID?
+        package var copies: [PendingCopy] = []
+
+        var bytes: Int { self.copies.reduce(0) { $0 + Int($1.sealedLength) } }
+        /// Its share of the `RepairWindow`. A small copy costs a seek.
+        var cost: Int { max(self.bytes, self.copies.count * (128 << 10)) }
+    }
+
+    /// The copies that are listed but not started.
+    package var batches: ArraySlice<Batch> = []
     /// When the pass restarts, because more urgent chunks may have appeared.
     package let end: Instant
     /// The nodes that did not answer. They are skipped for the rest of the pass, so that they don't
@@ -22,6 +38,27 @@ package struct RepairPass {
         self.cursors.min {
             ($0.after?.copyCount ?? 0, $0.group) < ($1.after?.copyCount ?? 0, $1.group)
         }
+    }
+
+    /// Divides a page into batches, and advances its group's cursor.
+    package mutating func listed(
+        _ page: PendingCopyPage, of group: GroupID, isLive: (NodeID) -> Bool
+    ) {
+        var batches: [Batch] = []
+        var open: [NodeID?: Int] = [:]
+        for copy in page.copies.items {
+            let source = copy.sources.first { !self.silent.contains($0) && isLive($0) }
+            if let index = open[source], batches[index].copies.count < CopyChunksRequest.maxChunks,
+                batches[index].bytes + Int(copy.sealedLength) <= CopyChunksRequest.maxBytes
+            {
+                batches[index].copies.append(copy)
+            } else {
+                open[source] = batches.count
+                batches.append(Batch(group: group, asOf: page.asOf, source: source, copies: [copy]))
+            }
+        }
+        self.batches = batches[...]
+        self.passed(group, through: page.copies.next)
     }
 
     /// Advances a group's cursor. `nil` finishes the group, after its last page or an error.

@@ -5,7 +5,15 @@ import Wire
 ///
 /// A store keeps it in a file, so a restart neither repeats nor skips a scrub.
 @Wire package struct ScrubStatus: WireMessage, Equatable {
-    /// One scrub: a pass in name order over the chunks that the store had at its start.
+    /// The last record that a scrub has passed on one disk.
+    @Wire package struct DiskCursor: WireMessage, Equatable {
+        @Limit(64) package let disk: String
+        package var segment: UInt64 = 0
+        package var offset: UInt64 = 0
+        package var isFinished = false
+    }
+
+    /// One scrub: a pass in segment order over the chunks that the store had at its start.
     @Wire package struct Pass: WireMessage, Equatable {
         package let started: Timestamp
         /// Whether an operator asked for it, and so it runs at full speed.
@@ -14,9 +22,15 @@ import Wire
         package var checkedChunks: UInt64 = 0
         /// The chunks that were corrupt or unreadable, and were reported for repair.
         package var badChunks: UInt64 = 0
-        /// The last chunk that was passed.
-        package var position: ChunkName?
+        @Limit(1_024) package var cursors: [DiskCursor] = []
         package var finished: Timestamp?
+        /// The disks that were offline at the end, and hadn't been read completely.
+        package var skippedDisks: UInt32 = 0
+
+        package subscript(disk: String) -> DiskCursor {
+            get { self.cursors.first { $0.disk == disk } ?? DiskCursor(disk: disk) }
+            set { self.cursors = self.cursors.filter { $0.disk != disk } + [newValue] }
+        }
 
         /// The progress, which is 100 only at the end.
         package var percent: Int {
@@ -46,6 +60,17 @@ import Wire
         guard self.current == nil else { return false }
         guard let last = self.last?.started else { return true }
         return now - last >= period || last - now >= period
+    }
+
+    /// Records a disk's progress, unless an operator has replaced the scrub meanwhile.
+    ///
+    /// - Parameter isBad: The result for the chunk at the cursor, or `nil` if none was read.
+    package mutating func advance(_ pass: Pass, to cursor: DiskCursor, isBad: Bool?) {
+        guard self.current?.started == pass.started, self.current?.isRequested == pass.isRequested
+        else { return }
+        self.current?[cursor.disk] = cursor
+        if isBad != nil { self.current?.checkedChunks &+= 1 }
+        if isBad == true { self.current?.badChunks &+= 1 }
     }
 
     /// Starts a scrub for an operator, unless one is running. It replaces a scheduled scrub, whose

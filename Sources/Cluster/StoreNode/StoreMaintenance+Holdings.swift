@@ -10,74 +10,78 @@ import Telemetry
 ///
 /// A disk can lose a segment together with its index rows: fsck moves it aside, or a volume is
 /// restored from last week. The groups still list the store as a holder, so nothing is repaired
-/// until a read fails. The store therefore checks soon after each start, and then daily.
+/// until a read fails. The store therefore asks the leaders to send its names after each start, and
+/// then daily. After a known loss it doesn't wait for them, but reads the rows itself.
 ///
 /// A false alarm is harmless: the group asks the store to verify its copy, which succeeds.
 extension StoreMaintenance {
-    /// Whether the groups have been told of every chunk that was missing at the start.
-    package var hasCheckedHoldings: Bool { self.counters.holdingsChecks.value > 0 }
+    /// The number of missing chunks in one batch that counts as the loss of a disk.
+    private static let massLoss = 64
 
-    /// Starts a check within a second, or after the running one.
-    package func checkHoldingsSoon() { self.isHoldingsCheckDue.store(true, ordering: .relaxed) }
-
-    func checkHoldings(_ jitter: SeededGenerator) async {
-        var jitter = jitter
-        var due = self.loop.now + Self.spread(self.settings.firstHoldingsCheck, &jitter)
-        while true {
-            do { try await self.loop.sleep(for: .seconds(1)) } catch { return }
-            guard self.cluster.isStarted else { continue }
-            let isRequested = self.isHoldingsCheckDue.exchange(false, ordering: .relaxed)
-            guard isRequested || self.loop.now >= due else { continue }
-            var isComplete = true
-            for group in self.cluster.dataGroups {
-                guard let hasAnswered = await self.checkHoldings(in: group) else { return }
-                isComplete = isComplete && hasAnswered
-            }
-            if isComplete { self.counters.holdingsChecks.add() }
-            let pause =
-                isComplete ? self.settings.holdingsCheckPeriod : self.settings.firstHoldingsCheck
-            due = self.loop.now + Self.spread(pause, &jitter)
-        }
+    /// Asks every group for a new scan at the next poll.
+    package func checkHoldingsSoon() {
+        self.holdings.withLock { $0 = HoldingsSchedule(first: self.environment.now) }
     }
 
-    /// The number of consecutive failures after which a group is left for the next check.
-    private static let maxHoldingsAttempts = 10
-
-    /// Reports this store's missing chunks to one group. Returns whether the check was completed,
-    /// or `nil` if it was cancelled.
-    private func checkHoldings(in group: GroupID) async -> Bool? {
-        var after: ChunkKey?
-        var (lost, failures) = (0, 0)
-        defer {
-            if lost > 0 {
-                self.logger.error(
-                    "this store has lost chunks, which will be repaired; check the disk",
-                    ["chunks": "\(lost)", "group": "\(group)"])
+    /// Reports the missing chunks of a leader's batch, and returns whether that succeeded.
+    func check(_ batch: HoldingsBatch) async -> Bool {
+        do throws(MaintenanceError) {
+            let lost = try await self.missing(among: batch.chunks)
+            if self.store.hasUnreportedLosses { return false }
+            guard lost.count < Self.massLoss else {
+                self.store.noteLoss()
+                return false
             }
+            try await self.report(lost: lost, in: batch.group)
+            self.log(lost: lost.count)
+        } catch {
+            self.failed("holdings check postponed", "\(error)")
+            return false
         }
-        repeat {
-            do throws(MaintenanceError) {
-                let list = ListHoldings(
-                    node: self.node, after: after, limit: self.settings.rowsPerHoldingsStep)
-                let page = try await self.query(HoldingsQuery(list), in: group, .leaderLocal)
-                for chunk in try await self.missing(among: page.items) {
-                    try await self.reportBadCopy(chunk)
-                    lost += 1
-                    self.counters.lost.add()
+        let due = self.environment.now + self.settings.holdingsCheckPeriod
+        if self.holdings.withLock({ $0.checked(batch, nextDue: due) }) {
+            self.counters.holdingsChecks.add()
+        }
+        return true
+    }
+
+    /// Whenever a disk's chunks are lost, tells the groups without pausing, because until then they
+    /// count those copies. A group that fails doesn't delay the others, and keeps its place.
+    func reportLosses() async {
+        var rest: [(group: GroupID, after: ChunkKey?)] = []
+        var (losses, count) = (0, 0)
+        while await self.wait(until: self.environment.now + .seconds(1)) {
+            guard self.cluster.isStarted, self.store.hasUnreportedLosses else { continue }
+            if losses != self.store.losses {
+                (losses, rest) = (self.store.losses, self.cluster.dataGroups.map { ($0, nil) })
+            }
+            let groups = rest
+            rest = []
+            for (group, start) in groups {
+                var after = start
+                do throws(MaintenanceError) {
+                    repeat {
+                        if Task.isCancelled { return }
+                        let list = ListHoldings(
+                            node: self.node, after: after, limit: CatalogLimits.chunksPerSweep)
+                        let page = try await self.query(HoldingsQuery(list), in: group)
+                        let lost = try await self.missing(among: page.items)
+                        try await self.report(lost: lost, in: group)
+                        (count, after) = (count + lost.count, page.next)
+                    } while after != nil
+                } catch {
+                    self.failed("report of lost chunks postponed", "\(error)")
+                    rest.append((group, after))
                 }
-                after = page.next
-                failures = 0
-                guard after != nil else { return true }
-            } catch {
-                // Retry the page. Chunks that were already reported no longer appear in it.
-                self.failed("holdings check postponed", "\(error)")
-                failures += 1
             }
-            do { try await self.loop.sleep(for: self.settings.holdingsStepPause) } catch {
-                return nil
-            }
-        } while failures < Self.maxHoldingsAttempts
-        return false
+            guard rest.isEmpty else { continue }
+            self.log(lost: count)
+            // Status must not look healthy before the leaders have published their new counts.
+            let lag = count == 0 ? .zero : self.settings.pullPeriod * 2
+            guard await self.wait(until: self.environment.now + lag) else { return }
+            self.store.lossesReported(upTo: losses)
+            count = 0
+        }
     }
 
     private func missing(among chunks: [ChunkKey]) async throws(MaintenanceError) -> [ChunkKey] {
@@ -85,6 +89,22 @@ extension StoreMaintenance {
             let missing = try await self.store.missing(among: chunks.map(\.name))
             return chunks.filter { missing.contains($0.name) }
         } catch { throw .store(error) }
+    }
+
+    private func report(lost chunks: [ChunkKey], in group: GroupID) async throws(MaintenanceError) {
+        guard !chunks.isEmpty else { return }
+        let outcome = try await self.propose(
+            ReportBadCopy(chunks: chunks, node: self.node), in: group)
+        // The slot's new owner may have been checked already.
+        if outcome.verdicts.contains(.slotNotOwned) { self.store.noteLoss() }
+        self.counters.lost.add(UInt64(chunks.count))
+    }
+
+    private func log(lost count: Int) {
+        guard count > 0 else { return }
+        self.logger.error(
+            "this store has lost chunks, which will be repaired; check the disk",
+            ["chunks": "\(count)"])
     }
 
     /// Reports that this store's copy of a chunk is corrupt or missing.

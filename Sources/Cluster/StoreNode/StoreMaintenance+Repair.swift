@@ -5,101 +5,189 @@ import ClusterClient
 import IORuntime
 import PeerTransport
 import Primitives
+import Synchronization
 import Telemetry
 import Wire
 
 /// Repair. The store verifies the pending copies that it has, fetches the others from their
 /// holders, and confirms a copy only after reading it back.
 extension StoreMaintenance {
-    /// Continues a pass, or starts one over `groups`. Returns `true` if it stopped after
-    /// `repairRoundDuration`, which keeps deletions from waiting long.
-    func makeCopies(for groups: [GroupID], _ pass: inout RepairPass) async -> Bool {
-        let end = self.environment.now + self.settings.repairRoundDuration
-        if pass.next == nil || pass.end <= self.environment.now {
-            pass = RepairPass(
-                over: groups, until: self.environment.now + self.settings.repairPassDuration)
-        }
-        while let (group, after) = pass.next {
-            guard self.environment.now < end else { return true }
-            do throws(MaintenanceError) {
-                pass.passed(group, through: try await self.makeCopies(in: group, after, &pass))
-            } catch {
-                pass.passed(group, through: nil)
-                self.failed("repair postponed", "\(error)")
-            }
-        }
-        return false
-    }
+    /// The longest that finished copies wait for their confirmation while others are running.
+    private static let confirmationDelay = Duration.seconds(1)
 
-    /// Repairs one page of copies and returns the next cursor.
-    private func makeCopies(
-        in group: GroupID, _ after: PendingCopyCursor?, _ pass: inout RepairPass
-    ) async throws(MaintenanceError) -> PendingCopyCursor? {
-        // A stale list is harmless: existing copies are only verified, and the group ignores
-        // confirmations of unwanted ones.
-        let list = ListPendingCopies(
-            node: self.node, after: after, limit: self.settings.copiesPerPage)
-        let page = try await self.query(PendingCopiesQuery(list), in: group, .leaderLocal)
-        let made = await self.make(page.copies.items, &pass)
-        if !made.isEmpty {
-            let confirm = ConfirmCopies(node: self.node, asOf: page.asOf, chunks: made)
-            _ = try await self.propose(confirm, in: group)
-        }
-        return page.copies.next
-    }
+    private typealias Finished = (batch: RepairPass.Batch, attempt: Attempt, latency: Duration)
 
-    /// The result of repairing one copy.
+    /// The result of repairing copies.
     private struct Attempt {
-        var isMade = false
+        var made: [ChunkKey] = []
         /// The bytes read or fetched, even if the attempt failed.
         var bytes = 0
         var silent: Set<NodeID> = []
     }
 
-    /// Repairs copies with bounded concurrency and rate, and returns those that are now intact.
-    private func make(_ copies: [PendingCopy], _ pass: inout RepairPass) async -> [ChunkKey] {
-        var made: [ChunkKey] = []
-        var rest = copies[...]
-        while !rest.isEmpty {
-            let some = rest.prefix(self.settings.maxConcurrentCopies)
-            rest = rest.dropFirst(some.count)
-            let begun = self.environment.now
-            let known = pass
-            let attempts = await withTaskGroup(of: (ChunkKey, Attempt).self) { group in
-                for copy in some {
-                    group.addTask { (copy.key, await self.make(copy, known)) }
-                }
-                return await group.reduce(into: []) { $0.append($1) }
-            }
-            made += attempts.filter(\.1.isMade).map(\.0)
-            pass.silent.formUnion(attempts.flatMap(\.1.silent))
-            let bytes = attempts.reduce(0) { $0 + $1.1.bytes }
-            let share = Duration.seconds(1) * bytes / max(1, self.settings.copyBytesPerSecond)
-            do {
-                try await self.loop.sleep(for: max(.zero, begun + share - self.environment.now))
-            } catch { break }
+    /// Continues a pass, or starts one over `groups`. It stops after `repairRoundDuration`, which
+    /// keeps deletions from waiting long, and returns whether the next round should follow at once.
+    func makeCopies(
+        for groups: [GroupID], _ pass: inout RepairPass, _ window: inout RepairWindow
+    ) async -> Bool {
+        let environment = self.environment
+        let end = environment.now + self.settings.repairRoundDuration
+        if pass.next == nil && pass.batches.isEmpty || pass.end <= environment.now {
+            pass = RepairPass(
+                over: groups, until: environment.now + self.settings.repairPassDuration)
         }
-        return made.sorted()
+        window.limit(
+            disks: self.store.onlineDisks.count { !$0.isDraining },
+            bytesPerSecondEach: Int(self.rates.withLock { $0.repair }))
+        return await withTaskGroup(of: Finished.self) { running in
+            var finished: [Finished] = []
+            var (confirmedAt, confirmed) = (environment.now, 0)
+            while true {
+                let isOpen = environment.now < end && !Task.isCancelled
+                let next = isOpen && pass.batches.isEmpty ? pass.next : nil
+                if next != nil || environment.now - confirmedAt >= Self.confirmationDelay {
+                    confirmed += await self.confirm(finished)
+                    (finished, confirmedAt) = ([], environment.now)
+                }
+                if let next {
+                    await self.list(next.group, after: next.after, &pass)
+                } else if isOpen, let batch = pass.batches.first, window.admit(cost: batch.cost) {
+                    pass.batches.removeFirst()
+                    _ = await self.wait(until: window.notBefore)
+                    let (silent, begun) = (pass.silent, environment.now)
+                    running.addTask {
+                        let attempt = await self.make(batch, avoiding: silent)
+                        return (batch, attempt, environment.now - begun)
+                    }
+                } else if let done = await running.next() {
+                    window.finished(
+                        cost: done.batch.cost, bytes: done.attempt.bytes, after: done.latency,
+                        at: environment.now)
+                    pass.silent.formUnion(done.attempt.silent)
+                    finished.append(done)
+                } else {
+                    confirmed += await self.confirm(finished)
+                    return !isOpen || confirmed > 0
+                }
+            }
+        }
+    }
+
+    private func list(_ group: GroupID, after: PendingCopyCursor?, _ pass: inout RepairPass) async {
+        // A stale list is harmless: existing copies are only verified, and the group ignores
+        // confirmations of unwanted ones.
+        let list = ListPendingCopies(
+            node: self.node, after: after, limit: self.settings.copiesPerPage)
+        do throws(MaintenanceError) {
+            let page = try await self.query(PendingCopiesQuery(list), in: group, .leaderLocal)
+            pass.listed(page, of: group, isLive: self.cluster.isLive)
+        } catch {
+            pass.passed(group, through: nil)
+            self.failed("repair postponed", "\(error)")
+        }
+    }
+
+    /// Confirms copies with as few commands as possible, and returns how many were accepted.
+    private func confirm(_ finished: [Finished]) async -> Int {
+        var rest = finished.filter { !$0.attempt.made.isEmpty }
+        var count = 0
+        while let page = rest.first?.batch {
+            var chunks: [ChunkKey] = []
+            rest = rest.filter { done in
+                guard done.batch.group == page.group, done.batch.asOf == page.asOf,
+                    chunks.count + done.attempt.made.count <= CatalogLimits.chunksPerSweep
+                else { return true }
+                chunks += done.attempt.made
+                return false
+            }
+            do throws(MaintenanceError) {
+                let confirm = ConfirmCopies(
+                    node: self.node, asOf: page.asOf, chunks: chunks.sorted())
+                count += try await self.propose(confirm, in: page.group).verdicts.count {
+                    $0 == .done
+                }
+            } catch { self.failed("repair postponed", "\(error)") }
+        }
+        return count
+    }
+
+    /// Repairs a batch. Whatever its source doesn't supply intact is repaired chunk by chunk.
+    private func make(_ batch: RepairPass.Batch, avoiding silent: Set<NodeID>) async -> Attempt {
+        let stored = await self.storedTimes(of: batch.copies.map(\.key.name))
+        var total = Attempt(silent: silent)
+        var rest: [PendingCopy] = []
+        for copy in batch.copies {
+            switch (stored[copy.key.name], copy.heldUntil) {
+            // This record was verified before the node was away.
+            case (let time?, let until?) where time < until: total.made.append(copy.key)
+            // It is probably on a disk that is still opening.
+            case (nil, _?) where self.store.awaitedDisk != nil: break
+            default: rest.append(copy)
+            }
+        }
+        let absent = rest.map(\.key.name).filter { stored[$0] == nil }
+        var fetched: [ChunkName: Fetched] = [:]
+        if absent.count > 1, let source = batch.source, !silent.contains(source),
+            await self.store.hasFreeSpace(forBytes: UInt64(batch.bytes))
+        {
+            let found = await self.fetch(absent, from: source)
+            if let found { fetched = found } else { total.silent.insert(source) }
+        }
+        return await withTaskGroup(of: Attempt.self) { group in
+            for copy in rest {
+                let (found, silent) = (fetched[copy.key.name], total.silent)
+                group.addTask {
+                    guard let found else {
+                        return await self.make(
+                            copy, isStored: stored[copy.key.name] != nil, avoiding: silent)
+                    }
+                    let put = PutChunkRequest(
+                        name: copy.key.name, slot: copy.key.slot, frames: found.frames)
+                    let isMade = await self.store(put, [found.sealed], inPlaceOfUnreadable: false)
+                    return Attempt(made: isMade ? [copy.key] : [], bytes: found.sealed.count)
+                }
+            }
+            for await attempt in group {
+                total.made += attempt.made
+                total.bytes += attempt.bytes
+                total.silent.formUnion(attempt.silent)
+            }
+            return total
+        }
+    }
+
+    /// Returns when the chunks that the disks have were written. It reads only the indexes.
+    private func storedTimes(of names: [ChunkName]) async -> [ChunkName: Timestamp] {
+        var times: [ChunkName: Timestamp] = [:]
+        for disk in self.store.onlineDisks {
+            do throws(ChunkStoreError) {
+                let rows = try await disk.attempt { store throws(ChunkStoreError) in
+                    try await store.inventory(among: names)
+                }
+                times.merge(rows.map { ($0.name, $0.storedAt) }) { max($0, $1) }
+            } catch { self.failed("cannot look up copies", "\(error)") }
+        }
+        return times
     }
 
     /// Verifies the local copy, and replaces it if necessary.
-    private func make(_ copy: PendingCopy, _ pass: RepairPass) async -> Attempt {
+    private func make(_ copy: PendingCopy, isStored: Bool, avoiding silent: Set<NodeID>) async
+        -> Attempt
+    {
         let name = copy.key.name
         var attempt = Attempt()
         var reassembly = ChunkReassembly()
         var (isUnreadable, isCorrupt) = (false, false)
-        switch await self.store.copy(of: name, fromDevice: true) {
+        switch isStored ? await self.store.copy(of: name, fromDevice: true) : (.missing, []) {
         case (.found(_, let bad), let body) where bad.isEmpty:
             self.counters.copiesVerified.add()
-            attempt.isMade = true
-            attempt.bytes = body.count
-            return attempt
+            return Attempt(made: [copy.key], bytes: body.count)
         // Keep the intact frames, since every other copy may be damaged too.
         case (.found(let frames, let bad), let body):
             _ = reassembly.add(frames, bad: bad, body: [body])
             isCorrupt = true
         // A record with a corrupt header reads as missing.
-        case (.missing, _): isCorrupt = await self.store.check(name) != .missing
+        case (.missing, _): isCorrupt = isStored
         case (.device, _): isUnreadable = true
         }
         // Don't fetch a chunk that cannot be stored.
@@ -108,8 +196,10 @@ extension StoreMaintenance {
         }
         let live = copy.sources.filter(self.cluster.isLive)
         for source in live + copy.sources.filter({ !live.contains($0) })
-        where !pass.silent.contains(source) {
-            guard let answer = await self.fetch(name, from: source) else {
+        where !silent.contains(source) {
+            let answer: (head: CopyChunkResponse, body: [[UInt8]])? = await self.call(
+                source, StoreCallKind.copyChunk, CopyChunkRequest(name: name).encoded)
+            guard let answer else {
                 attempt.silent.insert(source)
                 continue
             }
@@ -117,8 +207,11 @@ extension StoreMaintenance {
             attempt.bytes += answer.body.reduce(0) { $0 + $1.count }
             guard let whole = reassembly.add(frames, bad: bad, body: answer.body) else { continue }
             let put = PutChunkRequest(name: name, slot: copy.key.slot, frames: reassembly.frames)
-            attempt.isMade = await self.store(put, whole, inPlaceOfUnreadable: isUnreadable)
-            if attempt.isMade, isCorrupt || isUnreadable {
+            guard await self.store(put, whole, inPlaceOfUnreadable: isUnreadable) else {
+                return attempt
+            }
+            attempt.made = [copy.key]
+            if isCorrupt || isUnreadable {
                 self.logger.info("repaired a bad chunk", ["chunk": "\(name)", "source": source])
             }
             return attempt
@@ -152,19 +245,36 @@ extension StoreMaintenance {
         return true
     }
 
-    /// Fetches another node's copy of a chunk. Returns `nil` if the call fails.
-    private func fetch(
-        _ name: ChunkName, from source: NodeID
-    ) async -> (head: CopyChunkResponse, body: [[UInt8]])? {
-        let request = PeerRequest(
-            kind: StoreCallKind.copyChunk, head: CopyChunkRequest(name: name).encoded)
+    private typealias Fetched = (frames: [SealedFrame], sealed: [UInt8])
+
+    /// Fetches the small chunks that a node has intact. Returns `nil` if the call fails.
+    private func fetch(_ names: [ChunkName], from source: NodeID) async -> [ChunkName: Fetched]? {
+        let answer: (head: CopyChunksResponse, body: [[UInt8]])? = await self.call(
+            source, StoreCallKind.copyChunks, CopyChunksRequest(names: names).encoded)
+        guard let answer else { return nil }
+        var rest = answer.body.reduce(into: [UInt8]()) { $0 += $1 }[...]
+        var fetched: [ChunkName: Fetched] = [:]
+        for case (let name, .found(let frames, _)) in zip(names, answer.head.chunks)
+        where !frames.isEmpty {
+            // The put verifies the length and the checksums.
+            fetched[name] = (frames, Array(rest.prefix(frames.sealedBytes)))
+            rest = rest.dropFirst(frames.sealedBytes)
+        }
+        return fetched
+    }
+
+    /// Calls another store. Returns `nil` if that fails.
+    private func call<Head: WireMessage>(
+        _ source: NodeID, _ kind: UInt16, _ head: [UInt8]
+    ) async -> (head: Head, body: [[UInt8]])? {
+        let request = PeerRequest(kind: kind, head: head)
         let response: PeerResponse
         do throws(CallError) {
             response = try await self.cluster.peers.call(
                 source, request, lane: .bulk, deadline: self.deadline)
         } catch { return nil }
         do throws(FormatError) {
-            return (try CopyChunkResponse(decoding: response.head), response.body)
+            return (try Head(decoding: response.head), response.body)
         } catch { return nil }
     }
 }

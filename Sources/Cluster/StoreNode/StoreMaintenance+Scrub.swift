@@ -9,11 +9,13 @@ import Telemetry
 import Wire
 
 /// The scrub, which finds corrupt chunks before a reader does, and reports them for repair.
+/// It reads all disks at once, each from its first segment to its last.
 extension StoreMaintenance {
     /// The longest that the scrub sleeps, and so the delay of an operator's request.
     private static let scrubPollInterval: Duration = .seconds(1)
     /// The most progress that a crash loses.
     private static let scrubSaveInterval: Duration = .seconds(60)
+    private static let chunksPerScrubPage = 32
 
     package var scrubStatus: ScrubStatus { self.scrubs.withLock { $0 } }
 
@@ -30,19 +32,21 @@ extension StoreMaintenance {
     func scrub() async {
         await self.loadScrubStatus()
         var (saved, savedAt) = (self.scrubStatus, self.environment.now)
-        var page: ArraySlice<InventoryRow> = []
-        var expected: ScrubStatus.Pass?
+        var notBefore: [String: Instant] = [:]
         while !Task.isCancelled {
-            var next = self.environment.now + Self.scrubPollInterval
-            if let before = await self.currentScrub() {
-                // An operator has started another scrub.
-                if before != expected { page = [] }
-                var pass = before
-                do throws(MaintenanceError) {
-                    next = try await self.advance(&pass, through: &page)
-                    self.record(pass, after: before)
-                } catch { self.failed("scrub postponed", "\(error)") }
-                expected = pass
+            let next = self.environment.now + Self.scrubPollInterval
+            if let pass = await self.currentScrub() {
+                notBefore = await withTaskGroup(of: (String, Instant).self) { group in
+                    for disk in self.store.onlineDisks where !pass[disk.id].isFinished {
+                        let start = max(
+                            self.environment.now, notBefore[disk.id] ?? self.environment.now)
+                        group.addTask {
+                            (disk.id, await self.scrub(disk, pass, from: start, until: next))
+                        }
+                    }
+                    return await group.reduce(into: [:]) { $0[$1.0] = $1.1 }
+                }
+                self.finishScrubIfComplete()
             }
             let status = self.scrubStatus
             if status.current?.started != saved.current?.started || status.last != saved.last
@@ -51,9 +55,7 @@ extension StoreMaintenance {
                 await self.save(status)
                 (saved, savedAt) = (status, self.environment.now)
             }
-            do { try await self.loop.sleep(for: max(.zero, next - self.environment.now)) } catch {
-                break
-            }
+            guard await self.wait(until: next) else { break }
         }
         if self.scrubStatus != saved { await self.save(self.scrubStatus) }
     }
@@ -61,7 +63,9 @@ extension StoreMaintenance {
     /// Returns the scrub in progress, after starting one if it is due.
     private func currentScrub() async -> ScrubStatus.Pass? {
         let now = self.cluster.clock.time
-        if self.scrubStatus.isDue(every: self.settings.scrubPeriod, at: now) {
+        if self.scrubStatus.isDue(every: self.settings.scrubPeriod, at: now),
+            self.store.awaitedDisk == nil
+        {
             let chunks = await self.store.status().chunks
             let pass = ScrubStatus.Pass(started: now, isRequested: false, totalChunks: chunks)
             self.scrubs.withLock { $0.current = $0.current ?? pass }
@@ -69,46 +73,64 @@ extension StoreMaintenance {
         return self.scrubStatus.current
     }
 
-    /// Verifies the next chunk, or finishes the pass. After an error, the same chunk is next.
+    /// Verifies a disk's next chunks until `end`. After an error, the same chunk is next.
     ///
-    /// - Returns: When to continue.
-    private func advance(
-        _ pass: inout ScrubStatus.Pass, through page: inout ArraySlice<InventoryRow>
-    ) async throws(MaintenanceError) -> Instant {
-        let began = self.environment.now
-        if page.isEmpty { page = try await self.inventory(after: pass.position)[...] }
-        let now = self.cluster.clock.time
-        if page.isEmpty { pass.finished = now }
-        while let row = page.first, pass.skips(storedAt: row.storedAt, now: now) {
-            pass.position = page.removeFirst().name
-        }
-        guard let row = page.first else { return began }
+    /// - Returns: The time until which they have used up the rate.
+    private func scrub(
+        _ disk: ChunkDisk, _ pass: ScrubStatus.Pass, from start: Instant, until end: Instant
+    ) async -> Instant {
+        var (cursor, next) = (pass[disk.id], start)
+        guard let chunks = await disk.run({ await $0.status().chunks }) else { return next }
+        // A scheduled scrub may take half its period, which leaves a busy disk to its clients.
+        let spread = self.settings.scrubPeriod / 2 / max(1, Int(clamping: chunks))
+        let interval = pass.isRequested ? .zero : min(spread, Self.scrubPollInterval)
+        let rate = Int(self.rates.withLock { $0.scrub })
+        var page: ArraySlice<InventoryRow> = []
+        do {
+            while !cursor.isFinished, max(next, self.environment.now) < end,
+                await self.wait(until: next)
+            {
+                if page.isEmpty {
+                    let last = ChunkIndex.Position(segment: cursor.segment, offset: cursor.offset)
+                    page = try await disk.attempt { store throws(ChunkStoreError) in
+                        try await store.inventory(following: last, limit: Self.chunksPerScrubPage)
+                    }[...]
+                }
+                var isBad: Bool?
+                cursor.isFinished = page.isEmpty
+                if let row = page.popFirst() {
+                    if !pass.skips(storedAt: row.storedAt, now: self.cluster.clock.time) {
+                        isBad = try await self.isBad(row, on: disk)
+                        next =
+                            next + max(interval, Duration.seconds(1) * Int(row.sealedBytes) / rate)
+                    }
+                    (cursor.segment, cursor.offset) = (row.position.segment, row.position.offset)
+                }
+                self.scrubs.withLock { $0.advance(pass, to: cursor, isBad: isBad) }
+            }
+        } catch { self.failed("scrub postponed", "\(error)") }
+        return next
+    }
+
+    /// Verifies a chunk, and returns whether it was reported for repair.
+    private func isBad(_ row: InventoryRow, on disk: ChunkDisk) async throws -> Bool {
+        let check = try await disk.attempt { await $0.check(row.name) }
+        self.counters.scrubbed.add()
         let problem: String? =
-            switch await self.store.check(row.name) {
+            switch check {
             case .intact, .missing: nil
             case .bad(let frames): "\(frames.count) corrupt frames"
             case .device(let reason): reason
             }
-        if let problem {
-            let key = ChunkKey(slot: row.slot, name: row.name)
-            let isInUse = try await self.isInUse(key)
-            if isInUse {
-                try await self.reportBadCopy(key)
-                pass.badChunks &+= 1
-            }
-            self.counters.corrupt.add()
-            self.logger.warning(
-                "the scrub found a bad chunk",
-                ["chunk": "\(row.name)", "reason": problem, "in_use": "\(isInUse)"])
-        }
-        self.counters.scrubbed.add()
-        pass.checkedChunks &+= 1
-        pass.position = page.removeFirst().name
-        let share = Duration.seconds(1) * Int(row.sealedBytes) / self.settings.copyBytesPerSecond
-        guard !pass.isRequested else { return began + share }
-        // A scheduled scrub may take half its period, which leaves a busy disk to its clients.
-        let spread = self.settings.scrubPeriod / 2 / max(1, Int(clamping: pass.totalChunks))
-        return began + max(share, min(spread, Self.scrubPollInterval))
+        guard let problem else { return false }
+        let key = ChunkKey(slot: row.slot, name: row.name)
+        let isInUse = try await self.isInUse(key)
+        if isInUse { try await self.reportBadCopy(key) }
+        self.counters.corrupt.add()
+        self.logger.warning(
+            "the scrub found a bad chunk",
+            ["chunk": "\(row.name)", "reason": problem, "in_use": "\(isInUse)", "disk": disk.path])
+        return isInUse
     }
 
     /// Returns whether the catalog relies on this store's copy. Any other copy is not repaired but
@@ -116,21 +138,25 @@ extension StoreMaintenance {
     private func isInUse(_ chunk: ChunkKey) async throws(MaintenanceError) -> Bool {
         guard let group = self.cluster.group(owning: chunk.slot) else { return true }
         return switch try await self.query(ChunkStatesQuery([chunk]), in: group).first {
-        case .present(let row): row.isLive && row.nodes.contains(self.node)
+        case .present(let row):
+            row.isLive && (row.nodes + row.formerHolders.map(\.node)).contains(self.node)
         case .absent: false
         case .slotNotOwned, nil: true
         }
     }
 
-    /// Publishes a step's progress, unless an operator has replaced its scrub meanwhile.
-    private func record(_ pass: ScrubStatus.Pass, after before: ScrubStatus.Pass) {
-        let isFinished = self.scrubs.withLock { status in
-            guard status.current == before else { return false }
-            status.current = pass.finished == nil ? pass : nil
-            if pass.finished != nil { status.last = pass }
-            return pass.finished != nil
+    /// Ends the scrub once only lost disks are left.
+    private func finishScrubIfComplete() {
+        let finished = self.scrubs.withLock { status -> ScrubStatus.Pass? in
+            guard var pass = status.current else { return nil }
+            let left = self.store.disks.filter { !pass[$0.id].isFinished }
+            guard left.isEmpty || self.store.awaitedDisk == nil && !left.contains(where: \.isOnline)
+            else { return nil }
+            (pass.finished, pass.skippedDisks) = (self.cluster.clock.time, UInt32(left.count))
+            (status.current, status.last) = (nil, pass)
+            return pass
         }
-        guard isFinished, pass.checkedChunks > 0 else { return }
+        guard let pass = finished, pass.checkedChunks > 0 else { return }
         self.logger.info("scrub finished", ["chunks": pass.checkedChunks, "bad": pass.badChunks])
     }
 
@@ -150,7 +176,7 @@ extension StoreMaintenance {
         let (files, path) = (self.environment.files, self.scrubPath)
         let loaded = await self.environment.blocking(.disk) { () -> ScrubStatus? in
             do {
-                let bytes = try files.contents(of: path, limit: 4_096)
+                let bytes = try files.contents(of: path, limit: 1 << 20)
                 let encoded = Array(bytes.dropLast(4))
                 return bytes == Self.contents(for: encoded) ? try .init(decoding: encoded) : nil
             } catch { return nil }

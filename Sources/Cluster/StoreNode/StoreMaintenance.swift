@@ -33,7 +33,8 @@ package final class StoreMaintenance: Sendable {
     package let counters: MaintenanceCounters
     let logger: Logger
     let scrubs = Mutex(ScrubStatus())
-    let isHoldingsCheckDue = Atomic(false)
+    let holdings: Mutex<HoldingsSchedule>
+    let rates: Mutex<MaintenanceRates>
     private let loops = Mutex<[SpawnedTask]>([])
 
     var node: NodeID { self.cluster.node }
@@ -50,6 +51,22 @@ package final class StoreMaintenance: Sendable {
         self.settings = settings
         self.counters = MaintenanceCounters(registry)
         self.logger = logger
+        self.holdings = Mutex(
+            HoldingsSchedule(first: environment.now + settings.firstHoldingsCheck))
+        self.rates = Mutex(
+            MaintenanceRates(
+                repair: UInt64(settings.copyBytesPerSecond),
+                scrub: UInt64(settings.scrubBytesPerSecond)))
+    }
+
+    /// Changes the rate limits until the next start, and returns them.
+    package func throttle(_ change: MaintenanceRates) -> MaintenanceRates {
+        self.rates.withLock { rates in
+            let maximum: UInt64 = 1 << 40
+            if change.repair > 0 { rates.repair = min(change.repair, maximum) }
+            if change.scrub > 0 { rates.scrub = min(change.scrub, maximum) }
+            return rates
+        }
     }
 
     /// Starts the loops. All but the scrub idle until the node has joined its cluster.
@@ -58,12 +75,9 @@ package final class StoreMaintenance: Sendable {
             seed: self.environment.randomNumber())
         let pullSeed = jitter.next()
         let scanSeed = jitter.next()
-        let holdingsSeed = jitter.next()
         let pull = self.loop.spawn { await self.pull(SeededGenerator(seed: pullSeed)) }
         let scan = self.loop.spawn { await self.scan(SeededGenerator(seed: scanSeed)) }
-        let holdings = self.loop.spawn {
-            await self.checkHoldings(SeededGenerator(seed: holdingsSeed))
-        }
+        let holdings = self.loop.spawn { await self.reportLosses() }
         let scrub = self.loop.spawn { await self.scrub() }
         self.loops.withLock { $0 = [pull, scan, holdings, scrub] }
     }
@@ -82,6 +96,13 @@ package final class StoreMaintenance: Sendable {
 
     var deadline: Instant { self.environment.now + self.settings.callTimeout }
 
+    /// Waits until `time`, and returns `false` if the task is cancelled.
+    func wait(until time: Instant) async -> Bool {
+        let span = time - self.environment.now
+        do { if span > .zero { try await self.loop.sleep(for: span) } } catch { return false }
+        return !Task.isCancelled
+    }
+
     func failed(_ what: String, _ reason: String) {
         self.counters.errors.add()
         self.logger.debug(what, ["reason": reason])
@@ -93,6 +114,7 @@ package final class StoreMaintenance: Sendable {
         var jitter = jitter
         var pause = Self.spread(self.settings.pullPeriod, &jitter)
         var pass = RepairPass(over: [], until: self.environment.now)
+        var window = RepairWindow(notBefore: self.environment.now)
         while true {
             do { try await self.loop.sleep(for: pause) } catch { return }
             pause = Self.spread(self.settings.pullPeriod, &jitter)
@@ -110,7 +132,7 @@ package final class StoreMaintenance: Sendable {
                 }
             }
             if isQuiet { pause = Self.spread(self.settings.quietPullPeriod, &jitter) }
-            if await self.makeCopies(for: pending, &pass) { pause = .zero }
+            if await self.makeCopies(for: pending, &pass, &window) { pause = .zero }
         }
     }
 
@@ -142,7 +164,8 @@ package final class StoreMaintenance: Sendable {
     ) async throws(MaintenanceError) -> DeletionPage {
         let list = ListDeletions(
             node: self.node, after: after, limit: self.settings.chunksPerDeletion,
-            isDiskFull: await self.store.status().freeBytes < self.settings.lowSpaceBytes)
+            isDiskFull: await self.store.status().freeBytes < self.settings.lowSpaceBytes,
+            wantsHoldings: self.holdings.withLock { $0.isDue(group, at: self.environment.now) })
         // Most polls find nothing, so start with a cheap read. Confirm any deletions with a
         // linearizable one: a stale state may list a copy that this node has since been told to
         // create.
@@ -195,7 +218,7 @@ package final class StoreMaintenance: Sendable {
         return true
     }
 
-    func inventory(after: ChunkName?) async throws(MaintenanceError) -> [InventoryRow] {
+    private func inventory(after: ChunkName?) async throws(MaintenanceError) -> [InventoryRow] {
         do throws(ChunkStoreError) {
             return try await self.store.inventory(
                 after: after, limit: self.settings.chunksPerStep)
@@ -225,7 +248,8 @@ package final class StoreMaintenance: Sendable {
             for (place, state) in states.enumerated() {
                 switch GarbagePlan.finding(
                     state, on: self.node, age: now - held[place].storedAt,
-                    orphanGrace: self.settings.orphanGrace, isLive: answering.contains)
+                    orphanGrace: self.settings.orphanGrace,
+                    isAwaited: self.isAwaited(held[place].name), isLive: answering.contains)
                 {
                 case .expected, .elsewhere: break
                 case .surplus: surplus += 1
@@ -235,6 +259,13 @@ package final class StoreMaintenance: Sendable {
             try await self.mark(orphaned, in: group)
         }
         return surplus
+    }
+
+    /// Returns whether the layout wants a chunk here, or may once it has taken this node back.
+    private func isAwaited(_ name: ChunkName) -> Bool {
+        guard let layout = self.cluster.layout else { return true }
+        return layout.descriptor(of: self.node)?.state == .silent
+            || layout.homes(of: name).contains(self.node)
     }
 
     /// Returns the responsive holders of the chunks that don't list this store. They are probed,

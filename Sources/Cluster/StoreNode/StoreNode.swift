@@ -3,6 +3,7 @@
 // scrubbing chunks. Start with these two. `GarbagePlan`, `RepairPass` and `ScrubStatus` hold the
 // pure decisions.
 
+import Catalog
 import ChunkProtocol
 import ChunkStore
 import PeerTransport
@@ -28,7 +29,7 @@ package struct StoreNode: Sendable {
         package static let unknownKind: UInt16 = 0x0202
     }
 
-    /// Handles a `StoreCallKind` call: put, read or copy a chunk, report the status, or scrub.
+    /// Handles a `StoreCallKind` call.
     package func answer(_ request: PeerRequest, from peer: NodeID) async -> PeerReply {
         do throws(FormatError) {
             switch request.kind {
@@ -53,6 +54,16 @@ package struct StoreNode: Sendable {
             case StoreCallKind.scrub:
                 let status = await self.maintenance?.scrubStatus(starting: request.head == [1])
                 return .response(PeerResponse(head: (status ?? ScrubStatus()).encoded))
+            case StoreCallKind.copyChunks:
+                return .response(await self.copies(try CopyChunksRequest(decoding: request.head)))
+            case StoreCallKind.holdings:
+                let batch = try HoldingsBatch(decoding: request.head)
+                let isChecked = await self.maintenance?.check(batch) ?? false
+                return .response(PeerResponse(head: [isChecked ? 1 : 0]))
+            case StoreCallKind.throttle:
+                let change = try MaintenanceRates(decoding: request.head)
+                let rates = self.maintenance?.throttle(change) ?? change
+                return .response(PeerResponse(head: rates.encoded))
             default:
                 return .refused(
                     code: Refusal.unknownKind,
@@ -62,6 +73,21 @@ package struct StoreNode: Sendable {
             return .refused(
                 code: Refusal.malformed, message: "malformed call \(request.kind): \(error)")
         }
+    }
+
+    /// Reads one chunk at a time, which leaves the disks' other threads to clients.
+    private func copies(_ request: CopyChunksRequest) async -> PeerResponse {
+        var (chunks, body): ([CopyChunkResponse], [UInt8]) = ([], [])
+        for name in request.names where body.count < CopyChunksRequest.maxBytes {
+            let (answer, sealed) = await self.store.copy(of: name)
+            guard case .found(_, let bad) = answer, bad.isEmpty else {
+                chunks.append(.missing)
+                continue
+            }
+            chunks.append(answer)
+            body += sealed
+        }
+        return Self.response(CopyChunksResponse(chunks: chunks).encoded, body)
     }
 
     /// Builds a response whose body is already encrypted.

@@ -14,6 +14,11 @@ public enum StoreCallKind {
     public static let copyChunk: UInt16 = 0x0205
     /// Returns a `ScrubStatus`. The head `[1]` starts a scrub first.
     public static let scrub: UInt16 = 0x0206
+    public static let copyChunks: UInt16 = 0x0210
+    /// Checks a `HoldingsBatch`. The response's head is `[1]` if that succeeded.
+    public static let holdings: UInt16 = 0x0211
+    /// Changes and returns the `MaintenanceRates`.
+    public static let throttle: UInt16 = 0x0212
 }
 
 /// A request to store a chunk, whose encrypted frames follow as the call's body. The store verifies
@@ -89,6 +94,21 @@ public enum StoreCallKind {
     case found(frames: [SealedFrame], bad: [UInt16])
     @Tag(2) case missing
     @Tag(3) @Limit(4096) case device(String)
+}
+
+/// A request for several small chunks as stored.
+@Wire public struct CopyChunksRequest: WireMessage, Equatable {
+    public static let maxChunks = 32
+    /// The size of the body at which the response ends.
+    public static let maxBytes = 1 << 20
+
+    @Limit(CopyChunksRequest.maxChunks) public let names: [ChunkName]
+}
+
+/// The response to a `CopyChunksRequest`. Its body is the chunks, concatenated.
+@Wire public struct CopyChunksResponse: WireMessage, Equatable {
+    /// The answers for the first names. A chunk that isn't intact counts as missing.
+    @Limit(CopyChunksRequest.maxChunks) public let chunks: [CopyChunkResponse]
 }
 
 /// A store's usage and capacity.

@@ -8,7 +8,7 @@ import Primitives
 import StoreNode
 import Wire
 
-/// Starts and follows the scrubs of a cluster's stores, for an operator.
+/// Starts and follows the scrubs of a cluster's stores, and sets their rates, for an operator.
 package struct Scrubs: Sendable {
     /// One store's answer.
     package struct Report: Sendable, CustomStringConvertible {
@@ -27,6 +27,7 @@ package struct Scrubs: Sendable {
             let last = status.last.map {
                 "last scrub finished \(ISOTime.text($0.finished ?? $0.started)), "
                     + "\($0.checkedChunks) chunks, \($0.badChunks) bad"
+                    + ($0.skippedDisks == 0 ? "" : ", offline disks skipped: \($0.skippedDisks)")
             }
             return "node \(self.node): "
                 + [current, last ?? "no scrub has finished"].compactMap { $0 }.joined(
@@ -39,7 +40,7 @@ package struct Scrubs: Sendable {
     private static let silenceTimeout: Duration = .seconds(60)
 
     private let cluster: ClusterOperator
-    private let stores: [NodeID]
+    package let stores: [NodeID]
 
     /// - Parameter node: The only store to scrub, or `nil` for all.
     /// - Throws: `OperatorError` if `node` isn't a store, or the cluster doesn't respond.
@@ -102,12 +103,21 @@ package struct Scrubs: Sendable {
         }
     }
 
+    /// Changes a store's rate limits and returns them, or `nil` if it doesn't respond.
+    package func throttle(_ node: NodeID, _ change: MaintenanceRates) async -> MaintenanceRates? {
+        await self.call(node, PeerRequest(kind: StoreCallKind.throttle, head: change.encoded))
+    }
+
     private func call(_ node: NodeID, starts: Bool) async -> ScrubStatus? {
+        await self.call(node, PeerRequest(kind: StoreCallKind.scrub, head: starts ? [1] : []))
+    }
+
+    private func call<Answer: WireMessage>(_ node: NodeID, _ request: PeerRequest) async -> Answer?
+    {
         do {
             let response = try await self.cluster.cluster.peers.call(
-                node, PeerRequest(kind: StoreCallKind.scrub, head: starts ? [1] : []),
-                deadline: self.cluster.environment.now + Self.callTimeout)
-            return try ScrubStatus(decoding: response.head)
+                node, request, deadline: self.cluster.environment.now + Self.callTimeout)
+            return try Answer(decoding: response.head)
         } catch { return nil }
     }
 }

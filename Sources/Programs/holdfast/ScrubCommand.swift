@@ -12,10 +12,10 @@ enum ScrubCommand {
             \(Self.verbs.usage(of: "scrub"))
 
             Read every chunk on every store from its disk and verify its checksums, at up to
-            --repair-rate-mib. Bad chunks are repaired from other copies. The command shows
+            --scrub-rate-mib. Bad chunks are repaired from other copies. The command shows
             the progress and waits. The scrub continues if you interrupt it, or if a node
             restarts; run the command again to keep waiting. Exits with 1 if a chunk was bad
-            or a store didn't respond.
+            or a store or disk didn't respond.
 
             Each store also scrubs slowly by itself, every --scrub-interval (7 days).
 
@@ -43,6 +43,10 @@ enum ScrubCommand {
         if let silent = reports.first(where: { $0.status == nil }) {
             throw CommandError.failed(
                 "node \(silent.node) isn't responding; see `holdfast status`")
+        }
+        if starts, let partial = reports.first(where: { $0.status?.last?.skippedDisks != 0 }) {
+            throw CommandError.failed(
+                "node \(partial.node) has an offline disk; see `holdfast status`")
         }
         guard starts, let bad = reports.first(where: { $0.status?.last?.badChunks != 0 })
         else { return }

@@ -44,6 +44,7 @@ struct Subcommand: Sendable {
         WhoAmICommand.subcommand,
         StatusCommand.subcommand,
         LogLevelCommand.subcommand,
+        ThrottleCommand.subcommand,
         ScrubCommand.subcommand,
         VerifyCommand.subcommand,
         DamageCommand.subcommand,

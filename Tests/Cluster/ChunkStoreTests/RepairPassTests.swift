@@ -10,6 +10,52 @@ struct RepairPassTests {
             copyCount: copyCount, key: ChunkKey(slot: Slot(rawValue: 1), name: name))
     }
 
+    @Test func `small copies share a call to a source that answers`() {
+        let sizes = [UInt32](repeating: 9_000, count: 40) + [4 << 20, 4 << 20]
+        let copies = sizes.map {
+            PendingCopy(
+                key: Self.place(1, 1).key, sealedLength: $0,
+                sources: [NodeID(1), NodeID(2), NodeID(3)])
+        }
+        var pass = RepairPass(over: [GroupID(1)], until: Instant(nanoseconds: 1))
+        pass.silent = [NodeID(1)]
+        pass.listed(PendingCopyPage(asOf: .zero, copies: Page(copies)), of: GroupID(1)) {
+            $0 != NodeID(2)
+        }
+        #expect(pass.batches.map(\.copies.count) == [32, 8, 1, 1])
+        #expect(pass.batches.allSatisfy { $0.source == NodeID(3) })
+    }
+
+    @Test func `the window grows with the disks, and shrinks on a slow network`() {
+        let (now, chunk) = (Instant(nanoseconds: 1 << 40), 4 << 20)
+        var window = RepairWindow(notBefore: now)
+        window.limit(disks: 2, bytesPerSecondEach: 8 * chunk)
+        let counts = [0, 0, 0, 0, 2, 2, 2, 2].map { (seconds: Int) -> Int in
+            var count = 0
+            while window.admit(cost: chunk) { count += 1 }
+            for _ in 0..<count {
+                window.finished(cost: chunk, bytes: chunk, after: .seconds(seconds), at: now)
+            }
+            return count
+        }
+        #expect(counts == [2, 4, 8, 16, 16, 8, 4, 2])
+        #expect(window.notBefore == now + .milliseconds(3_750))
+    }
+
+    @Test func `a store that missed a part of a holdings scan asks for another`() {
+        let (now, group) = (Instant(nanoseconds: 1), GroupID(1))
+        let keys = [nil, Self.place(1, 1).key, Self.place(1, 2).key, nil]
+        for (steps, isDue) in [([0, 1, 1, 2], false), ([0, 2], true), ([1, 2], true)] {
+            var schedule = HoldingsSchedule(first: now)
+            for step in steps {
+                let batch = HoldingsBatch(
+                    group: group, after: keys[step], next: keys[step + 1], chunks: [])
+                _ = schedule.checked(batch, nextDue: now + .seconds(1))
+            }
+            #expect(schedule.isDue(group, at: now) == isDue)
+        }
+    }
+
     @Test func `chunks with the fewest copies come first across all groups`() {
         // Each group's pending copies in order. Chunks without any copy come last.
         var owed: [GroupID: [PendingCopyCursor]] = [

@@ -45,7 +45,7 @@ struct ScrubStatusTests {
     @Test func `a status survives encoding`() throws {
         var status = ScrubStatus()
         (status.current, status.last) = (Self.scheduled, Self.scheduled)
-        status.current?.position = ChunkName(high: 3, low: 4)
+        status.current?["a"].segment = 3
         status.last?.finished = Self.time(1_050)
         status.last?.badChunks = 2
         #expect(try ScrubStatus(decoding: status.encoded) == status)

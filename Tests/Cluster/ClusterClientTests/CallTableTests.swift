@@ -42,7 +42,7 @@ import Wire
             Self.kinds(of: Self.store) == [
                 MetaCallKind.propose, MetaCallKind.query, MetaCallKind.clock, MetaCallKind.probe,
                 MetaCallKind.forward, StoreCallKind.status, StoreCallKind.copyChunk,
-                NodeCallKind.report,
+                StoreCallKind.copyChunks, NodeCallKind.report,
             ])
         #expect(
             Self.commands(of: Self.store) == [
@@ -65,6 +65,7 @@ import Wire
                 MetaCallKind.snapshotManifest, MetaCallKind.snapshotPiece,
                 MetaCallKind.snapshotWanted, MetaCallKind.forwarded, MetaCallKind.heldMasterKeys,
                 EdgeMessageKind.resumeJobs.rawValue, EdgeMessageKind.assignWork.rawValue,
+                StoreCallKind.holdings,
             ])
     }
 

@@ -1,4 +1,4 @@
-"""`holdfast log-level` and `holdfast scrub`."""
+"""`holdfast log-level`, `holdfast throttle` and `holdfast scrub`."""
 
 import urllib.error
 import urllib.request
@@ -52,6 +52,11 @@ def test_the_log_level_changes_without_a_restart(node):
         f"http://{admin}/log-level?error", method="PUT", headers={"Origin": "https://example.com"})
     with pytest.raises(urllib.error.HTTPError, match="403"):
         urllib.request.urlopen(from_a_web_page, timeout=10)
+
+
+def test_rates_change_while_the_node_runs(node):
+    assert node.admin("throttle", "--repair", "7") == "node 1: repair 7 MiB/s, scrub 100 MiB/s per disk"
+    assert node.admin("throttle", "--scrub", "90") == "node 1: repair 7 MiB/s, scrub 90 MiB/s per disk"
 
 
 def test_a_scrub_reports_each_store(node):

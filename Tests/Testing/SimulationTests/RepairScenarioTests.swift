@@ -87,6 +87,9 @@ struct RepairScenarioTests {
             try await testbed.awaitRepair { layout in
                 layout.homeSets == former.homeSets && layout.assignment == former.assignment
             }
+            let counters = try #require(testbed.cluster.node(on: away)?.maintenance?.counters)
+            #expect(counters.copiesMade.value == 0, "it fetches nothing that it had")
+            #expect(counters.copiesVerified.value == 0, "and reads nothing again")
             try await testbed.expect(objects)
         }
     }

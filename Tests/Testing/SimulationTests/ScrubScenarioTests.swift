@@ -1,4 +1,5 @@
 import ChunkStore
+import IORuntime
 import MetaNode
 import Node
 import Primitives
@@ -17,7 +18,7 @@ import Testing
         var settings = SimulatedClusterSettings()
         settings.nodeCount = 3
         settings.maintenance.scrubPeriod = period
-        settings.maintenance.copyBytesPerSecond = 300_000
+        settings.maintenance.scrubBytesPerSecond = 300_000
         try Testbed(seed: 76, settings).run { testbed in
             _ = try await testbed.putLarge(4)
             try await testbed.wait("every store has every chunk") { testbed in
@@ -116,6 +117,31 @@ import Testing
                 Self.status(1, $0)?.last?.checkedChunks ?? 0 > 0
             }
             #expect(testbed.simulator.now - restarted < .seconds(20))
+        }
+    }
+
+    @Test func `each disk is scrubbed at the full rate, which can change during a scrub`() throws {
+        var settings = SimulatedClusterSettings()
+        (settings.nodeCount, settings.chunkDisks) = (1, [1 << 30, 1 << 30, 1 << 30])
+        settings.maintenance.scrubBytesPerSecond = 100_000
+        try Testbed(seed: 76, settings).run { testbed in
+            _ = try await testbed.putLarge(16)
+            let (loop, start) = (testbed.simulator.loop, testbed.simulator.now)
+            #expect(try await Self.scrub(testbed).map { $0.pass?.checkedChunks } == [32])
+            let slow = testbed.simulator.now - start
+            // One disk after another would take 48 s.
+            #expect(slow > .seconds(13) && slow < .seconds(32))
+            let maintenance = try #require(try testbed.node(0).maintenance)
+            loop.spawn {
+                try? await loop.sleep(for: .seconds(3))
+                _ = maintenance.throttle(MaintenanceRates(repair: 0, scrub: 1 << 30))
+            }
+            #expect(try await Self.scrub(testbed).map { $0.pass?.checkedChunks } == [32])
+            #expect(testbed.simulator.now - start - slow < .seconds(10))
+
+            testbed[0].chunkDisks[1].state = .failed
+            try await loop.sleep(for: .seconds(30))
+            #expect(try await Self.scrub(testbed).map { $0.pass?.skippedDisks } == [1])
         }
     }
 

@@ -64,7 +64,7 @@ struct LeaderContext: Sendable {
     private static let duties: [any LeaderDuty.Type] = [
         Sweeper.self, Placer.self, ReferenceRecount.self, VersionExpiry.self, RowExpiry.self,
         ShareDelivery.self, JobRecovery.self, SlotMover.self, BucketAccounting.self,
-        DeletionBacklog.self, WorkDispatch.self,
+        DeletionBacklog.self, WorkDispatch.self, HoldingsScan.self,
     ]
 
     init(_ meta: MetaNode, _ group: GroupID, _ term: Term) {
@@ -82,6 +82,7 @@ struct LeaderContext: Sendable {
     var environment: any Environment { self.meta.environment }
     var settings: MetaSettings { self.meta.settings }
     var reports: DutyReports { self.meta.dutyReports }
+    var activity: PeerActivity { self.meta.activity }
     var logger: Logger { self.meta.logger }
     /// The client for calls to other groups.
     var cluster: ClusterClient { self.meta.cluster }

@@ -180,6 +180,7 @@ extension MetaNode {
         if let list = (request.query.query as? DeletionsQuery)?.list, list.node == caller.node {
             self.activity.storeAsked(
                 list.node, isDiskFull: list.isDiskFull, at: self.environment.now)
+            self.activity.note(list.node, wantsHoldings: list.wantsHoldings, of: request.group)
         }
         let found = try await self.query(request)
         return QueryAnswer(found.answer.withoutSecrets, applied: found.applied, cost: found.cost)

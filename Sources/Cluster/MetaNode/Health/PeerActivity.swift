@@ -10,6 +10,8 @@ final class PeerActivity: Sendable {
     private let echoes = Mutex<[NodeID: (stamp: Instant, received: Instant)]>([:])
     /// When stores last reported a full disk.
     private let fullStores = Mutex<[NodeID: Instant]>([:])
+    /// The stores that wait for a `HoldingsScan` of each group.
+    private let holdingsRequests = Mutex<[GroupID: Set<NodeID>]>([:])
 
     // MARK: Liveness
 
@@ -48,6 +50,17 @@ final class PeerActivity: Sendable {
     /// Records the disk state that a store sent with its request for deletions.
     func storeAsked(_ store: NodeID, isDiskFull: Bool, at time: Instant) {
         self.fullStores.withLock { $0[store] = isDiskFull ? time : nil }
+    }
+
+    func note(_ store: NodeID, wantsHoldings: Bool, of group: GroupID) {
+        self.holdingsRequests.withLock {
+            $0[group]?.remove(store)
+            if wantsHoldings { $0[group, default: []].insert(store) }
+        }
+    }
+
+    func storesWantingHoldings(of group: GroupID) -> Set<NodeID> {
+        self.holdingsRequests.withLock { $0[group] ?? [] }
     }
 
     /// Returns the grace period for deletions, which is shorter while any store is full.

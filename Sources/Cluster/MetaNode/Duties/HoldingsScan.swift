@@ -1,0 +1,77 @@
+import Catalog
+import ChunkProtocol
+import ClusterClient
+import OrderedStorage
+import PeerTransport
+import Primitives
+import Wire
+
+/// Sends each store the names of its chunks, so that it notices those that it has lost.
+///
+/// A scan starts when any store asks for one, and serves all of them, so the rows are read once a
+/// day however many stores there are. A store asks until it has seen a whole scan.
+struct HoldingsScan: LeaderDuty {
+    static let name = "holdings"
+    private static let callTimeout: Duration = .seconds(10)
+    /// The calls per batch, after which a store is left out of the scan.
+    private static let maxAttempts = 3
+
+    private let lead: LeaderContext
+    /// The stores that have checked every batch of the running scan.
+    private var stores: Set<NodeID> = []
+    /// The last row of the running scan, or `nil` between scans.
+    private var after: ChunkKey?
+
+    init(_ lead: LeaderContext) { self.lead = lead }
+
+    func defaultPause() -> Duration { self.lead.settings.placement.period }
+
+    mutating func step() async throws(StoreError) -> Duration? {
+        let (lead, after) = (self.lead, self.after)
+        let waiting = lead.activity.storesWantingHoldings(of: lead.group)
+        if after == nil {
+            let stores = lead.cluster.nodes.filter { $0.roles.contains(.store) && !$0.isRemoved }
+            self.stores = Set(stores.map(\.id).filter(lead.cluster.isLive))
+        }
+        self.after = nil
+        guard !waiting.isDisjoint(with: self.stores) else { return nil }
+        let found = try await lead.read { (view) throws(StoreError) in
+            let page = try view.chunkRows(after: after, limit: HoldingsBatch.maxChunks)
+            var held: [NodeID: [ChunkKey]] = [:]
+            for (key, row) in page where row.isLive {
+                for node in row.holders { held[node, default: []].append(key) }
+            }
+            return (held, page.next)
+        }
+        guard let (held, next) = found else { return nil }
+        let stores = self.stores.sorted()
+        self.stores = await withTaskGroup(of: NodeID?.self) { group in
+            for store in stores {
+                let batch = HoldingsBatch(
+                    group: lead.group, after: after, next: next, chunks: held[store] ?? [])
+                group.addTask { await Self.send(batch, to: store, lead) ? store : nil }
+            }
+            return await group.reduce(into: []) { if let store = $1 { $0.insert(store) } }
+        }
+        for store in stores where next == nil || !self.stores.contains(store) {
+            lead.activity.note(store, wantsHoldings: false, of: lead.group)
+        }
+        self.after = next
+        return next == nil ? nil : lead.settings.placement.busyPause
+    }
+
+    private static func send(
+        _ batch: HoldingsBatch, to store: NodeID, _ lead: LeaderContext
+    ) async -> Bool {
+        let request = PeerRequest(kind: StoreCallKind.holdings, head: batch.encoded)
+        for _ in 0..<Self.maxAttempts {
+            do throws(CallError) {
+                let response = try await lead.cluster.peers.call(
+                    store, request, deadline: lead.now + Self.callTimeout)
+                if response.head == [1] { return true }
+            } catch {}
+            guard await lead.isLeading(after: lead.settings.placement.repairPause) else { break }
+        }
+        return false
+    }
+}
