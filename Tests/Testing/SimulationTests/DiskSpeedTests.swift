@@ -37,7 +37,8 @@ import Testing
         let count = Mutex<UInt64>(0)
         try Testbed(settings).run { testbed in
             let (store, simulator) = (try #require(try testbed.node(0).store), testbed.simulator)
-            let (start, last) = (simulator.now, Mutex((time: simulator.now, count: 0.0)))
+            let start = simulator.now
+            let last = Mutex((time: start, count: 0.0))
             for writer in 0..<48 as Range<UInt64> {
                 testbed[0].environment.loops[0].spawn {
                     for number in 1... as PartialRangeFrom<UInt64> {
