@@ -83,12 +83,9 @@ import Testing
             simulator.network.conditions.bytesPerSecond = linkMegabytes * 1_000_000
             let stored = try #require(try testbed.node(2).store).counters.bytesStored
             let copies = try #require(try testbed.node(2).maintenance).counters.copiesMade
-            let (before, count) = (
-                stored.value,
-                try await testbed.liveChunks(
-                    of: (0..<chunkCount).map { try key("\($0)") }
-                ).count
-            )
+            let names = try (0..<chunkCount).map { try key("\($0)") }
+            let count = try await testbed.liveChunks(of: names).count
+            let before = stored.value
 
             try machine.editDisks { list, files in
                 list.entries = []
