@@ -20,6 +20,7 @@ package struct RepairWindow {
     package init(notBefore: Instant) { self.notBefore = notBefore }
 
     package mutating func limit(disks: Int, bytesPerSecondEach rate: Int) {
+        if disks > self.disks { self.size = min(disks * 2 * Self.minBytes, Self.maxBytes) }
         self.disks = max(1, disks)
         self.bytesPerSecond = self.disks * rate
     }

@@ -41,7 +41,8 @@ extension StoreMaintenance {
                         let start = max(
                             self.environment.now, notBefore[disk.id] ?? self.environment.now)
                         group.addTask {
-                            (disk.id, await self.scrub(disk, pass, from: start, until: next))
+                            let time = await self.scrub(disk, pass, from: start, until: next)
+                            return (disk.id, time)
                         }
                     }
                     return await group.reduce(into: [:]) { $0[$1.0] = $1.1 }

@@ -30,7 +30,7 @@ struct RepairPassTests {
         let (now, chunk) = (Instant(nanoseconds: 1 << 40), 4 << 20)
         var window = RepairWindow(notBefore: now)
         window.limit(disks: 2, bytesPerSecondEach: 8 * chunk)
-        let counts = [0, 0, 0, 0, 2, 2, 2, 2].map { (seconds: Int) -> Int in
+        let counts = [0, 0, 2, 2, 2, 2, 0, 0].map { (seconds: Int) -> Int in
             var count = 0
             while window.admit(cost: chunk) { count += 1 }
             for _ in 0..<count {
@@ -38,7 +38,7 @@ struct RepairPassTests {
             }
             return count
         }
-        #expect(counts == [2, 4, 8, 16, 16, 8, 4, 2])
+        #expect(counts == [8, 16, 16, 8, 4, 2, 2, 4])
         #expect(window.notBefore == now + .milliseconds(3_750))
     }
 

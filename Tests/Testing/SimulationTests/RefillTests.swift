@@ -18,8 +18,8 @@ struct RefillTests {
             }
             try await testbed.simulator.loop.sleep(for: .seconds(5))
             let source = try #require(StoredSegment.path(on: testbed[0]))
-            for record in 0..<8 {
-                #expect(testbed[0].disk.flipBits(1, in: source, at: .init(record * 12_288 + 500)))
+            for record in 0..<UInt64(8) {
+                #expect(testbed[0].disk.flipBits(1, in: source, at: record * 12_288 + 500))
             }
             testbed[2].crash()
             for path in testbed[2].disk.filePaths where path.hasSuffix(".segment") {
