@@ -17,7 +17,7 @@ package struct SimulationPlan: Sendable {
     package private(set) var faults: FaultPlan
     /// The faults of chunk disks. Those of one machine don't overlap.
     package private(set) var chunkDiskFaults:
-        [(machine: Int, disk: Int, fault: ChunkDiskFault, time: Range<Duration>)] = []
+        [(machine: Int, disk: Int, fault: DiskIncident, time: Range<Duration>)] = []
     /// The time at which all machines lose power, if they do.
     package let powerCut: Duration?
     /// Whether the workloads' buckets move between groups during the run.
@@ -104,7 +104,7 @@ package struct SimulationPlan: Sendable {
         self.cluster.chunkDisks = (0...generator.below(3)).map { _ in 8 << (30 + generator.below(3))
         }
         self.cluster.chunkDiskConditions = generator.chance(0.5) ? .hardDisk : self.rates.disk
-        let kinds = ChunkDiskFault.allCases.filter { _ in generator.chance(0.6) }
+        let kinds = DiskIncident.allCases.filter { _ in generator.chance(0.6) }
         let first = stale ?? generator.below(self.cluster.nodeCount)
         for machine in Set([first, generator.below(self.cluster.nodeCount)]).sorted() {
             let allowed = kinds.filter { $0 != .returnsStale || machine == stale }

@@ -73,7 +73,7 @@ extension PlantedBug {
             (["--workload", "objects", "--nodes", "5"], 300)
         // No workload is greedy. `TenantIsolationTests` plants this bug for each queue.
         case .ignoreTenants: ([], 0)
-        // It needs a crash at the right step, which `ChunkDiskFaultTests` supplies.
+        // It needs a crash at the right step, which `DiskIncidentTests` supplies.
         case .deleteBeforeMove: ([], 0)
         }
     }

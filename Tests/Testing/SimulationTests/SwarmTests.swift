@@ -30,7 +30,7 @@ struct SwarmTests {
         #expect(Set(plans.map(\.cluster.nodeCount)).isSuperset(of: [1, 3, 5, 7]))
         #expect(Set(plans.map(\.cluster.chunkDisks.count)) == [0, 1, 2, 3])
         #expect(
-            Set(plans.flatMap { $0.chunkDiskFaults.map(\.fault) }) == Set(ChunkDiskFault.allCases))
+            Set(plans.flatMap { $0.chunkDiskFaults.map(\.fault) }) == Set(DiskIncident.allCases))
         #expect(Set(plans.map(\.cacheCount)) == [0, 1, 2])
         #expect(
             Set(plans.flatMap { $0.permanentFailures.map(\.fault) })

@@ -3,7 +3,7 @@ import Primitives
 import SimulatedRuntime
 
 /// Something that happens to one chunk disk of a machine for a while (P16).
-package enum ChunkDiskFault: Sendable, CaseIterable {
+package enum DiskIncident: Sendable, CaseIterable {
     case fails, turnsReadOnly, hangs, fills, vanishes
     /// It works, and in the end is plugged in again with the contents that it had at the start.
     case returnsStale

@@ -17,7 +17,7 @@ import TestSupport
 import Testing
 
 /// Tests P16 on nodes with two hard disks each.
-struct ChunkDiskFaultTests {
+struct DiskIncidentTests {
     private typealias Objects = [ObjectKey: [UInt8]]
 
     private static func testbed(nodeCount: Int = 3, diskCount: Int = 2) throws -> Testbed {
@@ -67,9 +67,9 @@ struct ChunkDiskFaultTests {
         try await testbed.status().problems.filter { $0.check == check }.flatMap(\.details).joined()
     }
 
-    @Test(arguments: ChunkDiskFault.allCases, Tier.pick([2], long: [1, 2]))
+    @Test(arguments: DiskIncident.allCases, Tier.pick([2], long: [1, 2]))
     func `no request fails and no leader changes when a leader's chunk disk`(
-        fault: ChunkDiskFault, diskCount: Int
+        fault: DiskIncident, diskCount: Int
     ) throws {
         try Self.testbed(diskCount: diskCount).run(within: .seconds(900)) { testbed in
             var objects = Objects()
@@ -95,8 +95,8 @@ struct ChunkDiskFaultTests {
         }
     }
 
-    @Test(arguments: [ChunkDiskFault.fails, .turnsReadOnly, .hangs, .vanishes, .swapsPaths])
-    func `a node starts and serves although a chunk disk`(fault: ChunkDiskFault) throws {
+    @Test(arguments: [DiskIncident.fails, .turnsReadOnly, .hangs, .vanishes, .swapsPaths])
+    func `a node starts and serves although a chunk disk`(fault: DiskIncident) throws {
         try Self.testbed().run { testbed in
             var objects = Objects()
             try await Self.work(testbed, rounds: 6, &objects)
