@@ -21,6 +21,7 @@ import Testing
         try self.report(verdict, self.world.tasks())
         #expect(try self.world.tasks().isEmpty)
         self.world.group.pass(.seconds(5_000))
+        try self.world.group.open(client)
         try self.world.expireRows()
     }
 

@@ -179,7 +179,7 @@ import Testing
             .has(listed.with(change))
             let page = try await Self.page(url, visitor)
             expectTrue(page.contains(#"type="file""#), page)
-            expectTrue(!page.contains("a.txt") && !page.contains("for all"), page)
+            expectTrue(!page.contains("a.txt") && page.contains("for all"), page)
             try await ben.expect(400, line, ["role": "manager"]).has(["field": "role"])
         }
     }

@@ -8,7 +8,7 @@ struct PhotoIndex: Sendable {
     struct File: Sendable {
         /// The position in `SearchIndex.entries`.
         let position: Int32
-        /// The same for files with equal content.
+        /// A value that files with equal content share.
         var fingerprint: UInt64 = 0
         var isDecodable = false
         var isUnread = false

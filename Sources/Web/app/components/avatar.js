@@ -2,11 +2,11 @@
 
 import {element} from "../core/dom.js";
 
-/** The first letters of a name's first and last word. */
+/** The first characters of a name's first and last word. */
 export function initials(name) {
-    const letters = name.split(/[\s._]+/).flatMap(word => word.match(/[\p{L}\p{N}]\p{M}*/u) ?? []);
-    letters.splice(1, letters.length - 2);
-    return letters.length > 0 ? letters.map(letter => letter.toUpperCase()) : ["?"];
+    const characters = name.split(/[\s._]+/).flatMap(word => word.match(/[\p{L}\p{N}]\p{M}*/u) ?? []);
+    characters.splice(1, characters.length - 2);
+    return characters.length > 0 ? characters.map(letter => letter.toUpperCase()) : ["?"];
 }
 
 /**
@@ -17,9 +17,9 @@ export function initials(name) {
  */
 export function avatar(id, displayName, kind = "") {
     const hash = [...id].reduce((sum, letter) => (sum * 31 + letter.codePointAt(0)) % 1009, 0);
-    const letters = initials(displayName || id);
+    const characters = initials(displayName || id);
     return element("span", {
         class: `avatar c${hash % 6 + 1} ${kind}`, "aria-hidden": "true",
-        "data-initials": kind.includes("team") ? letters[0] : letters.join(""),
+        "data-initials": kind.includes("team") ? characters[0] : characters.join(""),
     });
 }

@@ -79,11 +79,11 @@ export class Navigation {
         this.mark(this.#current.view, this.#current.root);
     }
 
-    #createGroup(title, places, pictureOf) {
+    #createGroup(title, places, iconFor) {
         if (places.length === 0) return "";
         return element("div", {role: "group", "aria-label": title}, element("h2", {}, title), places.map(place => {
             const link = element("a", {href: linkToFile(place), title: place.name},
-                pictureOf(place), element("span", {}, place.name));
+                iconFor(place), element("span", {}, place.name));
             this.#placeLinks.set(place.path, link);
             return link;
         }));
