@@ -132,6 +132,20 @@ def test_a_team_member_moves_a_file_to_the_team_drive(friend, team, sign_in):
     expect(bob.button("Upload")).to_be_visible()
 
 
+def test_done_shares_with_the_name_in_the_field_and_a_display_name_must_be_chosen(ada, user, friend, trip):
+    title = f"Ben {unique('Ode')}"
+    friend.send("PATCH", "me", {"display_name": title})
+    ada.open_sharing("trip")
+    ada.field("Add users or teams").fill(title)
+    ada.button("Done").press("Enter")
+    expect(ada.text("Choose a name from the list")).to_be_visible()
+    assert user.send("GET", f"{trip}/grants")["grants"] == []
+    ada.page.get_by_role("option", name=title).click()
+    ada.press("Done")
+    expect(ada.page.get_by_role("dialog")).to_be_hidden()
+    assert [grant["username"] for grant in user.send("GET", f"{trip}/grants")["grants"]] == [friend.name]
+
+
 def test_a_file_request_accepts_files_and_explains_why_a_folder_fails(ada, visit, tmp_path):
     ada.menu_item("trip", "Request files").click()
     ada.field("Title").fill("Your photos")
@@ -140,6 +154,8 @@ def test_a_file_request_accepts_files_and_explains_why_a_folder_fails(ada, visit
     ada.open("File requests")
     expect(ada.page.get_by_role("row").filter(has=ada.link("trip"))).to_contain_text("Your photos")
     ada.expect_accessible()
+    ada.menu_item("Your photos", "Open folder").click()
+    expect(ada.link("plan.txt")).to_be_visible()
     expect(visitor.heading("Your photos")).to_be_visible()
     visitor.field("Your name").fill("Eve Ng")
     visitor.expect_accessible()

@@ -25,8 +25,9 @@ export class RoleList {
         this.#picker = recipientPicker({label, name: "username", teams, exclude});
         this.#form = createForm({
             content: [this.#picker.element, select(roles, defaultRole, {name: "role", "aria-label": "Role"})],
-            action, send: ({role}) => this.#add(role),
+            action, send: () => this.#add(),
         });
+        options.dialog.confirm = async () => !this.#picker.input.value.trim() || this.#add();
         this.#form.classList.add("inline-form");
         this.element = element("section", {}, note ? element("p", {class: "hint"}, note) : this.#form,
             element("h3", {}, heading), this.#list);
@@ -39,10 +40,10 @@ export class RoleList {
         if (focused) (this.#list.querySelector(`[data-name="${focused}"] button`) ?? this.#picker.input).focus();
     }
 
-    async #add(role) {
+    async #add() {
+        const role = new FormData(this.#form).get("role");
         const recipient = await this.#picker.resolve();
-        if (!recipient) throw new Error(`Couldn’t find “${this.#picker.input.value.trim()}”`);
-        await this.#save(async () => {
+        return this.#save(async () => {
             await this.#options.set(recipient.name, role);
             this.#form.reset();
             this.#picker.input.focus();

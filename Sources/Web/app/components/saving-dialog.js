@@ -10,15 +10,20 @@ export class SavingDialog {
     #last = Promise.resolve(true);
     /** The part with fields, if any. It has `isChanged`, and `flush()`, which returns whether they were saved. */
     editor = null;
+    /** Submits what only Done may submit, unlike dismissing the dialog, and returns whether that succeeded. */
+    confirm = async () => true;
 
     /** Resolves when the dialog is closed and nothing is being saved. */
     async show(title, image, content) {
         const done = button("Done", async () => {
-            if (await this.editor?.flush() ?? true) close(true);
+            if (this.editor && !await this.editor.flush()) return;
+            if (await this.confirm().catch(error => this.#showProblem(error))) close(true);
         }, {kind: "primary"});
         const {dialog, finished, close} = openDialog({title, content, kind: "sharing", buttons: [this.#status, done]});
         dialog.firstChild.prepend(image);
-        (dialog.querySelector(".content :is([role=combobox], .button)") ?? done).focus();
+        // A phone's keyboard would cover the link.
+        const first = matchMedia("(pointer: coarse)").matches ? ".link-card .button" : ".content :is([role=combobox], .button)";
+        (dialog.querySelector(first) ?? done).focus();
         if (!await finished) await this.editor?.flush();
         await this.#last;
     }
@@ -31,13 +36,17 @@ export class SavingDialog {
             return true;
         }, error => {
             if (this.#last === saved && this.#status.isConnected) {
-                this.showStatus(element("span", {class: "problem"}, `Not saved. ${error.message}`));
+                this.#showProblem(error);
             } else {
                 showError(error, "Couldn’t save a change");
             }
             return false;
         });
         return saved;
+    }
+
+    #showProblem(error) {
+        this.showStatus(element("span", {class: "problem"}, `Not saved. ${error.message}`));
     }
 
     showStatus(text = this.editor?.isChanged && "Not saved yet") {

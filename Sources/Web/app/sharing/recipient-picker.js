@@ -9,7 +9,7 @@ let lastNumber = 0;
 
 /**
  * @param options `teams`: whether to offer teams; `exclude(entry)`: whether to leave an entry out of the suggestions
- * @returns `{element, input, resolve}`. `resolve()` returns the directory entry for the field's text, or null
+ * @returns `{element, input, resolve}`. `resolve()` returns the directory entry for the field's text, or throws
  */
 export function recipientPicker({label, name = "recipient", teams = true, exclude = () => false}) {
     const id = `recipients-${lastNumber += 1}`;
@@ -92,7 +92,14 @@ export function recipientPicker({label, name = "recipient", teams = true, exclud
         input,
         async resolve() {
             close();
-            return (await find(input.value.trim())).find(entry => entry.exact) ?? null;
+            const text = input.value.trim();
+            const found = await find(text);
+            const exact = found.find(entry => entry.exact);
+            if (exact) return exact;
+            // Anybody can take any display name, so the user has to see whom it stands for.
+            input.focus();
+            suggest();
+            throw new Error(found.every(exclude) ? `Couldn’t find “${text}”` : "Choose a name from the list");
         },
     };
 }

@@ -9,7 +9,7 @@ import {button, element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {folderName, locationOf, ownDrivePath} from "../core/locations.js";
 import {faceOf, nameOf} from "../core/display-names.js";
-import {linkToPath} from "../core/route.js";
+import {linkToPath, navigate} from "../core/route.js";
 import {iconOf} from "../files/file-types.js";
 import {pickFolder} from "../files/folder-picker.js";
 import {sorted} from "../files/sorting.js";
@@ -19,14 +19,16 @@ import {Poller} from "../sharing/poller.js";
 
 const maxNames = 3;
 
-/** Lists `rowsOf({grants, links})`. A row's menu has one `action`. */
+/** Lists `rowsOf({grants, links})`. A row's menu has one `action`, and opens its item. */
 class SharesView {
     element;
     #poller;
 
     constructor(notifications, {header, rowsOf, action, empty: [symbol, heading, text], ...options}) {
-        const grid = new Grid({...options, onMenu: ([row], place) => openMenu(
-            [{...action, run: () => action.run(row).then(() => this.open())}], place)});
+        const grid = new Grid({...options, onMenu: ([row], place) => openMenu([
+            {...action, run: () => action.run(row).then(() => this.open())},
+            {text: row.file ? "Open folder" : "Open", icon: "folder", run: () => navigate(linkToPath((row.file ?? row).path))},
+        ], place)});
         const message = element("div", {class: "message", hidden: true},
             icon(symbol), element("h2", {}, heading), element("p", {}, text));
         this.#poller = new Poller({notifications, read: given => sharedByMe(given).then(rowsOf), onRead: rows => {
