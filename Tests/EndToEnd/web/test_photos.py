@@ -84,6 +84,16 @@ def test_a_photo_in_the_timeline_can_be_swiped_shared_and_deleted_on_a_phone(use
     expect(days).to_have_text([re.compile("Jul 15, 2020")])
 
 
+def test_an_uploaded_photo_appears_although_the_own_drive_is_hidden(user, sign_in):
+    root = user.send("GET", f"files?path={user.name}")["id"]
+    user.send("PUT", "me/photo-folders", {"included": [], "excluded": [root]}, status=None)
+    ada = sign_in(user, device=PHONE)
+    ada.open("Photos")
+    expect(ada.heading("No photos yet")).to_be_visible()
+    ada.choose(ada.button("Upload"), {"name": "new.png", "mimeType": "image/png", "buffer": png(60, 40)})
+    expect(tile(ada, "new.png")).to_be_visible()
+
+
 def serve_timeline(visitor, counts):
     """Answers the photos API with invented photos, `counts` of them by month."""
     def answer(route):

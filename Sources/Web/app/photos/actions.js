@@ -64,11 +64,21 @@ export async function chooseFolders() {
     return opened.finished;
 }
 
-/** Uploads to the first of the user's own folders that the timeline shows, or else to "Photos". */
-export function uploadPhotos(uploader, folders) {
-    const start = `${ownDrivePath()}/`;
-    const chosen = folders.find(({included, path}) => included && path.startsWith(start));
-    const upload = async () => uploader.upload(filesOfInput(input), chosen ?? await drive.ensureFolder(`${start}Photos`));
+/** The first of the user's own folders that the timeline shows, or else "Photos", which it shows from then on. */
+async function uploadFolder() {
+    const [own, folders] = [ownDrivePath(), await loadFolders()];
+    const chosen = folders.find(({included, path}) => included && path.startsWith(`${own}/`));
+    if (chosen) return chosen;
+    const folder = await drive.ensureFolder(`${own}/Photos`);
+    const others = folders.filter(({id}) => id !== folder.id);
+    if (others.length < folders.length || !folders.some(({included, path}) => included && path === own)) {
+        await saveFolders([...others, {...folder, included: true}]);
+    }
+    return folder;
+}
+
+export function uploadPhotos(uploader, reloadFolders) {
+    const upload = async () => Promise.all([uploader.upload(filesOfInput(input), await uploadFolder()), reloadFolders()]);
     const input = element("input",
         {type: "file", multiple: true, accept: "image/*,video/*", onchange: () => upload().catch(showError)});
     input.click();

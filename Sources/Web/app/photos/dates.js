@@ -4,7 +4,7 @@ import {dateFormat} from "../core/locale.js";
 
 const formatter = options => dateFormat({...options, timeZone: "UTC"});
 export const monthTitle = formatter({month: "short", year: "numeric"});
-export const shortDayTitle = formatter({dateStyle: "medium"});
+export const shortDayTitle = formatter({day: "numeric", month: "short", year: "numeric"});
 export const dayTitle = formatter({weekday: "short", day: "numeric", month: "short", year: "numeric"});
 export const timeTitle = formatter({dateStyle: "medium", timeStyle: "short"});
 

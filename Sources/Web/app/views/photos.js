@@ -61,8 +61,8 @@ export class PhotosView {
         this.element = element("div", {class: "view photos", onkeydown: event => this.#handleKey(event)},
             element("header", {class: "top"}, element("h1", {}, "Photos"), this.#backlog.element,
                 element("div", {class: "tools"},
-                    button("Choose folders", () => this.#chooseFolders().catch(showError), {icon: "folder", title: "Choose folders"}),
-                    button("Upload", () => uploadPhotos(uploader, this.#folders), {icon: "upload", kind: "primary"}))),
+                    button("Folders", () => this.#chooseFolders().catch(showError), {icon: "folder", "aria-label": "Choose folders"}),
+                    button("Upload", () => uploadPhotos(uploader, () => this.#loadFolders()), {icon: "upload", kind: "primary"}))),
             this.#notice, this.#timeline.element, this.#message, this.#bar);
         feed.addEventListener("changes", ({detail}) => this.#changed(detail.changes), {signal: this.#lifetime.signal});
     }
