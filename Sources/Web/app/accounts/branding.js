@@ -3,7 +3,7 @@
 import {branding, setBranding} from "../api/accounts.js";
 import {showFormDialog} from "../components/dialog.js";
 import {field} from "../components/form.js";
-import {showError} from "../components/toasts.js";
+import {showError, toast} from "../components/toasts.js";
 import {button, element} from "../core/dom.js";
 
 const defaultColor = "#0b6e6a";
@@ -38,7 +38,8 @@ export async function changeBranding() {
                 hint: "A light color is darkened, so that white text stays legible on it."}),
         ],
         save: async ({name, color}) =>
-            setBranding({name: name.trim(), color: color === defaultColor ? "" : color, logo: await logo}),
+            setBranding({name: name.trim(), color: color === defaultColor ? "" : color, logo: await logo})
+                .then(() => toast("Saved. The sign-in page and links now show your branding")),
     });
 }
 

@@ -59,3 +59,8 @@ export function viewerOf(file) {
 export function browserShowsImage(file) {
     return /^image\/(png|jpeg|gif|webp|avif|svg\+xml|bmp|vnd\.microsoft\.icon)$/.test(typeOf(file));
 }
+
+/** At a row's size, every page is a white square. */
+export function prefersIcon(file, size) {
+    return size === "small" && iconOf(file) === "type-pdf";
+}

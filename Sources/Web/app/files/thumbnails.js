@@ -7,7 +7,7 @@ import {driveOf} from "../api/drive.js";
 import {currentEdge, edgeURL} from "../api/edges.js";
 import {queryString} from "../api/queries.js";
 import {element, icon} from "../core/dom.js";
-import {hasThumbnail, iconOf} from "./file-types.js";
+import {hasThumbnail, iconOf, prefersIcon} from "./file-types.js";
 
 /** With HTTP/1.1, browsers open six connections per host, and other requests to an edge need some of them. */
 const maxLoadsFromEdge = performance.getEntriesByType("navigation")[0]?.nextHopProtocol === "h2" ? 32 : 4;
@@ -34,8 +34,7 @@ export function thumbnailPath(file, size) {
 
 /** Returns a file's icon, which its thumbnail replaces once loaded. */
 export function thumbnailOf(file, size = "small") {
-    // At a row's size, every page is a white square.
-    if (!hasThumbnail(file) || size === "small" && iconOf(file) === "type-pdf") return icon(iconOf(file));
+    if (!hasThumbnail(file) || prefersIcon(file, size)) return icon(iconOf(file));
     const url = edgeURL(thumbnailPath(file, size));
     if (!known.get(url)) {
         const entry = {placeholder: element("span", {class: "thumbnail"}, icon(iconOf(file))), file, size, retries: 0};

@@ -4,7 +4,7 @@
 import {Grid} from "../components/grid.js";
 import {element, icon, iconButton} from "../core/dom.js";
 import * as format from "../core/format.js";
-import {iconOf, viewerOf} from "../files/file-types.js";
+import {iconOf, prefersIcon, viewerOf} from "../files/file-types.js";
 import {pageOf} from "../files/pdf.js";
 import {sorted} from "../files/sorting.js";
 import {Viewer} from "../files/viewer.js";
@@ -179,7 +179,7 @@ function thumbnailURL(file, size) {
 /** The icon stays until the thumbnail has loaded. */
 function preview(file, size) {
     const node = element("span", {class: "thumbnail"}, icon(iconOf(file)));
-    if (!file.thumbnail) return node;
+    if (!file.thumbnail || prefersIcon(file, size)) return node;
     const image = element("img", {class: "thumbnail", alt: "", loading: "lazy", draggable: "false",
         onload: () => node.replaceWith(image)});
     node.append(loadThroughCache(image, thumbnailURL(file, size)));

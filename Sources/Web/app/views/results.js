@@ -80,7 +80,7 @@ class ResultsView {
                 {key: "name", title: "Name",
                     cell: file => nameCell(file, `${locationOf(file)} · ${format.date(dateOf(file))}`)},
                 {key: "place", title: "Location",
-                    cell: file => element("a", {href: linkToFolderOf(file), tabindex: -1}, locationOf(file))},
+                    cell: file => element("a", {href: linkToFolderOf(file), tabindex: -1, title: locationOf(file)}, locationOf(file))},
                 {key: "user", title: "Modified by", cell: file => authorOf(file, "small")},
                 {key: "modified", title: "Modified", cell: file => dateCell(dateOf(file))},
                 {key: "size", title: "Size", cell: file => format.size(file.size)},
