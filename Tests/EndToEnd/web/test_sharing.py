@@ -156,6 +156,7 @@ def test_a_file_request_accepts_files_and_explains_why_a_folder_fails(ada, visit
     ada.expect_accessible()
     ada.menu_item("Your photos", "Open folder").click()
     expect(ada.link("plan.txt")).to_be_visible()
+    ada.page.go_back()
     expect(visitor.heading("Your photos")).to_be_visible()
     visitor.field("Your name").fill("Eve Ng")
     visitor.expect_accessible()
