@@ -62,12 +62,14 @@ package struct DriveSearch: Sendable {
     package func page(deadline: Instant) async throws -> Page {
         var page = Page()
         var tops: [BucketName: [ItemNumber]] = [:]
-        for top in try await self.tops(deadline, &page) {
+        var titles: [BucketName: String] = [:]
+        for top in try await self.tops(deadline, &page, &titles) {
             tops[top.drive, default: []].append(top.number)
         }
         var rest = tops.sorted { $0.key < $1.key }.map { drive, tops in
             var query = self.query(
-                below: Array(tops.prefix(CatalogLimits.mountsPerUser)), in: drive)
+                below: Array(tops.prefix(CatalogLimits.mountsPerUser)), in: drive,
+                titled: titles[drive])
             query.includesTops = true
             query.excluded = self.folders?.excluded.filter { $0.drive == drive }.map(\.number) ?? []
             return query
@@ -92,34 +94,66 @@ package struct DriveSearch: Sendable {
         return page
     }
 
-    private func tops(_ deadline: Instant, _ page: inout Page) async throws -> [DriveItem] {
+    private func tops(
+        _ deadline: Instant, _ page: inout Page, _ titles: inout [BucketName: String]
+    ) async throws -> [DriveItem] {
         if let item = self.subject.scope?.item { return [item] }
         if let folders { return folders.included }
         let deadline = self.groupDeadline(deadline)
         let recipients = [self.subject.user] + self.subject.teams.map(\.team)
         let answers = await DriveAccess.concurrently(recipients) {
-            (recipient) async throws -> [DriveItem] in
+            (recipient) async throws -> ([BucketName: String], [DriveItem]) in
             var subject = Subject(self.subject.user)
             subject.teams = self.subject.teams.filter { $0.team == recipient }
             let user = UserDrives(of: subject, self.drives, deadline: deadline)
             let drives = try await user.teamDrives()
             let shares = try await user.shares()
-            return drives.map { DriveItem(.root, in: $0) }
+            let items =
+                drives.map { DriveItem(.root, in: $0) }
                 + shares.filter { $0.notice.recipient == recipient && $0.state != .declined }
                 .map(\.notice.item)
+            return (try await self.titles(of: drives, ownedBy: recipient, deadline), items)
         }
         var tops = [DriveItem(.root, in: self.subject.user.drive)]
         for (recipient, answer) in zip(recipients, answers) {
             switch answer {
-            case .success(let items): tops += items
+            case .success(let (named, items)):
+                tops += items
+                titles.merge(named) { first, _ in first }
             case .failure(let error): try page.add(error, of: recipient.drive)
             }
         }
         return tops
     }
 
-    private func query(below tops: [ItemNumber], in drive: BucketName) -> SearchQuery {
-        var query = SearchQuery(self.options, below: tops, in: drive, for: self.subject)
+    /// Returns the names under which members see a team's drives, if the search needs them.
+    private func titles(
+        of drives: [BucketName], ownedBy team: UserName, _ deadline: Instant
+    ) async throws -> [BucketName: String] {
+        guard self.options.matchesPaths, self.words.count > 1, !drives.isEmpty else { return [:] }
+        let found = try await self.drives.objects.metadata.query(
+            TeamQuery(team), deadline: deadline)
+        return drives.reduce(into: [:]) { $0[$1] = $1 == team.drive ? found.found?.title : $1.text }
+    }
+
+    private var words: [String] {
+        self.options.text.split { $0.isWhitespace || "*\"/".contains($0) }.map { String($0) }
+    }
+
+    /// A drive's title begins each of its paths, so only the other words remain to be found. The
+    /// title alone doesn't match the whole drive.
+    private func query(
+        below tops: [ItemNumber], in drive: BucketName, titled title: String? = nil
+    ) -> SearchQuery {
+        var options = self.options
+        let folded = FoldedName.withoutAccents(title ?? "")
+        let rest = self.words.filter { folded.firstRange(of: FoldedName.withoutAccents($0)) == nil }
+        if title != nil, !rest.isEmpty {
+            options = SearchOptions(
+                rest.joined(separator: " "), types: options.types, from: options.from,
+                until: options.until, order: options.order)
+        }
+        var query = SearchQuery(options, below: tops, in: drive, for: self.subject)
         (query.after, query.limit) = (self.after, self.limit)
         return query
     }

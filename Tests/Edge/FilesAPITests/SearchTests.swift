@@ -45,6 +45,18 @@ import Testing
         }
     }
 
+    @Test func `a team's title is part of the path`() throws {
+        try Self.run { ada, ben, _ in
+            try await ada.expect(204, "PATCH teams/crew", ["display_name": "Sales Team"])
+            for text in ["sales%20plan", "Sales%20Team/plan"] {
+                try await ben.get("search?q=\(text)").has(["files": [["path": "crew/plan b.jpg"]]])
+            }
+            for text in ["sales%20team", "sales%20plan&type=pdf"] {
+                try await ben.get("search?q=\(text)").has(["total": 0])
+            }
+        }
+    }
+
     @Test func `invalid parameters are named`() throws {
         try APIClient.run { _, ben in
             for field in ["type", "order", "after", "before", "cursor", "folder"] {
