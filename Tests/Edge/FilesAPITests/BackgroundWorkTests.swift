@@ -62,6 +62,18 @@ import Testing
         }
     }
 
+    @Test func `a viewer of one folder gets thumbnails ahead of the backlog`() throws {
+        try APIClient.run(nodeCount: 1) { ada, ben in
+            let last = try #require(try await Self.upload(40, to: "ada/trip", ada).last)
+            try await ada.wait(.seconds(2))
+            try await ada.grant("viewer", on: try await ada.id("ada/trip"), to: "ben")
+            try await ben.eventually {
+                try await ben.request("GET files/\(last)/thumbnail").status == .ok
+            }
+            expectTrue(try await ada.get("drives/ada/backlog").value("thumbnails") != 0)
+        }
+    }
+
     @Test func `files wait for a missing tool, and are done once it is installed`() throws {
         try APIClient.run(nodeCount: 1) { _, ben in
             ben.testbed[0].hasTools = false
