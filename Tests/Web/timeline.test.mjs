@@ -3,7 +3,7 @@ import test from "node:test";
 
 import {timeTitle, videoLength} from "../../Sources/Web/app/photos/dates.js";
 import {layOut, neighbor} from "../../Sources/Web/app/photos/layout.js";
-import {Library} from "../../Sources/Web/app/photos/library.js";
+import {DeletedPhotos, Library} from "../../Sources/Web/app/photos/library.js";
 import {PhotoSelection} from "../../Sources/Web/app/photos/selection.js";
 
 process.env.TZ = "America/Los_Angeles";
@@ -23,6 +23,16 @@ async function libraryOf(files) {
     await library.refresh();
     return library;
 }
+
+test("a copy that replaces a deleted photo is reported once, and not after an undo", () => {
+    const [photo, copy, ...others] = ["a", "a", null, null, "b"].map((hash, id) => ({id, content_hash: hash}));
+    const deleted = new DeletedPhotos();
+    deleted.add([photo, others[0]]);
+    assert.deepEqual([[photo, ...others], [copy], [copy]].map(files => deleted.takeCopies(files)), [[], [copy], []]);
+    deleted.add([photo]);
+    deleted.forget([photo]);
+    assert.deepEqual(deleted.takeCopies([copy]), []);
+});
 
 test("dates ignore the time zone, and lengths have no leading zeros", () => {
     assert.match(timeTitle("2015-01-01T07:30:00Z"), /2015.*7.30/);

@@ -1,4 +1,4 @@
-// Choosing the timeline's folders, and uploading, downloading and sharing photos.
+// Choosing the timeline's folders, and uploading, downloading, sharing and deleting photos.
 
 import {send} from "../api/client.js";
 import * as drive from "../api/drive.js";
@@ -6,21 +6,54 @@ import {save} from "../api/edges.js";
 import {createLink} from "../api/sharing.js";
 import {openDialog, showFormDialog} from "../components/dialog.js";
 import {createForm, field, select} from "../components/form.js";
-import {showError} from "../components/toasts.js";
+import {showError, toast} from "../components/toasts.js";
 import {button, element, icon, iconButton} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {folderName, locationOf, ownDrivePath, rootOf} from "../core/locations.js";
-import {canRead} from "../core/roles.js";
+import {canEdit, canRead} from "../core/roles.js";
+import {FileActions} from "../files/actions.js";
 import {iconOf} from "../files/file-types.js";
 import {pickFolder} from "../files/folder-picker.js";
 import {filesOfInput} from "../uploads/sources.js";
 import {dayOf} from "./dates.js";
+import {DeletedPhotos} from "./library.js";
 
 const sharedFolderName = "Shared photos";
 /** Keeps the URL within the 8 KB that proxies accept. */
 const maxFilesOfArchive = 500;
 /** Browsers drop downloads that start at the same time. */
 const downloadIntervalMilliseconds = 2_000;
+
+export class PhotoActions extends FileActions {
+    #deleted = new DeletedPhotos();
+    #closeOffers = [];
+
+    async remove(files) {
+        // The timeline refreshes while a large deletion is still running.
+        this.#deleted.add(files);
+        const isRemoved = await super.remove(files);
+        if (!isRemoved) this.#deleted.forget(files);
+        return isRemoved;
+    }
+
+    restore(files) {
+        this.#deleted.forget(files);
+        this.#closeOffers.splice(0).forEach(close => close());
+        return super.restore(files);
+    }
+
+    /** Says which of these files are copies of deleted photos, and offers to delete those that the user may. */
+    reportCopies(files) {
+        const copies = this.#deleted.takeCopies(files);
+        if (copies.length === 0) return;
+        const editable = copies.filter(canEdit);
+        const places = [...new Set(copies.map(locationOf))];
+        const where = places.length > 3 ? format.count(places.length, "folder") : places.join(", ");
+        const text = editable.length === 1 ? "Delete copy" : `Delete ${editable.length} copies`;
+        this.#closeOffers.push(toast(`${copies.length === 1 ? "A copy is" : `${copies.length} copies are`} still in ${where}`,
+            {action: editable.length > 0 && {text, run: () => this.remove(editable)}}));
+    }
+}
 
 /** @returns folders with `included` */
 export async function loadFolders(options) {

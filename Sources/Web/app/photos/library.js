@@ -47,6 +47,27 @@ class Section {
     }
 }
 
+/** Recognizes the copies that take the place of deleted photos, since equal content appears once. */
+export class DeletedPhotos {
+    /** The ID of the deleted file, by its content. */
+    #ids = new Map();
+
+    add(files) {
+        for (const {id, content_hash: hash} of files) if (hash) this.#ids.set(hash, id);
+    }
+
+    forget(files) {
+        for (const {content_hash: hash} of files) this.#ids.delete(hash);
+    }
+
+    /** Returns each copy only once. */
+    takeCopies(files) {
+        const copies = files.filter(({id, content_hash: hash}) => (this.#ids.get(hash) ?? id) !== id);
+        this.forget(copies);
+        return copies;
+    }
+}
+
 export class Library {
     sections = [];
     #read;

@@ -8,11 +8,10 @@ import {button, element, icon} from "../core/dom.js";
 import {locationOf, rootOf, titleOfRoot} from "../core/locations.js";
 import {canEdit} from "../core/roles.js";
 import {linkTo, linkToFile, navigate} from "../core/route.js";
-import {FileActions} from "../files/actions.js";
 import {backlogNotice} from "../files/backlog.js";
 import {DriveViewer} from "../files/drive-viewer.js";
 import {favoriteMenuItem} from "../files/favorites.js";
-import {chooseFolders, copyForSharing, downloadPhotos, loadFolders, uploadPhotos} from "../photos/actions.js";
+import {PhotoActions, chooseFolders, copyForSharing, downloadPhotos, loadFolders, uploadPhotos} from "../photos/actions.js";
 import {timeTitle} from "../photos/dates.js";
 import {Library} from "../photos/library.js";
 import {PhotoSelection} from "../photos/selection.js";
@@ -52,7 +51,7 @@ export class PhotosView {
 
     constructor({user, feed, uploader}) {
         this.#user = user;
-        this.#actions = new FileActions(feed);
+        this.#actions = new PhotoActions(feed);
         this.#viewer = new DriveViewer({
             user, actions: this.#actions, caption,
             onShow: file => navigate(linkTo("photos", file.id), {replace: true}),
@@ -162,11 +161,13 @@ export class PhotosView {
             this.#showStatus(await this.#library.refresh());
             this.#timeline.show(this.#library.sections);
         }
-        await Promise.all(this.#timeline.wanted.map(async section => {
+        const {wanted} = this.#timeline;
+        await Promise.all(wanted.map(async section => {
             await section.load();
             this.#selection.update(section.files);
         }));
         this.#lifetime.signal.throwIfAborted();
+        this.#actions.reportCopies(wanted.flatMap(({files}) => files));
         this.#timeline.show(this.#library.sections);
         if (this.#viewed) this.#view(this.#viewed.id);
     }
