@@ -45,6 +45,7 @@ def test_an_invitation_link_sets_a_password_once(admin, visit):
     name = unique("guest")
     admin.press("Invite")
     admin.field("Username").fill(name)
+    admin.page.locator("dialog [name=display_name]").fill("Zoë Guest")
     admin.press_in_dialog("Invite")
     url = admin.page.get_by_role("textbox", name="Invitation link").input_value()
     admin.expect_accessible()
@@ -52,7 +53,7 @@ def test_an_invitation_link_sets_a_password_once(admin, visit):
     expect(admin.text(name, exact=True)).to_be_visible()
 
     guest = visit(url)
-    expect(guest.heading(f"Welcome, {name}")).to_be_visible()
+    expect(guest.heading("Welcome, Zoë Guest")).to_be_visible()
     guest.expect_accessible()
     guest.field("New password").fill("correct horse")
     guest.field("Confirm new password").fill("correct house")

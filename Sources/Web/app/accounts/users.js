@@ -33,7 +33,7 @@ export async function add() {
             checkbox("Administrator", "administrator"),
         ],
         save: async ({username, display_name: name, email, quota, administrator}) => ({
-            username,
+            username, display_name: name.trim(),
             invitation: await addUser({
                 username, display_name: name.trim() || null, email: email.trim() || null,
                 quota_bytes: bytesOf(quota), administrator: administrator === "on",
@@ -106,12 +106,12 @@ export async function resetPassword(user) {
 }
 
 /** Shows the invitation link, which can't be retrieved later. */
-function showInvitation({username}, {path, lifetime_seconds: seconds}) {
+function showInvitation({username, display_name: name}, {path, lifetime_seconds: seconds}) {
     const days = format.count(Math.round(seconds / 86_400), "day");
     const opened = openDialog({
-        title: `Send this link to ${username}`,
+        title: `Send this link to ${name || username}`,
         content: element("div", {class: "result"},
-            copyField("Invitation link", edgeURL(path)),
+            copyField("Invitation link", edgeURL(name ? `${path}/${encodeURIComponent(name)}` : path)),
             element("p", {class: "hint"},
                 `The link lets them set a password. It works once, expires in ${days}, and won’t be shown again.`)),
         buttons: [button("Done", () => opened.close(null), {kind: "primary"})],

@@ -9,6 +9,7 @@ import {choice} from "../components/saving-dialog.js";
 import {toast, showError} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
+import {whyInactive} from "../core/sentences.js";
 
 const millisecondsPerDay = 86_400_000;
 /** The server allows a lifetime of at most ten years. */
@@ -27,7 +28,7 @@ export function titleOfLink({role}) {
 export function summaryOf(link) {
     const isExpired = new Date(link.expires_at) < Date.now();
     return [
-        link.detail && `Inactive: ${link.detail}`,
+        link.detail && `Inactive: ${whyInactive(link)}`,
         link.password && "Password required",
         link.expires_at && `${isExpired ? "Expired" : "Expires"} ${format.day(link.expires_at)}`,
         link.max_downloads && `${link.downloads} of ${format.count(link.max_downloads, "download")}`,

@@ -7,7 +7,7 @@ import {SavingDialog} from "../components/saving-dialog.js";
 import {showError} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
 import {folderName} from "../core/locations.js";
-import {nameOf} from "../core/display-names.js";
+import {loadNames, nameOf} from "../core/display-names.js";
 import {linkToFile} from "../core/route.js";
 import {iconOf} from "../files/file-types.js";
 import {sharingEvents} from "./dialog.js";
@@ -46,6 +46,7 @@ async function linksSection(file, user, dialog) {
 
     async function load() {
         const links = (await linksTo(file)).sort((one, two) => one.created_at.localeCompare(two.created_at));
+        await loadNames(links.filter(link => link.detail).map(link => link.created_by));
         // Somebody else's link ends when they leave, so the user gets their own.
         const main = links.find(({role, created_by: creator}) => role !== "uploader" && creator === user.username);
         const others = links.filter(link => link !== main);

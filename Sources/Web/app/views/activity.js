@@ -10,8 +10,9 @@ import {showError} from "../components/toasts.js";
 import {element, button, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {titleOfRoot} from "../core/locations.js";
-import {nameOf, faceAndName} from "../core/display-names.js";
+import {loadNames, nameOf, faceAndName} from "../core/display-names.js";
 import {canShare} from "../core/roles.js";
+import {describeEntry, mentionedIn} from "../core/sentences.js";
 
 const icons = {
     read: "shown", created: "plus", changed: "rename", renamed: "rename", moved: "move", restored: "versions",
@@ -47,7 +48,7 @@ export class ActivityView {
             label: "Activity",
             columns: [
                 {key: "name", title: "Action", cell: entry => element("div", {class: "names"},
-                    element("span", {title: entry.description}, entry.description),
+                    element("span", {title: entry.description}, describeEntry(entry)),
                     element("small", {}, actorOf(entry, nameOf), ` · ${format.date(entry.time)}`))},
                 {key: "user", title: "User", cell: entry => actorOf(entry, faceAndName)},
                 {key: "modified", title: "Date", cell: entry => element("span",
@@ -93,6 +94,7 @@ export class ActivityView {
             while (pending.length > 0 && this.#cursors === cursors) {
                 const [name, cursor] = pending.shift();
                 const page = await read(name, cursor);
+                await loadNames(page.entries.map(mentionedIn));
                 if (this.#cursors !== cursors) return;
                 this.#entries.push(...page.entries);
                 if (page.next_cursor === null) cursors.delete(name);

@@ -14,14 +14,14 @@ export class InvitationView {
     #username;
     #token;
 
-    constructor([username, token]) {
+    constructor([username, token, name = username]) {
         this.#username = username;
         this.#token = token;
         this.element = element("main", {class: "sign-in"}, this.#card);
         const isComplete = Boolean(username && token);
         if (!isComplete) this.#explain("This invitation link is incomplete. Check that you copied all of it");
-        else if (isConnectionSecure()) this.#show(`Welcome, ${username}`, this.#createForm());
-        else this.#show(`Welcome, ${username}`, connectionWarning());
+        else if (isConnectionSecure()) this.#show(`Welcome, ${name}`, this.#createForm());
+        else this.#show(`Welcome, ${name}`, connectionWarning());
     }
 
     focus() {
