@@ -7,7 +7,7 @@ import Settings
 /// `holdfast layout`: shows and changes how chunks are assigned to stores.
 enum LayoutCommand {
     static let subcommand = Subcommand(
-        name: "layout", summary: "show and change where chunks and metadata are placed",
+        name: "layout", summary: "show and change where data is placed",
         help: """
             \(Self.verbs.usage(of: "layout"))
 

@@ -12,7 +12,7 @@ import Telemetry
 /// `holdfast server`: runs one node of a cluster.
 struct ServerCommand {
     static let subcommand = Subcommand(
-        name: "server", summary: "run a node; create the identities of several nodes",
+        name: "server", summary: "run a node; create several nodes' identities",
         help: """
             Usage: holdfast server --data DIR [--join TOKEN] [OPTIONS]
 

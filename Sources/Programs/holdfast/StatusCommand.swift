@@ -8,7 +8,7 @@ import Settings
 
 enum StatusCommand {
     static let subcommand = Subcommand(
-        name: "status", summary: "show the cluster's health; change a node's log level",
+        name: "status", summary: "show health; set log levels and repair rates",
         help: """
             Usage: holdfast status [--dir DIR | --admin HOST:PORT,…]
 

@@ -9,7 +9,7 @@ import Settings
 /// `holdfast backup`: creates, lists, verifies, prunes and restores the backups of a cluster.
 enum BackupCommand {
     static let subcommand = Subcommand(
-        name: "backup", summary: "back up and restore the cluster; export plain files",
+        name: "backup", summary: "back up and restore; export plain files",
         help: """
             \(Self.verbs.usage(of: "backup"))
 
