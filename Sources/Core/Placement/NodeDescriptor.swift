@@ -29,7 +29,7 @@ import Wire
     public var hasNamedZone: Bool { !self.zone.hasPrefix("node-") }
 
     /// What `isZone` accepts, for messages.
-    public static let zoneSyntax = "up to 64 lowercase letters, digits, '.', '_' and '-'"
+    public static let zoneSyntax = "up to 64 characters of a-z, 0-9, '.', '_' and '-'"
 
     /// Returns whether an operator may use this name. No two such names look alike.
     public static func isZone(_ name: String) -> Bool {
