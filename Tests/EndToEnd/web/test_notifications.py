@@ -24,10 +24,10 @@ def test_a_recipient_is_notified_live_and_accepts_a_share(cluster, ada, sign_in)
     expect(bob.link("Notifications")).to_be_visible()
     assert len(friend.send("GET", "mounts")["mounts"]) == 1
 
-    ada.press(f"Expiry date for {friend.name}")
-    ada.field("Expiry date").fill(str(datetime.date.today() + datetime.timedelta(days=2)))
+    ada.pick(ada.role(friend.name), "Expiration")
+    ada.field("Expiration date").fill(str(datetime.date.today() + datetime.timedelta(days=2)))
     ada.press("Save")
-    expect(ada.text("Expires on")).to_be_visible()
+    expect(ada.text("Expires ")).to_be_visible()
     ada.key("Escape")
     expect(ada.page.get_by_role("img", name="Shared", exact=True)).to_be_visible()
 
