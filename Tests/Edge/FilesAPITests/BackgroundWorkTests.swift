@@ -1,5 +1,6 @@
 import Catalog
 import Formats
+import HTTPSyntax
 import Node
 import SimulatedAPI
 import SimulatedRuntime

@@ -1,3 +1,4 @@
+import ChunkStore
 import IORuntime
 import Node
 import SimulatedAPI
