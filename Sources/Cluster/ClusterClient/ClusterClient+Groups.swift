@@ -87,7 +87,10 @@ extension ClusterClient {
         in group: GroupID, deadline: Instant
     ) async throws(ClusterError) -> CommandIdentity {
         while true {
-            guard self.isStarted else { throw .unavailable("this node is still starting") }
+            // The operator's client is never started.
+            guard self.isStarted || self.node == CommandProposer.operatorNode else {
+                throw .unavailable("this node is still starting")
+            }
             let nonce = self.environment.randomNumber()
             switch self.state.withLock({
                 $0.windows[group, default: CommandWindow()].begin(nonce: nonce)
