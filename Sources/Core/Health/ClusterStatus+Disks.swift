@@ -69,7 +69,8 @@ extension ClusterStatus {
                 return rest.fits(used) ? nil : "the other nodes couldn't absorb node \(store.id)"
             }
             guard let disk = store.disks.max(by: { size($0) < size($1) }),
-                store.disks.count(where: { $0.state == .online }) > 1, total(store) - size(disk) < used
+                store.disks.count(where: { $0.state == .online }) > 1,
+                total(store) - size(disk) < used
             else { return nil }
             return "the other disks of node \(store.id) couldn't absorb \(disk.path)"
         }

@@ -123,8 +123,7 @@ class Outages:
 
     def mount(self, path, *source):
         path.mkdir()
-        if subprocess.run(["mount", *source, path], timeout=60).returncode != 0:
-            pytest.skip("needs to mount a file system")
+        subprocess.run(["mount", *source, path], check=True, timeout=60)
         self.cleanup.callback(subprocess.run, ["umount", "--lazy", path], timeout=60)
 
     def no_quorum(self):
