@@ -15,6 +15,8 @@ final class MemoryStorage: RepositoryStorage {
         var reads: [(path: String, start: Int)] = []
         /// A file with a bad sector at its end.
         var unreadable: String?
+        /// A path that the next listing of its directory misses, because it is written later.
+        var late: String?
         var capacityBytes = Int.max
         var lockedUntil: Timestamp?
         var extended: [String] = []
@@ -42,7 +44,10 @@ final class MemoryStorage: RepositoryStorage {
         let names = self.files.keys.filter { $0.hasBytePrefix(prefix) }.map {
             String(String($0.dropFirst(prefix.count)).splitBytes(separator: "/")[0])
         }
-        return Set(names).sorted().map {
+        let late = self.state.withLock { state in
+            names.contains { prefix + $0 == state.late } ? state.late.take() : nil
+        }
+        return Set(names).filter { prefix + $0 != late }.sorted().map {
             RepositoryEntry(name: $0, sizeBytes: UInt64(self.files[prefix + $0]?.count ?? 0))
         }
     }

@@ -70,6 +70,49 @@ import Testing
         }
     }
 
+    @Test func `a prune doesn't rely on a header that only its cache has`() throws {
+        try BackupWorld.run { world in
+            try await world.put("large", 100 << 10)
+            try await world.create()
+            let first = try #require(world.storage.files.first { $0.value.count > 100 << 10 })
+            world.storage.files[first.key] = nil
+            try await world.create()
+            world.storage.files[first.key] = first.value
+            let place = IndexPlace(MemoryStoreFactory(), cache: "/index")
+            try await world.create { $0.indexPlace = place }
+            let packs = world.storage.files.filter { $0.value.count > 100 << 10 }.keys.sorted()
+            try #require(packs.count == 2)
+            world.storage.files[packs[0]]?[20] ^= 1
+            _ = try await world.operate {
+                var run = world.makeRun()
+                run.indexPlace = place
+                return try await run.prune(keeping: .init(newest: 1))
+            }
+            try await world.expectChunks([1])
+        }
+    }
+
+    @Test func `a reader finds a blob that moves while it lists the packs`() throws {
+        try BackupWorld.run { world in
+            try await world.put("large", 100 << 10)
+            try await world.create()
+            let pack = try #require(world.storage.files.first { $0.value.count > 100 << 10 })
+            world.storage.state.withLock { $0.late = pack.key }
+            try await world.expectChunks([1])
+        }
+    }
+
+    @Test func `a prune names an older backup that has lost a pack`() throws {
+        try BackupWorld.run { world in
+            try await world.put("large", 100 << 10)
+            let name = try await world.create().backup.name
+            try await world.delete("large")
+            try await world.create()
+            world.storage.files = world.storage.files.filter { $0.value.count < 100 << 10 }
+            #expect(try await world.prune(keeping: 2).damagedBackups == [name])
+        }
+    }
+
     @Test func `a missing newest backup is noticed, and its number isn't reused`() throws {
         try BackupWorld.run { world in
             try await world.create()

@@ -77,6 +77,9 @@ package struct BackupSchedule: Sendable {
             retention.upcoming = upcoming
             let pruned = try await run.prune(
                 keeping: retention, freesSpace: freesSpace, under: hold, store)
+            for name in pruned.damagedBackups {
+                logger.warning("backup found damage", ["damage": "\(name) has lost some data"])
+            }
             guard pruned != RepositoryPrune.Summary() else { return }
             logger.info(
                 "backups pruned",

@@ -76,12 +76,12 @@ package struct BlobIndex: Sendable {
     func read<Message: WireMessage>(
         _ id: BlobID, as type: Message.Type = Message.self
     ) async throws(BackupError) -> Message {
-        let content = try await self.content(of: id).bytes
+        let content = try await self.content(of: id)
         do { return try Message(decoding: content) } catch { throw .damaged("\(id): \(error)") }
     }
 
-    /// Returns the first intact copy of a blob, and its pack.
-    func content(of id: BlobID) async throws(BackupError) -> (bytes: [UInt8], pack: String) {
+    /// Returns the first intact copy of a blob.
+    func content(of id: BlobID) async throws(BackupError) -> [UInt8] {
         let key = self.repository.key
         var errors: [BackupError] = []
         for place in try await self.locations(of: [id])[0] {
@@ -93,7 +93,7 @@ package struct BlobIndex: Sendable {
                             id.isChunk ? $0 : Self.decompress($0)
                         }
                     }
-                    if let content { return (content, place.pack) }
+                    if let content { return content }
                     errors.append(.damaged("\(id) in \(path) is corrupt"))
                 } catch { errors.append(error) }
             }

@@ -10,6 +10,7 @@ import Wire
 package struct Repository: Sendable {
     private static let keyContext = "backup repository key"
     static let concurrentRequests = 16
+    private static let maxListings = 10
 
     let storage: any RepositoryStorage
     let environment: any Environment
@@ -167,7 +168,13 @@ package struct Repository: Sendable {
         let store = try await IndexStore.open(self.indexPlace, self.environment)
         var blobs = BlobIndex(repository: self, store: store)
         try await blobs.refresh(skipsFailures: false)
-        return BackupReader(backup: backup, blobs: blobs)
+        // Readers have no hold. A blob that moves to a directory which was already listed would
+        // seem lost, and a restore would leave its files out.
+        for _ in 0..<Self.maxListings {
+            try await blobs.refresh(skipsFailures: false)
+            if !blobs.survey.hasLostPacks { return BackupReader(backup: backup, blobs: blobs) }
+        }
+        throw .busy
     }
 
     /// Writes a backup's file. Everything that it refers to must be durable.

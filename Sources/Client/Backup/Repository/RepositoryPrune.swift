@@ -10,6 +10,8 @@ package struct RepositoryPrune {
     package struct Summary: Equatable, Sendable {
         package var deletedBackups: [String] = []
         package var freedBytes: UInt64 = 0
+        /// Kept backups that have lost data since they were made. Older ones may lack it too.
+        package var damagedBackups: [String] = []
     }
 
     /// A pack is rewritten once a quarter of it is garbage.
@@ -20,6 +22,8 @@ package struct RepositoryPrune {
     private let hold: ActiveHold
     private var progress: ProgressReporter
     private var summary = Summary()
+    /// Whether each pack that shares a blob with another is free of damage.
+    private var soundness: [String: Bool] = [:]
 
     private var repository: Repository { self.blobs.repository }
 
@@ -44,6 +48,7 @@ package struct RepositoryPrune {
                 guard name != names.last || missing <= backup.missingCount else {
                     throw .damaged("the newest backup has lost some data; create another one first")
                 }
+                if missing > backup.missingCount { self.summary.damagedBackups.append(name) }
                 isWhole = isWhole && missing == 0
             }
         }
@@ -101,7 +106,7 @@ package struct RepositoryPrune {
         return missing
     }
 
-    private func markChunks(
+    private mutating func markChunks(
         in page: BackupPage, of group: BackupRecord.Group
     ) async throws(BackupError) -> Int {
         let key = page.digest.indexKey + [0]
@@ -119,16 +124,16 @@ package struct RepositoryPrune {
     }
 
     /// Marks blobs, each with the pack that is to keep it if several have it. Counts the missing.
-    private func mark(_ ids: [BlobID]) async throws(BackupError) -> Int {
+    private mutating func mark(_ ids: [BlobID]) async throws(BackupError) -> Int {
         var missing = 0
         for batch in ids.batches(of: Self.marksPerWrite) {
             let locations = try await self.blobs.locations(of: batch)
             missing += locations.count { $0.isEmpty }
             var keepers: [BlobID: String] = [:]
             for (id, places) in zip(batch, locations) where places.count > 1 {
-                do throws(BackupError) {
-                    keepers[id] = try await self.blobs.content(of: id).pack
-                } catch { try await self.repository.tolerate(error) }
+                for place in places where keepers[id] == nil {
+                    if try await self.isSound(place.pack) { keepers[id] = place.pack }
+                }
             }
             try await self.blobs.store.write {
                 for id in batch {
@@ -137,6 +142,18 @@ package struct RepositoryPrune {
             }
         }
         return missing
+    }
+
+    /// An intact blob isn't enough: only this process's cache may still have the pack's header.
+    private mutating func isSound(_ pack: String) async throws(BackupError) -> Bool {
+        if let known = self.soundness[pack] { return known }
+        guard !self.blobs.survey.irregular.contains(pack) else { return false }
+        var isSound = false
+        do throws(BackupError) {
+            isSound = try await self.blobs.inspect(pack).corrupt.isEmpty
+        } catch { try await self.repository.tolerate(error) }
+        self.soundness[pack] = isSound
+        return isSound
     }
 
     // MARK: Sweeping
