@@ -47,7 +47,7 @@ struct DamageScan {
     /// - Returns: The number of unreadable chunks. Those of uploads and thumbnails are in no file.
     @discardableResult
     func run(
-        judge: (ChunkName, ChunkRow) async throws(BackupError) -> Verdict,
+        judge: (ChunkKey, ChunkRow) async throws(BackupError) -> Verdict,
         visit: (DamagedFile) async throws(BackupError) -> Void
     ) async throws(BackupError) -> Int {
         var (slot, chunks, count) = (Slot(rawValue: 0), [ChunkName: Verdict](), 0)
@@ -55,7 +55,7 @@ struct DamageScan {
             try await self.rows.forEach(FileRows.chunks(in: owner.slots)) {
                 (key, row) throws(BackupError) in
                 guard row.references > 0 else { return }
-                let verdict = try await judge(key.name, row)
+                let verdict = try await judge(key, row)
                 guard verdict != .readable else { return }
                 if key.slot != slot || chunks.count == Self.maxChunks {
                     try await self.name(exchange(&chunks, with: [:]), in: slot, visit)
@@ -134,8 +134,8 @@ extension BackupReader {
     /// Visits the backup's files that need a chunk which the repository doesn't have.
     package func lackingFiles(_ visit: (DamagedFile) -> Void) async throws(BackupError) {
         try await DamageScan(rows: SavedRows(self)).run(
-            judge: { name, row throws(BackupError) in
-                try await self.has(name, checksum: row.checksum) ? .readable : .lost
+            judge: { key, row throws(BackupError) in
+                try await self.has(key.name, checksum: row.checksum) ? .readable : .lost
             }, visit: { visit($0) })
     }
 
@@ -144,6 +144,7 @@ extension BackupReader {
         using chunks: Set<ChunkName>, _ visit: (DamagedFile) -> Void
     ) async throws(BackupError) {
         try await DamageScan(rows: SavedRows(self)).run(
-            judge: { name, _ in chunks.contains(name) ? .lost : .readable }, visit: { visit($0) })
+            judge: { key, _ in chunks.contains(key.name) ? .lost : .readable }, visit: { visit($0) }
+        )
     }
 }

@@ -121,19 +121,13 @@ package struct RestoreRun: Sendable {
 
     /// Deletes the files that were imported without a chunk, by the commands that keep sums and
     /// quotas right. If an earlier run stopped here, the cluster may have been used since, so this
-    /// spares newer files, and chunks that the backup does have.
+    /// spares newer files. A chunk that can be read after all is stored, and repair lists it.
     private func removeDamagedFiles(of plan: RestorePlan) async throws(BackupError) -> Int {
         var count = 0
         try await DamageScan(rows: try await LiveRows(self.cluster)).run {
-            name, row throws(BackupError) in
+            key, row throws(BackupError) in
             guard row.holders.isEmpty else { return .readable }
-            do throws(BackupError) {
-                _ = try await self.reader.chunk(name, checksum: row.checksum)
-            } catch {
-                guard case .damaged = error else { throw error }
-                return .lost
-            }
-            return .readable
+            return try await self.store(key, checksum: row.checksum).isEmpty ? .lost : .readable
         } visit: { file throws(BackupError) in
             guard plan.isRestored(file.head.manifest) else { return }
             count += 1

@@ -162,7 +162,7 @@ extension RestoreRun {
     }
 
     /// Copies a chunk to the stores, and returns its holders: none if it is damaged.
-    private func store(_ key: ChunkKey, checksum: UInt32) async throws(BackupError) -> [NodeID] {
+    func store(_ key: ChunkKey, checksum: UInt32) async throws(BackupError) -> [NodeID] {
         let chunk: ChunkBlob
         do { chunk = try await self.reader.chunk(key.name, checksum: checksum) } catch {
             guard case .damaged = error else { throw error }
