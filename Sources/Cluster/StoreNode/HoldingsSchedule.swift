@@ -3,12 +3,31 @@ import Primitives
 
 /// When a store asks each group for the names of its chunks. Only a scan without gaps counts. Pure.
 package struct HoldingsSchedule: Sendable {
-    private let first: Instant
+    private static let minPause = Duration.seconds(15)
+
+    private var first: Instant
+    private var lastLoss: Instant?
     private var due: [GroupID: Instant] = [:]
     /// The row up to which everything has been checked.
     private var cursors: [GroupID: ChunkKey] = [:]
 
     package init(first: Instant) { self.first = first }
+
+    /// Makes a whole new scan of every group due.
+    package mutating func restart(at time: Instant) {
+        (self.first, self.due, self.cursors) = (time, [:], [:])
+    }
+
+    /// Records that a disk's chunks were reported as lost. Uploads and repairs that had already
+    /// written to it list this store only later, so scans follow at growing intervals.
+    package mutating func lossReported(at now: Instant) {
+        self.lastLoss = now
+        self.restart(at: now + Self.minPause)
+    }
+
+    package func nextDue(after now: Instant, period: Duration) -> Instant {
+        now + min(period, self.lastLoss.map { max(Self.minPause, (now - $0) * 3) } ?? period)
+    }
 
     package func isDue(_ group: GroupID, at now: Instant) -> Bool {
         now >= self.due[group] ?? self.first

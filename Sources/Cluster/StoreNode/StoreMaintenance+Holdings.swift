@@ -20,7 +20,7 @@ extension StoreMaintenance {
 
     /// Asks every group for a new scan at the next poll.
     package func checkHoldingsSoon() {
-        self.holdings.withLock { $0 = HoldingsSchedule(first: self.environment.now) }
+        self.holdings.withLock { $0.restart(at: self.environment.now) }
     }
 
     /// Reports the missing chunks of a leader's batch, and returns whether that succeeded.
@@ -38,7 +38,9 @@ extension StoreMaintenance {
             self.failed("holdings check postponed", "\(error)")
             return false
         }
-        let due = self.environment.now + self.settings.holdingsCheckPeriod
+        let due = self.holdings.withLock {
+            $0.nextDue(after: self.environment.now, period: self.settings.holdingsCheckPeriod)
+        }
         if self.holdings.withLock({ $0.checked(batch, nextDue: due) }) {
             self.counters.holdingsChecks.add()
         }
@@ -80,6 +82,7 @@ extension StoreMaintenance {
             let lag = count == 0 ? .zero : self.settings.pullPeriod * 2
             guard await self.wait(until: self.environment.now + lag) else { return }
             self.store.lossesReported(upTo: losses)
+            self.holdings.withLock { $0.lossReported(at: self.environment.now) }
             count = 0
         }
     }

@@ -164,7 +164,7 @@ package final class StoreMaintenance: Sendable {
     ) async throws(MaintenanceError) -> DeletionPage {
         let list = ListDeletions(
             node: self.node, after: after, limit: self.settings.chunksPerDeletion,
-            isDiskFull: await self.store.status().freeBytes < self.settings.lowSpaceBytes,
+            isDiskFull: await self.store.hasLessSpace(than: self.settings.lowSpaceBytes),
             wantsHoldings: self.holdings.withLock { $0.isDue(group, at: self.environment.now) })
         // Most polls find nothing, so start with a cheap read. Confirm any deletions with a
         // linearizable one: a stale state may list a copy that this node has since been told to

@@ -107,6 +107,7 @@ struct DiskSetTests {
             try await self.sleep(20)
             #expect(await set.reports()[0].cause == "not mounted")
             #expect(await !set.status().isComplete)
+            #expect(await !set.hasLessSpace(than: .max))
             await #expect(throws: ChunkStoreError.offline("/disks/1")) {
                 try await set.missing(among: Self.names)
             }
@@ -114,6 +115,7 @@ struct DiskSetTests {
             try await self.sleep(10)
             #expect(try await set.missing(among: Self.names).isEmpty)
             #expect(set.losses == 0)
+            #expect(await set.hasLessSpace(than: .max))
         }
         #expect(!self.machine.node.disk.filePaths.contains { $0.hasPrefix("/disks") })
     }
@@ -142,6 +144,7 @@ struct DiskSetTests {
             #expect(await set.status().chunks == 31)
             #expect(set.hasUnreportedLosses)
         }
+        self.machine.runDisks { #expect($0.hasUnreportedLosses) }
     }
 
     @Test func `a drained disk leaves without a loss`() {
@@ -181,6 +184,11 @@ struct DiskSetTests {
         #expect(error?.description.contains(reason) == true)
     }
 
+    @Test func `a missing list is not taken for a first start`() throws {
+        try self.machine.files.remove("/data/disks")
+        self.machine.runDisks(isRefused: true) { _ in }
+    }
+
     @Test func `a damaged list is not believed`() {
         self.machine.node.disk.flipBits(1, in: "/data/disks", at: 3)
         #expect(throws: DiskList.Refusal.self) { try DiskList(of: "/data", self.machine.files) }
@@ -189,7 +197,9 @@ struct DiskSetTests {
 
 extension StoreMachine {
     /// Opens the machine's disks, runs `work` and closes them.
-    func runDisks(_ work: @escaping @Sendable (DiskSet) async throws -> Void) {
+    func runDisks(
+        isRefused: Bool = false, _ work: @escaping @Sendable (DiskSet) async throws -> Void
+    ) {
         let (environment, closed) = (self.node.environment, Notes<Bool>())
         self.simulator.spawn("work", on: environment.simulatedLoops[0]) {
             var store = self.settings
@@ -209,9 +219,11 @@ extension StoreMachine {
                 try await work(set)
                 await set.close()
                 closed.add(true)
+            } catch is DiskList.Refusal where isRefused {
+                closed.add(false)
             } catch { Issue.record("\(error)") }
         }
         #expect(self.simulator.run(for: .seconds(600)).blockingCallsOnLoops == 0)
-        #expect(closed.all == [true])
+        #expect(closed.all == [!isRefused])
     }
 }

@@ -56,6 +56,16 @@ struct RepairPassTests {
         }
     }
 
+    @Test func `after a loss, scans follow at growing intervals`() {
+        let (now, day) = (Instant(nanoseconds: 1), Duration.seconds(86_400))
+        var schedule = HoldingsSchedule(first: now + day)
+        #expect(schedule.nextDue(after: now, period: day) == now + day)
+        schedule.lossReported(at: now)
+        #expect(schedule.isDue(GroupID(1), at: now + .seconds(15)))
+        #expect(schedule.nextDue(after: now + .seconds(60), period: day) == now + .seconds(240))
+        #expect(schedule.nextDue(after: now + day, period: day) == now + day * 2)
+    }
+
     @Test func `chunks with the fewest copies come first across all groups`() {
         // Each group's pending copies in order. Chunks without any copy come last.
         var owed: [GroupID: [PendingCopyCursor]] = [

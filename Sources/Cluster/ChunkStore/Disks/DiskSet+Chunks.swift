@@ -96,6 +96,12 @@ extension DiskSet {
         self.disks.contains { !$0.isDraining && self.weight(of: $0) > bytes }
     }
 
+    /// A store isn't short of space just because its disks are unavailable.
+    package func hasLessSpace(than bytes: UInt64) async -> Bool {
+        let status = await self.status()
+        return self.awaitedDisk == nil && status.diskBytes > 0 && status.freeBytes < bytes
+    }
+
     /// Deletes chunks from all online disks. The orphan scan finds those on a disk that returns.
     ///
     /// - Throws: The first error of any disk, after all have been tried.

@@ -38,6 +38,8 @@ package final class DiskSet: Sendable {
     static let probePeriod = Duration.seconds(2)
     /// Ends the name of the file beside an index that keeps `isSuspect` across restarts.
     static let suspectSuffix = ".suspect"
+    /// The file beside the indexes that keeps `hasUnreportedLosses` across restarts.
+    private static let lossFlag = "losses"
     private static let tickPeriod = Duration.milliseconds(500)
     /// The longest that starting and stopping wait for the disks.
     private static let settleTimeout = Duration.seconds(3)
@@ -74,7 +76,9 @@ package final class DiskSet: Sendable {
         (self.directory, self.lock) = (list.indexDirectory, lock)
         self.counters = ChunkStore.Counters(registry)
         // The index of a removed disk stays until the groups know of the loss.
-        if !Set(names.filter(DiskList.isID)).isSubset(of: list.entries.map(\.id)) {
+        if names.contains(Self.lossFlag)
+            || !Set(names.filter(DiskList.isID)).isSubset(of: list.entries.map(\.id))
+        {
             self.noteLoss()
         }
         for entry in list.entries {
@@ -99,6 +103,12 @@ package final class DiskSet: Sendable {
         let lock = try files.open(list.indexDirectory + "/lock", .openOrCreate)
         guard try lock.tryLock() else { throw ChunkStoreError.inUse(directory: list.directory) }
         if try files.status(list.directory + "/disks") == nil {
+            // Starting over would give up all chunks, and refill them onto the metadata disk.
+            guard try !files.list(list.indexDirectory).contains(where: DiskList.isID) else {
+                throw DiskList.Refusal(
+                    "\(list.directory)/disks is missing. List the disks again with "
+                        + "`holdfast disk add`, which keeps their chunks")
+            }
             for path in settings.firstDisks.isEmpty ? [list.defaultPath] : settings.firstDisks {
                 let isDefault = path == list.defaultPath
                 if isDefault { try files.makeDirectoryDurably(path) }
@@ -167,6 +177,7 @@ package final class DiskSet: Sendable {
         self.state.withLock { $0.leaving.removeAll { $0.state.withLock { $0.isClosed } } }
         let known = self.state.withLock { $0.disks + $0.leaving }.map(\.id)
         let maySweep = !self.hasUnreportedLosses
+        await self.setFlag(Self.lossFlag, to: !maySweep)
         do {
             let list = try await self.environment.blocking(.disk) { () throws -> DiskList in
                 for name in try files.list(self.directory)
@@ -215,6 +226,12 @@ package final class DiskSet: Sendable {
     }
 
     package func noteLoss() { self.state.withLock { $0.losses += 1 } }
+
+    /// Notes a loss of which a restart would find no other trace.
+    func noteLossDurably() async {
+        self.noteLoss()
+        await self.setFlag(Self.lossFlag, to: true)
+    }
 
     /// How often chunks have become missing, because a disk was lost, removed or found stale.
     package var losses: Int { self.state.withLock { $0.losses } }

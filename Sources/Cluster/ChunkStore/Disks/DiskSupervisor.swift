@@ -133,7 +133,7 @@ struct DiskSupervisor: Sendable {
     private func serve(_ store: ChunkStore, at path: String) async {
         // A rebuild skips what a failing disk can't read.
         let mayHaveSkipped = store.findings.isRebuild && store.settings.bypassesPageCache
-        if store.findings.hasLostChunks || mayHaveSkipped { self.set.noteLoss() }
+        if store.findings.hasLostChunks || mayHaveSkipped { await self.set.noteLossDurably() }
         if store.findings.torn > 0 {
             self.set.logger.warning(
                 "found corrupt chunks; they will be read from other replicas",
