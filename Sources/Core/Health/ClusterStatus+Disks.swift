@@ -11,7 +11,8 @@ extension ClusterStatus {
     }
 
     static func offlineDisks(_ report: NodeReport) -> [String] {
-        (report.store?.disks ?? []).compactMap { disk in
+        if report.store?.disks.isEmpty == true { return ["has no chunk disk"] }
+        return (report.store?.disks ?? []).compactMap { disk in
             switch disk.state {
             case .online, .draining: nil
             case .opening: "is still opening \(disk.path)"
@@ -86,7 +87,7 @@ extension ClusterStatus.Member {
     /// Whether the node counts as lost because of a disk, although it may be running.
     public var hasDiskTrouble: Bool {
         self.isMetadataStalled || self.hasUnavailableChunks
-            || !self.disks.isEmpty && !self.hasOnlineDisk
+            || self.report?.store != nil && !self.hasOnlineDisk
     }
 
     var hasOnlineDisk: Bool { self.disks.contains { $0.state == .online } }

@@ -26,6 +26,14 @@ struct DiskHealthTests {
         #expect(status.reasonsNotToStop(1) == [] && status.toleratedLosses == 1)
     }
 
+    @Test func `a store whose last disk was removed is named, and counts as lost`() {
+        var cluster = Cluster(nodes: 3)
+        cluster.reports[3]?.store?.disks = []
+        let status = cluster.check()
+        #expect(status.problems.flatMap(\.details) == ["node 3 has no chunk disk"])
+        #expect(status.toleratedLosses == 0)
+    }
+
     @Test func `offline disks on three nodes may hold all copies`() {
         var cluster = Cluster()
         for node: UInt32 in 1...3 { cluster.reports[node]?.store?.disks[0].state = .offline }

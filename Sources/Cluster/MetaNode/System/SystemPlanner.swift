@@ -82,8 +82,8 @@ final class SystemPlanner {
     /// Returns the stores whose disks met a condition in their last reports.
     private func stores(where matches: ([NodeReport.ChunkDisk]) -> Bool) -> [NodeID] {
         (HealthMonitor(self.cluster).latest?.nodes ?? []).compactMap { node in
-            let disks = node.report?.store?.disks ?? []
-            return !disks.isEmpty && matches(disks) ? NodeID(node.id) : nil
+            guard let disks = node.report?.store?.disks else { return nil }
+            return matches(disks) ? NodeID(node.id) : nil
         }
     }
 
