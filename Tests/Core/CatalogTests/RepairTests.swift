@@ -231,6 +231,16 @@ import Testing
         #expect(try self.row(group).formerHolders == [])
     }
 
+    @Test func `a report overtakes a returning holder's confirmation`() throws {
+        let group = try Self.group(holders: [1, 2, 3])
+        try self.place([2, 3, 4], in: group, without: [1])
+        try self.place([1, 2, 3], in: group)
+        let asOf = try self.pending(1, group).asOf
+        try self.report(1, in: group)
+        let confirm = ConfirmCopies(node: NodeID(1), asOf: asOf, chunks: [chunkKey(1)])
+        #expect(try group.apply(operation: confirm) == .chunks([.outdated]))
+    }
+
     @Test func `one report names many lost copies`() throws {
         let group = try Self.group(holders: [1, 2, 3])
         let report = ReportBadCopy(chunks: [1, 2, 1].map { chunkKey($0) }, node: NodeID(1))

@@ -27,7 +27,10 @@ import Wire
                 guard before.isLive, before.holders.contains(self.node) else {
                     var row = before
                     row.formerHolders.removeAll { $0.node == self.node }
-                    if row != before { try entry.chunks.setRow(of: key, to: row, from: before) }
+                    guard row != before else { return .done }
+                    // The node may be about to confirm the copy without reading it.
+                    row.repair?.instructedAt = entry.index
+                    try entry.chunks.setRow(of: key, to: row, from: before)
                     return .done
                 }
                 try entry.chunks.requestVerification(of: key, from: self.node, before)
