@@ -16,7 +16,7 @@ struct StatusTableTests {
                 return replica
             }
             report.store = NodeReport.Store()
-            report.store?.disks = [.init(path: "/a")]
+            report.store?.disks = [.init(path: "/a", state: .online)]
             report.store?.usableBytes = 2_000
             var node = ClusterStatus.Member(
                 id: id, zone: "z\u{7}", address: "n\(id):1", roles: ["meta"], isDraining: false)

@@ -157,6 +157,17 @@ import Testing
         }
     }
 
+    @Test func `a chunk that is garbled only once is restored`() throws {
+        let store = try Self.backUpFiles(count: 1)
+        store.garblesNextChunk.withLock { $0 = true }
+        try Self.cluster(nodes: 1, seed: 2) { testbed in
+            let totals = try #require(try await store.restore(into: testbed).get())
+            expectEqual([totals.damagedChunks, totals.omittedFiles], [1, 0])
+            let ben = try await APIClient(testbed, "ben", token: "").signIn()
+            expectEqual(try await ben.get("content/ben/0").body, Self.body(0))
+        }
+    }
+
     @Test func `another backup replaces the rows of an interrupted restore`() throws {
         let (first, second) = (try Self.backUpFiles(count: 80), try Self.backUpFiles(count: 2))
         try Self.cluster(nodes: 1, seed: 2) { testbed in
@@ -242,6 +253,7 @@ private final class BackupStore: RepositoryStorage {
     private let files = Mutex<[String: [UInt8]]>([:])
     private let masterKeys = Mutex<MasterKeyRing?>(nil)
     private let isUnplugged = Mutex(false)
+    let garblesNextChunk = Mutex(false)
 
     func backUp(_ testbed: Testbed) async throws {
         let identity = try testbed.node(0).identity
@@ -298,6 +310,8 @@ private final class BackupStore: RepositoryStorage {
     func read(_ path: String, _ range: Range<Int>) throws(BackupError) -> [UInt8] {
         guard !self.isUnplugged.withLock({ $0 }) else { throw .storage("unplugged") }
         guard let file = self.files.withLock({ $0[path] }) else { throw .notFound(path: path) }
+        let isChunk = range.lowerBound > 0 && self.files.withLock { $0[path + ".copy"] == nil }
+        if isChunk, self.garblesNextChunk.withLock({ exchange(&$0, with: false) }) { return [] }
         return Array(file[range.clamped(to: file.indices)])
     }
 

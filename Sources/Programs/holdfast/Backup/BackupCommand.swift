@@ -65,10 +65,15 @@ enum BackupCommand {
                 + "\(TransferText.size(created.writtenBytes)) written")
         guard created.backup.missingCount > 0 else { return }
         try await run.reading(created.backup) { reader throws(BackupError) in
-            try await reader.lackingFiles { OutputLine.write("\($0)") }
+            try await reader.lackingFiles { Self.show($0) }
         }
         throw CommandError.failed(
             "the backup lacks these files, which no store could supply; see 'holdfast status'")
+    }
+
+    /// Users choose the keys of objects, which may have control characters.
+    private static func show(_ file: DamagedFile) {
+        OutputLine.write(TransferText.printable("\(file)"))
     }
 
     private static func details(of backup: BackupRecord) -> String {
@@ -95,7 +100,7 @@ enum BackupCommand {
         let result = try await BackupVerification(of: reader, report: { ErrorLine.note($0) })
         for problem in result.problems { OutputLine.write(problem) }
         if !result.damagedChunks.isEmpty {
-            try await reader.files(using: result.damagedChunks) { OutputLine.write("\($0)") }
+            try await reader.files(using: result.damagedChunks) { Self.show($0) }
         }
         guard result.problemCount == 0 else {
             throw CommandError.failed(
@@ -121,6 +126,7 @@ enum BackupCommand {
             newest: count, hourly: periods("hourly"), daily: periods("daily"),
             weekly: periods("weekly"), monthly: periods("monthly"))
         let summary = try await Self.run(at: "from", call).prune(keeping: retention)
+        for name in summary.damagedBackups { ErrorLine.note("warning: \(name) has lost some data") }
         for name in summary.deletedBackups { OutputLine.write("deleted backup \(name)") }
         OutputLine.write("freed \(TransferText.size(summary.freedBytes))")
     }
