@@ -241,6 +241,13 @@ import Testing
         #expect(try group.apply(operation: confirm) == .chunks([.outdated]))
     }
 
+    @Test func `a silent node's holdings include the chunks that no other node has`() throws {
+        let group = try Self.group(holders: [1, 2, 3])
+        let query = AnyQuery(HoldingsQuery(ListHoldings(node: NodeID(3), after: nil, limit: 9)))
+        try self.place([4, 5, 6], in: group, without: [1, 2, 3])
+        #expect(try group.view.answer(query).found(by: HoldingsQuery.self)?.items == [chunkKey(1)])
+    }
+
     @Test func `one report names many lost copies`() throws {
         let group = try Self.group(holders: [1, 2, 3])
         let report = ReportBadCopy(chunks: [1, 2, 1].map { chunkKey($0) }, node: NodeID(1))

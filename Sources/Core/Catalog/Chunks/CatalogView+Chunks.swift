@@ -100,7 +100,10 @@ extension CatalogView {
     func holdings(_ list: ListHoldings) throws(StoreError) -> HoldingsPage {
         let page = try self.chunkRows(
             after: list.after, limit: min(max(1, list.limit), CatalogLimits.chunksPerSweep))
-        let held = page.filter { $0.row.isLive && $0.row.holders.contains(list.node) }
+        let held = page.filter {
+            let nodes = $0.row.holders.isEmpty ? $0.row.formerHolders.map(\.node) : $0.row.holders
+            return $0.row.isLive && nodes.contains(list.node)
+        }
         return Page(held.map(\.key), next: page.next)
     }
 

@@ -2,7 +2,8 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// A request for one page of the live chunks that list a node as a holder.
+/// A request for one page of the live chunks that list a node as a holder, or have none and list
+/// it as a `FormerHolder`.
 @Wire public struct ListHoldings: WireMessage, Equatable {
     public let node: NodeID
     /// The previous page's `next`, or `nil` for the first page.
