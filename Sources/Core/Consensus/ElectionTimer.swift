@@ -1,3 +1,5 @@
+import Primitives
+
 /// The state of a replica's election timeout.
 struct ElectionTimer: Sendable {
     /// Ticks since the last message from the leader or the start of the current campaign. On a
@@ -9,4 +11,12 @@ struct ElectionTimer: Sendable {
     /// The number of timeouts since the last contact with a leader at which this replica did not
     /// campaign.
     var skippedTimeouts = 0
+    private var awaitedTerm: Term?
+
+    /// Makes a reluctant replica give another's campaign time. It does so once per term, or a
+    /// replica that never wins its pre-vote could hold it back forever.
+    mutating func awaitElection(in term: Term) {
+        if let awaited = self.awaitedTerm, awaited >= term { return }
+        (self.awaitedTerm, self.skippedTimeouts) = (term, 0)
+    }
 }

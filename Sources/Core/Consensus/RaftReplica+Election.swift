@@ -53,6 +53,10 @@ extension RaftReplica {
         case .eager: self.startPreVote()
         case .reluctant where self.electionTimer.skippedTimeouts >= Self.reluctantTimeouts:
             self.startPreVote()
+        case .reluctant where self.role == .candidate:
+            // An election takes two writes in a row, which on slow disks outlast a timeout.
+            self.electionTimer.skippedTimeouts += 1
+            self.resetElectionTimer()
         case .reluctant, .barred: self.skipCampaign()
         }
     }
@@ -81,7 +85,10 @@ extension RaftReplica {
         self.candidacy = candidacy
         self.electionTimer.skippedTimeouts = 0
         switch self.role {
-        case .preCandidate, .candidate:
+        case .candidate:
+            // The write of its own vote may be what made it reluctant.
+            if candidacy == .barred { self.becomeFollower(in: self.term, of: nil) }
+        case .preCandidate:
             if candidacy != .eager { self.becomeFollower(in: self.term, of: nil) }
         case .follower, .leader: break
         }
@@ -233,6 +240,7 @@ extension RaftReplica {
         self.term = self.term.next
         self.vote = self.node
         self.role = .candidate
+        self.electionTimer.skippedTimeouts = 0
         self.leader = nil
         self.votes = [:]
         self.ownVoteWrite = self.log.lastWrite + 1
@@ -282,6 +290,7 @@ extension RaftReplica {
         let isStale = campaignTerm <= self.term
         if !isStale, self.hasActiveLeader { return }
         let granted = !isStale && self.isUpToDate(request)
+        if granted { self.electionTimer.awaitElection(in: campaignTerm) }
         self.send(
             .preVoteResponse(PreVoteResponse(campaignTerm: campaignTerm, granted: granted)),
             to: message.from)

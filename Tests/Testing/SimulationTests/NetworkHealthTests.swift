@@ -117,7 +117,7 @@ struct NetworkHealthTests {
 
             let hung = try await testbed.leader()
             hung.disk.conditions.syncTime = .seconds(90)...(.seconds(90))
-            try await write(through: testbed.others(than: hung)[0], seconds: 30)
+            try await write(through: testbed.others(than: hung)[0], seconds: 60)
             #expect(try await testbed.leader() !== hung)
         }
     }
