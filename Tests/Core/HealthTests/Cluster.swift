@@ -32,7 +32,9 @@ struct Cluster {
             (store.chunks, store.usableBytes, store.capacityBytes) = (
                 9, 5_000_000_000, 10_000_000_000
             )
-            store.disks = [.init(path: "/a", chunks: 9, usableBytes: 500, capacityBytes: 1_000)]
+            store.disks = [
+                .init(path: "/a", chunks: 9, usableBytes: 500 << 20, capacityBytes: 1_000 << 20)
+            ]
             report.store = store
             self.reports[id] = report
         }

@@ -34,8 +34,8 @@ struct HealthCheckTests {
             cluster.reports[3]?.disk = .init(isFull: false, missingBytes: 0, writeSeconds: 5)
             return "node 3 has waited 5 seconds for a write to its metadata disk"
         case .nearlyFull:
-            cluster.reports[3]?.store?.disks[0].usableBytes = 150
-            cluster.reports[5]?.store?.disks[0].usableBytes = 151
+            cluster.reports[3]?.store?.disks[0].usableBytes = 150 << 20
+            cluster.reports[5]?.store?.disks[0].usableBytes = 151 << 20
             return "node 3 has used 85 % of /a"
         case .noSpareSpace:
             for node: UInt32 in 1...4 { cluster.setDisks(of: node, [100], used: 70) }
