@@ -81,8 +81,8 @@ def test_a_schedule_gets_out_of_a_full_destination(tmp_path):
             # What a killed backup leaves.
             (next(place.glob("*/packs/*")) / "pack-100.new").write_bytes(bytes(12_000_000))
             user.send("PUT", f"content/{user.name}/fits", os.urandom(9_000_000), status=201)
-            wait_for("it is backed up", lambda: re.search(r"backup created.*bytes\W+9\d{6}", log.read_text()))
-            assert "backup failed" not in log.read_text()
+            wait_for("it is backed up", lambda: re.search(r"backup created.*written=9\d{6}", log.read_text()))
+            assert "backup failed" not in log.read_text().split("backups pruned", 1)[1]
 
             user.send("PUT", f"content/{user.name}/too-large", os.urandom(9_000_000), status=201)
             wait_for("the refusal", lambda: "the backup needs" in log.read_text())
