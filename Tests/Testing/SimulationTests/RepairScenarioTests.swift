@@ -164,9 +164,18 @@ extension RepairScenarioTests {
             for (key, body) in objects
             where try await testbed.liveChunks(of: [key]).isSubset(of: left) { whole[key] = body }
             #expect(whole.count > 0 && whole.count < objects.count - 2)
-            try await testbed.wait("the lost copies are detected") { $0.pendingCopies > 0 }
+            try await testbed.wait("the lost copies are detected") {
+                $0.cluster.running.count == 5 && $0.pendingCopies > 0
+            }
             let end = testbed.simulator.now + .seconds(300)
-            while testbed.pendingCopies > 0, testbed.simulator.now < end {
+            // A new leader reports no pending copies at first, so look at the disks.
+            while true {
+                let now = try await testbed.inventories()
+                let missing = left.count { name in now.count { $0.contains(name) } < 3 }
+                if missing == 0 { break }
+                guard testbed.simulator.now < end else {
+                    throw Testbed.Timeout(reason: "\(missing) chunks still lack a copy")
+                }
                 try await testbed.simulator.loop.sleep(for: .seconds(1))
             }
             for index in survivors { testbed[index].crash() }
