@@ -32,7 +32,8 @@ package actor ChunkStore {
     let settings: ChunkStoreSettings
     let files: SegmentFiles
     let index: ChunkIndex
-    private let lock: any File
+    /// `nil` once the store is closed.
+    private var lock: (any File)?
     let lane: DiskLane
     let findings: SegmentScan.Findings
     private let failed: @Sendable (String) async -> Void
@@ -238,7 +239,8 @@ package actor ChunkStore {
         await withUnsafeContinuation { closer in
             if self.isCommitting { self.closers.append(closer) } else { closer.resume() }
         }
-        let (writer, index, lock) = (self.writer, self.index, self.lock)
+        guard let lock = self.lock.take() else { return }
+        let (writer, index) = (self.writer, self.index)
         let hasFailed = self.failure != nil
         let failure = await self.lane.run { () -> String? in
             var writer = writer
