@@ -104,11 +104,13 @@ extension ClusterStatus {
         var details = self.onEachNode { $0.lacksMasterKey ? ["has the wrong master.keys"] : [] }
         let lost = self.repairs.chunksWithoutCopy
         if lost > 0 { details.append("no intact copy is known of \(Self.counted(lost, "chunk"))") }
-        let down = self.stores.count {
+        let down = self.stores.filter {
             $0.state == .down && $0.report?.store?.chunks != 0 || $0.hasOfflineChunks
         }
         // Without a quorum, it may be this node that is cut off.
-        if let copies = self.copies, down >= copies, self.groups.allSatisfy(\.hasQuorum) {
+        if let copies = self.copies, down.count >= copies, !self.otherZonesHaveChunks(of: down),
+            self.groups.allSatisfy(\.hasQuorum)
+        {
             details.append("all copies of some chunks may be on stores or disks that are down")
         }
         return details

@@ -27,6 +27,15 @@ extension ClusterStatus {
             + costs.joined()
     }
 
+    /// Returns whether these stores are in one zone, and no chunk is known to be only there.
+    func otherZonesHaveChunks(of stores: [Member]) -> Bool {
+        let repairs = self.repairs
+        guard let zone = stores.first?.zone, stores.allSatisfy({ $0.zone == zone }),
+            self.soleZones?.contains(zone) == false, repairs.chunksWithOneCopy == 0
+        else { return false }
+        return !self.nodes.contains { $0.zone == zone && repairs.holdersInOneZone.contains($0.id) }
+    }
+
     private func cost(ofLosing zone: String) -> String? {
         let others = self.nodes.filter { $0.zone != zone }
         if self.soleZones?.contains(zone) == true { return "loses data" }

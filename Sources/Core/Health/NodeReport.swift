@@ -86,6 +86,8 @@ import Wire
         public var chunksWithoutCopy: UInt64 = 0
         /// A lower bound of the chunks with several copies, all in the same of several zones.
         public var chunksInOneZone: UInt64 = 0
+        /// At least one node from each zone that has such chunks.
+        @Limit(NodeReport.maxCount) public var holdersInOneZone: [UInt32] = []
         /// The recent rate of repair, or `nil` if nothing was repaired.
         public var bytesPerSecond: UInt64?
 
@@ -100,6 +102,7 @@ import Wire
             self.copiesPending &+= other.copiesPending
             self.bytesPending &+= other.bytesPending
             self.chunksInOneZone &+= other.chunksInOneZone
+            self.holdersInOneZone += other.holdersInOneZone
             self.chunksWithOneCopy &+= other.chunksWithOneCopy
             self.chunksWithoutCopy &+= other.chunksWithoutCopy
             if let rate = other.bytesPerSecond {

@@ -54,6 +54,8 @@ struct ZoneScenarioTests {
                 HealthMonitor(edge).latest?.repairs.chunksInOneZone == 1
             }
             try await testbed.simulator.loop.sleep(for: .seconds(12))
+            #expect(
+                HealthMonitor(edge).latest?.problems.contains { $0.check == .dataLost } == false)
 
             for machine in first {
                 if isFrozen { machine.resume() } else { cluster.restart(machine) }

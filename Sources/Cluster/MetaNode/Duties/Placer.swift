@@ -17,7 +17,7 @@ struct Placer: LeaderDuty {
     private var periods: JitteredPeriods
     private var scan: PlacementPlan.Scan?
     private var repairRate = RepairRate()
-    private var inOneZone: (count: Int, at: Instant)?
+    private var inOneZone: (holders: [NodeID], at: Instant)?
     /// How many of the chunks that lack a copy are checked for being in one zone.
     private static let zoneSampleSize = 1_000
 
@@ -66,18 +66,20 @@ struct Placer: LeaderDuty {
             return
         }
         if let last = self.inOneZone, self.lead.now - last.at < self.settings.period { return }
-        let count = try await self.lead.read { (view) throws(StoreError) -> Int in
-            var count = 0
+        let found = try await self.lead.read { (view) throws(StoreError) -> [NodeID] in
+            var found: [NodeID] = []
             let end = Timestamp(milliseconds: .max)
             for key in try view.oldest(
                 in: .underReplicated, through: end, limit: Self.zoneSampleSize)
             {
                 let holders = try view.chunk(key.name, in: key.slot)?.holders ?? []
-                if holders.count > 1, layout.zones(of: holders).count == 1 { count += 1 }
+                if holders.count > 1, layout.zones(of: holders).count == 1 {
+                    found.append(holders[0])
+                }
             }
-            return count
+            return found
         }
-        self.inOneZone = (count ?? 0, self.lead.now)
+        self.inOneZone = (found ?? [], self.lead.now)
     }
 
     private mutating func note(_ plan: PlacementPlan, at time: Timestamp) {
@@ -87,7 +89,7 @@ struct Placer: LeaderDuty {
                 ledger: plan.ledger, isCounting: plan.isCounting,
                 oldest: plan.underReplicatedSince.map { max(.zero, time - $0) },
                 bytesPerSecond: self.repairRate.bytesPerSecond,
-                chunksInOneZone: self.inOneZone?.count ?? 0),
+                holdersInOneZone: self.inOneZone?.holders ?? []),
             of: self.lead.group)
     }
 }
@@ -101,7 +103,8 @@ struct Placer: LeaderDuty {
     package let oldest: Duration?
     /// The recent repair rate.
     package let bytesPerSecond: UInt64
-    package var chunksInOneZone: Int = 0
+    /// One holder of each sampled chunk whose copies are all in one zone.
+    package var holdersInOneZone: [NodeID] = []
 }
 
 /// A moving average of the repair rate.

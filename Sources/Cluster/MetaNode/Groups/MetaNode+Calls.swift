@@ -145,9 +145,9 @@ extension MetaNode {
     /// Proposes one of the leader's own commands. Returns `nil` if it was postponed or refused, or
     /// its outcome is unknown.
     nonisolated func propose<C: Command>(
-        _ command: C, in group: GroupID
+        _ command: C, in group: GroupID, isUrgent: Bool = false
     ) async -> C.Outcome? {
-        guard await !self.mustPostponeOwnCommands(in: group) else { return nil }
+        if !isUrgent, await self.mustPostponeOwnCommands(in: group) { return nil }
         let request = ProposeRequest(group: group, commands: [CatalogCommand(command).encoded])
         return await self.propose(request)?.outcome(of: C.self)
     }

@@ -33,7 +33,8 @@ extension NodeReport.Repairs {
         self.isCounting = progress.isCounting
         self.copiesPending = count.copiesPending
         self.bytesPending = count.bytesPending
-        self.chunksInOneZone = UInt64(progress.chunksInOneZone)
+        self.chunksInOneZone = UInt64(progress.holdersInOneZone.count)
+        self.holdersInOneZone = Set(progress.holdersInOneZone).map(\.rawValue).sorted()
         self.chunksWithOneCopy = count.chunksWithOneCopy
         self.chunksWithoutCopy = count.chunksWithoutCopy
         if progress.bytesPerSecond > 0 { self.bytesPerSecond = progress.bytesPerSecond }

@@ -110,7 +110,8 @@ final class SystemPlanner {
 
     private func update(_ updates: [NodeID: NodeUpdate], _ meta: MetaNode) async {
         guard !updates.isEmpty else { return }
-        _ = await meta.propose(UpdateNodes(updates), in: .system)
+        // A lost site takes two voters with it, and writes can't wait for them to restart.
+        _ = await meta.propose(UpdateNodes(updates), in: .system, isUrgent: true)
         await self.refreshTables()
     }
 
