@@ -18,7 +18,8 @@ struct DiskCommand: Sendable {
 
             \(Self.verbs.summaries)
 
-              --force       accept a PATH that isn't empty, or shares its file system
+              --force       add: accept a PATH that isn't empty, or shares its file system;
+                            remove: give up a disk although it works
               --lost        remove it with its chunks, which other nodes then restore
               --data DIR    the node's data directory (default: \(Self.packagedDirectory))
               --admin ADDR  its admin address, or --dir DIR for its identity, if unusual
@@ -43,9 +44,10 @@ struct DiskCommand: Sendable {
             help: "move its chunks to the node's other disks, and wait. The node continues if "
                 + "you interrupt the command"
         ) { try await Self($0).drain() },
-        Verb("remove", "DISK [--lost]", help: "stop using a drained disk; nothing is erased") {
-            try await Self($0).remove()
-        },
+        Verb(
+            "remove", "DISK [--lost] [--force]",
+            help: "stop using a drained disk; nothing is erased"
+        ) { try await Self($0).remove() },
     ]
 
     private let call: Invocation
@@ -54,7 +56,10 @@ struct DiskCommand: Sendable {
     private init(_ call: Invocation) {
         let sources = SettingSources(options: call.options, variables: ProgramEnvironment.variables)
         self.call = call
-        self.directory = Self.path(sources.find("data")?.value ?? Self.packagedDirectory)
+        // As in other commands, `--dir` may be the data directory.
+        let given = sources.find("dir")?.value
+        let store = given.flatMap { ProgramEnvironment.realPath($0 + "/index") == nil ? nil : $0 }
+        self.directory = Self.path(sources.find("data")?.value ?? store ?? Self.packagedDirectory)
     }
 
     private static func path(_ text: String) -> String {
@@ -96,6 +101,10 @@ struct DiskCommand: Sendable {
         let disks = try await self.reports()
         let id = try await self.edit { list in
             let id = try self.operand(in: list).id
+            if let cause = disks.first(where: { $0.id == id && $0.state == .offline })?.cause {
+                throw CommandError.failed(
+                    "the disk is offline: \(cause). Fix that, or remove it with --lost")
+            }
             let needed = disks.first { $0.id == id }?.usedBytes ?? 0
             let free = disks.filter { $0.id != id }.reduce(0) { $0 + $1.usableBytes }
             try list.drain(id)
@@ -126,13 +135,17 @@ struct DiskCommand: Sendable {
 
     private func remove() async throws {
         let isLost = self.call.options.flag("lost")
-        let disks = isLost ? [] : try await self.reports()
+        let disks = try await isLost ? self.reportsIfRunning() ?? [] : self.reports()
         let id = try await self.edit { list in
             let entry = try self.operand(in: list)
             let disk = disks.first { $0.id == entry.id }
             guard isLost || entry.isDraining && disk?.state == .draining && disk?.chunks == 0 else {
                 throw CommandError.failed(
                     "\(entry.path) may hold chunks. Drain it first, or give them up with --lost")
+            }
+            guard disk?.state != .online || self.call.options.flag("force") else {
+                throw CommandError.failed(
+                    "\(entry.path) is working; see `holdfast disk list`. Drain it, or add --force")
             }
             try list.remove(entry.id)
             return entry.id

@@ -37,6 +37,13 @@ def test_chunks_move_to_new_disks_and_are_found_there(tmp_path):
         assert "no safety" in disk("add", first, second, "--force")
         assert "Drain it first" in disk("remove", data / "chunks", status=1)
         wait_for("the disks are online", lambda: states() == ["online"] * 3)
+        assert "is working" in disk("remove", data / "chunks", "--lost", status=1)
+        assert str(second) in run("disk", "list", "--dir", data, "--admin", cluster.setting(1, "admin"))
+        away = second.rename(tmp_path / "away")
+        wait_for("the disk is missed", lambda: "offline" in states())
+        assert "Fix that" in disk("drain", second, status=1)
+        away.rename(second)
+        wait_for("it returns, and isn't draining", lambda: states() == ["online"] * 3)
         disk("drain", data / "chunks")
         disk("remove", data / "chunks")
         assert states() == ["online"] * 2
