@@ -1136,7 +1136,8 @@ paths:
         A block is 4 MiB of the file, or the rest of it. The SHA-256 of all block hashes is the file's content hash,
         also where `content_hash` is null. Hashes that weren't recorded when the file was written are computed by reading
         it, and a page then has only a few. With `piece_size`, the response has the checksums by which a client finds
-        the file's data in another file, as rsync does. The request is recorded as a read in the audit log.
+        the file's data in another file, as rsync does, or is 409 `base-gone` if no copy of that data can be read.
+        The request is recorded as a read in the audit log.
       parameters:
         - {$ref: "#/components/parameters/id"}
         - {name: version_id, in: query, schema: {type: string}, description: Defaults to the current version}

@@ -22,6 +22,10 @@ extension Refusal {
         .invalid(field, "Invalid cursor. Use the one from the previous response")
     }
 
+    /// Tells a client to stop building on a version, which may be a damaged one that it replaces.
+    static let baseGone = Refusal(
+        .conflict, code: "base-gone", "The base can't be read. Send the chunk instead of a patch")
+
     static let notSignedIn = Refusal(
         .unauthorized, code: "not-signed-in",
         "Sign in with POST /v1/sessions, and send the token as Authorization: Bearer TOKEN")

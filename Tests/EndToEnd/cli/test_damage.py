@@ -6,6 +6,7 @@ import subprocess
 
 import pytest
 
+from cli.shell import Shell
 from support.cluster import PROGRAM, Cluster, flip_chunk, wait_for
 
 LARGE = os.urandom(1_500_000)
@@ -69,6 +70,21 @@ def test_lost_files_are_named_with_their_backup_and_restored_into_a_folder(tmp_p
             (entry["action"], entry["name"]) for entry in entries if entry["username"] == "system"}
         small = cluster.add_user("--quota", "1M").name
         assert "exceed the drive's quota" in run(home, *restore, "ada", f"{small}/all", status=1)
+
+
+def test_lost_files_are_replaced_by_uploading_them_again(tmp_path):
+    with Cluster(tmp_path / "cluster", nodes=1) as cluster:
+        ada = add_ada(cluster)
+        put(ada, "same", LARGE)
+        ada.send("COPY", "/dav/ada/same", status=201, Destination="/dav/ada/edited")
+        flip_chunk(cluster, 1)
+        cluster.admin("scrub", fails=True)
+        shell = Shell(cluster, tmp_path, "ada", ada.password)
+        shell.login(cluster.url())
+        for name, content in {"same": LARGE, "edited": LARGE + b"more"}.items():
+            (tmp_path / name).write_bytes(content)
+            shell.run("put", name, name)
+            assert ada.send("GET", f"content/ada/{name}") == content
 
 
 @pytest.mark.long

@@ -129,9 +129,12 @@ struct BlockUpload: Sendable {
                 remoteHashes: try await base.hashes())
             return try await search.copiesToUpload(blocks)
         } catch {
-            // A user may be able to replace a file without being able to read it.
-            guard case .refused = error else { throw error }
-            return CopyList()
+            // A user may be able to replace a file without being able to read it, and the edge
+            // can't compute the hashes of a damaged one.
+            switch error {
+            case .refused, .retriesExhausted(_, _, _, .some, _): return CopyList()
+            default: throw error
+            }
         }
     }
 

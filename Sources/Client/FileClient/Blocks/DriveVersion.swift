@@ -40,13 +40,19 @@ struct DriveVersion: Sendable {
         }
     }
 
-    /// Returns the pieces of at most `maxSummedBlocks` blocks.
+    /// Returns the pieces of at most `maxSummedBlocks` blocks, or none if they are unreadable.
     func pieces(
         of blocks: Range<Int>, pieceBytes: Int
     ) async throws(FileClientError) -> [PieceIndex.Piece] {
         let length = UInt64(blocks.count) * BlockHashes.blockBytes
-        let response = try await self.sums(
-            from: blocks.lowerBound, [("length", "\(length)"), ("piece_size", "\(pieceBytes)")])
+        let query = [("length", "\(length)"), ("piece_size", "\(pieceBytes)")]
+        let response: EdgeResponse
+        do throws(FileClientError) {
+            response = try await self.sums(from: blocks.lowerBound, query)
+        } catch {
+            if case .refused(let refusal, _) = error, refusal.code == "base-gone" { return [] }
+            throw error
+        }
         let sums: [PieceSum]
         do throws(FormatError) { sums = try PieceSum.decode(response.body) } catch {
             throw .malformedResponse(subject: self.subject)

@@ -37,7 +37,9 @@ final class PatchedBody: BodySource {
         let wanted = Int(min(UInt64(limit), self.leftBytes))
         let bytes: [UInt8]
         if self.isCopying {
-            bytes = try await self.base.next(upTo: wanted)
+            do throws {
+                bytes = try await self.base.next(upTo: wanted)
+            } catch AccessError.unreadable { throw Refusal.baseGone }
             // The bandwidth limit counts what a patch builds, like what a decoder does.
             await self.exchange.moved(bytes.count)
         } else if self.input.isEmpty {

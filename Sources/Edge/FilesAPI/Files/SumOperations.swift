@@ -34,9 +34,12 @@ enum SumOperations {
         }
         let range = UInt64(offset * Self.blockBytes)..<UInt64((offset + length) * Self.blockBytes)
         var sums = ByteWriter()
-        try await FileBlocks(reader).hashPieces(of: range, pieceBytes: pieceBytes, crc: .crc32c) {
-            PieceSum(crc32c: $0.crc, sha256: $0.sha256).encode(into: &sums)
-        }
+        let blocks = FileBlocks(reader)
+        do throws {
+            try await blocks.hashPieces(of: range, pieceBytes: pieceBytes, crc: .crc32c) {
+                PieceSum(crc32c: $0.crc, sha256: $0.sha256).encode(into: &sums)
+            }
+        } catch AccessError.unreadable { throw Refusal.baseGone }
         var headers = request.exchange.makeHeaders()
         headers.addChecked("Cache-Control", "no-store")
         headers.addChecked("Content-Type", "application/octet-stream")

@@ -199,11 +199,7 @@ enum UploadOperations {
         let subject = try request.subject
         let base = try await UploadBase(
             of: upload, name, for: subject, request.drives, on: request.exchange.loop)
-        guard let base, let item = upload.base?.item else {
-            throw Refusal(
-                .conflict, code: "base-gone",
-                "The upload has no base that you can read. Send the chunk instead of a patch")
-        }
+        guard let base, let item = upload.base?.item else { throw Refusal.baseGone }
         request.drives.requireReadPermission(to: DriveItem(item, in: name.bucket), for: subject)
         return base.reader
     }
