@@ -157,6 +157,10 @@ struct DiskSupervisor: Sendable {
             let writes = isWanted || isSeparate && self.set.loop.now >= due
             if writes { due = self.set.loop.now + Self.writeProbePeriod }
             guard isOpen, await self.probe(path, writes: writes) else { break }
+            if await self.isRemounted(path) {
+                self.disk.takeOffline("it was mounted anew", isBroken: false)
+                break
+            }
             await self.measure(store)
         }
         self.disk.state.withLock { $0.store = nil }
@@ -167,6 +171,18 @@ struct DiskSupervisor: Sendable {
             }
             await store.close()
         }.finished()
+    }
+
+    /// Returns whether the open store's lock isn't the one at the path. A disk that was plugged in
+    /// again between two probes has its marker, but the store's files are those of the old mount.
+    private func isRemounted(_ path: String) async -> Bool {
+        await self.disk.lane.run { () -> Bool in
+            do {
+                let lock = try self.files.open(path + "/lock", .update)
+                defer { lock.close() }
+                return try lock.tryLock()
+            } catch { return false }
+        }
     }
 
     private func measure(_ store: ChunkStore) async {
