@@ -27,12 +27,22 @@ extension DiskSet {
 
     /// Stores a chunk on one disk, and tries the others if that one is full, busy, slow or failing.
     package func put(_ request: PutChunkRequest, _ body: [[UInt8]]) async -> PutChunkResponse {
+        self.state.withLock { state in
+            let others = state.puts[request.name]?.count ?? 0
+            state.puts[request.name] = (others + 1, others > 0)
+        }
         var holder = await self.holders(of: request.name).first { !$0.isDraining }
         var rest = self.onlineDisks.filter { !$0.isDraining }
         var refusal = PutChunkResponse.device("no chunk disk is online")
         var left: [ChunkDisk] = []
         defer {
-            for disk in left {
+            let isShared = self.state.withLock { state -> Bool in
+                guard let puts = state.puts[request.name] else { return false }
+                state.puts[request.name] = puts.count > 1 ? (puts.count - 1, true) : nil
+                return puts.isShared
+            }
+            // An upload and a repair of one chunk may have chosen different disks.
+            for disk in isShared ? self.disks : left {
                 let row = InventoryRow(
                     name: request.name, slot: request.slot, storedAt: self.clock(),
                     sealedBytes: UInt32(request.sealedBytes))

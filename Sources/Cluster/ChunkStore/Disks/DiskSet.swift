@@ -32,6 +32,8 @@ package final class DiskSet: Sendable {
         var reportedLosses = 0
         /// The chunks that are being moved between disks, and haven't been deleted meanwhile.
         var moving: Set<ChunkName> = []
+        /// The running puts of each chunk, and whether any have overlapped.
+        var puts: [ChunkName: (count: Int, isShared: Bool)] = [:]
         var hangTimeout = ChunkDisk.hangTimeout
     }
 
