@@ -26,6 +26,10 @@ final class QueryLanes: Sendable {
     private let searches = FairBudget(capacity: 1)
     private let indexes: Mutex<SearchCache>
 
+    /// When the first query began after the last one had ended.
+    private let unanswered = Mutex<Instant?>(nil)
+    var waitingSince: Instant? { self.unanswered.withLock { $0 } }
+
     init(searchIndexBytes: Int) {
         self.indexes = Mutex(SearchCache(capacityBytes: searchIndexBytes))
     }
@@ -54,11 +58,13 @@ final class QueryLanes: Sendable {
             }
             return now - start > Self.pageTime ? .finish : .proceed
         }
+        self.unanswered.withLock { $0 = $0 ?? start }
         let (result, rows) = await withTaskCancellationHandler {
             await environment.blocking(lane) { self.run(query, state, on: meta, advise) }
         } onCancel: {
             cancellation.isRequested.store(true, ordering: .relaxed)
         }
+        self.unanswered.withLock { $0 = nil }
         if let ticket { budget.release(ticket, charging: rows) }
         if case .failure(.aborted) = result {
             throw rows > CatalogLimits.rowsPerQuery ? GroupRefusal.overBudget : GroupRefusal.busy

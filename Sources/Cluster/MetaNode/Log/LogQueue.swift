@@ -44,10 +44,11 @@ struct LogQueue {
         return max(running, last.took)
     }
 
-    mutating func isProbeDue(at now: Instant) -> Bool {
-        let last = self.lastSync ?? now
-        self.lastSync = last
-        return now - last >= Self.probePeriod
+    /// - Parameter reads: When the running reads began. If they hang, no write follows them.
+    func isProbeDue(at now: Instant, reads: () -> [Instant?]) -> Bool {
+        let idle = now - (self.lastSync ?? now)
+        guard idle >= Self.slowWrite else { return false }
+        return idle >= Self.probePeriod || reads().contains { now - ($0 ?? now) >= Self.slowWrite }
     }
 
     mutating func writeEnded(at now: Instant) {

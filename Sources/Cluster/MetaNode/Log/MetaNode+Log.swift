@@ -14,7 +14,11 @@ extension MetaNode {
     /// Writes one synced batch for all groups, unless a write is already in flight.
     func writeIfIdle() {
         let now = self.environment.now
-        let probes = self.logQueue.isProbeDue(at: now) && self.disk.space == .ample
+        if self.logQueue.lastSync == nil { self.logQueue.lastSync = now }
+        let isDue = self.logQueue.isProbeDue(at: now) {
+            self.groups.values.map(\.evaluator.runningSince) + [self.services.queries.waitingSince]
+        }
+        let probes = isDue && self.disk.space == .ample
         guard self.logQueue.writingSince == nil, probes || !self.logQueue.isEmpty else { return }
         var batch = WriteBatch()
         var done: [(group: GroupID, token: WriteToken, messages: [Outgoing])] = []
