@@ -23,8 +23,12 @@ package struct StoreChecker: Sendable {
     }
 
     private let cluster: SimulatedCluster
+    private let allowsDuplicates: Bool
 
-    package init(cluster: SimulatedCluster) {
+    /// - Parameter allowsDuplicates: Accepts a chunk on two disks of a node, as after a crash
+    ///   during a put that had moved on from a slow disk.
+    package init(cluster: SimulatedCluster, allowsDuplicates: Bool = true) {
+        self.allowsDuplicates = allowsDuplicates
         self.cluster = cluster
     }
 
@@ -122,7 +126,7 @@ package struct StoreChecker: Sendable {
         return findings
     }
 
-    /// Checks that each disk is online and has what its index claims, and no chunk is on two.
+    /// Checks that each disk is online and has what its index claims.
     private func diskProblems(of machine: SimulatedNode) async -> [String] {
         let disks = self.cluster.node(on: machine)?.store?.disks ?? []
         let names = await self.inventory(of: machine)?.map(\.name) ?? []
@@ -134,7 +138,10 @@ package struct StoreChecker: Sendable {
                     copies.append(await disk.run { await $0.check(name) } ?? .missing)
                 }
                 let found = copies.filter { $0 != .missing }
-                if found.count == 1, case .intact = found[0] { continue }
+                let isIntact = found.allSatisfy { if case .intact = $0 { true } else { false } }
+                if isIntact, found.count == 1 || found.count > 1 && self.allowsDuplicates {
+                    continue
+                }
                 problems.append("the copies of \(name) are \(copies)")
             }
             return problems

@@ -56,7 +56,7 @@ struct DiskIncidentTests {
     }
 
     private static func expectIntact(_ testbed: Testbed, _ objects: Objects) async throws {
-        let findings = try await StoreChecker(cluster: testbed.cluster)
+        let findings = try await StoreChecker(cluster: testbed.cluster, allowsDuplicates: false)
             .settle(testbed.cluster.machines, within: .seconds(120))
         #expect(findings.violations + findings.leftover == [])
         #expect(!testbed.cluster.machines.contains { $0.hasWrittenToUnmountedPath })
@@ -67,11 +67,16 @@ struct DiskIncidentTests {
         try await testbed.status().problems.filter { $0.check == check }.flatMap(\.details).joined()
     }
 
-    @Test(arguments: DiskIncident.allCases, Tier.pick([2], long: [1, 2]))
+    @Test(
+        arguments: Tier.pick([.fails, .hangs, .returnsStale], long: DiskIncident.allCases),
+        Tier.pick([2], long: [1, 2]))
     func `no request fails and no leader changes when a leader's chunk disk`(
         fault: DiskIncident, diskCount: Int
     ) throws {
-        try Self.testbed(diskCount: diskCount).run(within: .seconds(900)) { testbed in
+        // If one of only three nodes is full, the cluster is, and refuses writes (P8).
+        let nodeCount = fault == .fills && diskCount == 1 ? 4 : 3
+        try Self.testbed(nodeCount: nodeCount, diskCount: diskCount).run(within: .seconds(900)) {
+            testbed in
             var objects = Objects()
             try await Self.work(testbed, rounds: 15, &objects)
             let machine = try await testbed.leader()
@@ -95,7 +100,7 @@ struct DiskIncidentTests {
         }
     }
 
-    @Test(arguments: [DiskIncident.fails, .turnsReadOnly, .hangs, .vanishes, .swapsPaths])
+    @Test(.long, arguments: [DiskIncident.fails, .turnsReadOnly, .hangs, .vanishes, .swapsPaths])
     func `a node starts and serves although a chunk disk`(fault: DiskIncident) throws {
         try Self.testbed().run { testbed in
             var objects = Objects()
@@ -124,7 +129,7 @@ struct DiskIncidentTests {
 
             try await testbed.retry { await $0.put(name, bytes(100), through: others[0]) }
             print("a metadata disk hangs: the next write took \(testbed.simulator.now - start)")
-            #expect(testbed.simulator.now - start < .seconds(15))
+            #expect(testbed.simulator.now - start < .seconds(6))
             try await Self.work(testbed, rounds: 30, &objects, through: others)
             for group in NewCluster.groups() {
                 #expect(await testbed.cluster.leader(of: group) !== machine)
