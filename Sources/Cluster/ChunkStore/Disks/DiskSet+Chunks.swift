@@ -87,13 +87,15 @@ extension DiskSet {
         }
     }
 
-    /// Draws a disk by its free space, so that all fill up together. Each queued put divides its
+    /// Draws a disk by its free space, so that all fill up together. Each queued call divides its
     /// chance by four, which keeps all disks busy under load.
     private func choose(among disks: [ChunkDisk]) -> ChunkDisk? {
         guard disks.count > 1 else { return disks.first }
-        let loads = disks.map { (weight: self.weight(of: $0), puts: $0.state.withLock { $0.puts }) }
-        let shortest = loads.filter { $0.weight > 1 }.map(\.puts).min() ?? 0
-        let weights = loads.map { min($0.weight, 1 << 56) >> (2 * max(0, $0.puts - shortest)) }
+        let loads = disks.map {
+            (weight: self.weight(of: $0), calls: $0.state.withLock { $0.calls })
+        }
+        let shortest = loads.filter { $0.weight > 1 }.map(\.calls).min() ?? 0
+        let weights = loads.map { min($0.weight, 1 << 56) >> (2 * max(0, $0.calls - shortest)) }
         var point = self.environment.randomNumber() % max(1, weights.reduce(0, +))
         for (disk, weight) in zip(disks, weights) {
             if point < weight { return disk }
