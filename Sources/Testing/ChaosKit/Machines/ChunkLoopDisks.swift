@@ -28,7 +28,11 @@ extension MachineScenario.Fault {
                 throw ChaosError.notRunning(node)
             }
             let step = ["--target", "\(process)", "--mount", "--wd", ChunkLoopDisks.script]
-            let (leaders, began) = (await cluster.leaders(), run.workload.now)
+            try await run.expect("each group to reach its preferred leader") {
+                Set(await cluster.leaders().values).count == cluster.nodes.count
+            }
+            let leaders = await cluster.leaders()
+            let began = run.workload.now
             try await cluster.execute("nsenter", step + [start])
             try await run.expect("status to show the fault", within: .seconds(60)) {
                 await run.status(of: node)?.store?.disks.first.map(shows) == true
