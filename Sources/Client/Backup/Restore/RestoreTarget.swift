@@ -59,10 +59,13 @@ struct RestoreTarget: Sendable {
                 deadline: self.deadline)
         case .item(let number):
             let (drive, path) = (self.drive(file.bucket), ItemPath(from: number))
-            if file.isCurrent, let previous = try await drive.versions(of: path).first {
+            if file.state != .oldVersion, let previous = try await drive.versions(of: path).first {
+                // A file can't be changed in the trash, and a purge would take its other versions.
+                if !file.isCurrent { _ = try await drive.restore(number) }
                 _ = try await drive.copyFile(
                     path, version: previous.file.head.version, to: path,
                     precondition: .version(version))
+                if !file.isCurrent { _ = try await drive.delete(path) }
             } else if file.state != .oldVersion {
                 if file.isCurrent {
                     _ = try await drive.delete(path, precondition: .version(version))
