@@ -30,7 +30,8 @@ def put(user, path, content):
 def share_a_chunk(ada):
     """Stores `LARGE` once: in a file, in the trash, in an old version, and over an intact version."""
     first = put(ada, "docs/large", LARGE)
-    put(ada, "docs/edited", b"before")
+    for name in "docs/edited", "deleted":
+        put(ada, name, b"before")
     for name in "docs/edited", "docs/replaced", "deleted":
         ada.send("COPY", "/dav/ada/docs/large", status=None, Destination=f"/dav/ada/{name}")
         assert ada.send("GET", f"content/ada/{name}") == LARGE
@@ -109,6 +110,7 @@ def test_a_restore_leaves_out_and_lists_the_files_of_a_damaged_chunk(tmp_path):
         ada.send("GET", "content/ada/docs/large", status=404)
         assert ada.send("GET", "content/ada/docs/edited") == b"before"
         assert ada.send("GET", "content/ada/docs/replaced") == b"after"
+        assert "ada/deleted" in str(ada.send("GET", "trash?drive=ada"))
         wait_for("no damage is left", lambda: "every file has a copy" in run(new.directory, "damage", status=None), 60)
         wait_for("the check clears", lambda: "data_lost" not in run(new.directory, "status", status=None), 60)
 

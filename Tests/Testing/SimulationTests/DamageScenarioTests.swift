@@ -178,11 +178,14 @@ struct DamageScenarioTests {
 
     @Test func `a node that lost all log entries recovers from a snapshot`() {
         do {
-            try Testbed(seed: 31).run { testbed in
+            var settings = SimulatedClusterSettings()
+            settings.log.entriesKeptForSlow = 8
+            try Testbed(seed: 31, settings).run { testbed in
                 let load = Load(testbed)
                 try await load.awaitWrites(by: 60)
                 testbed[4].crash()
-                try await load.awaitWrites(by: 5)
+                // Enough for the others to flush, and truncate what the node lacks.
+                try await load.awaitWrites(by: 30)
                 try await Self.damage(testbed[4], in: testbed) { tables, batch in
                     for group in try tables.allMetadata().keys.sorted() {
                         batch.delete(

@@ -72,7 +72,7 @@ extension Testbed {
 
     /// Returns the value of a counter without labels, or 0 if it is absent.
     private static func value(of metric: String, in exposition: String) -> UInt64 {
-        for line in exposition.split(separator: "\n") where line.hasPrefix(metric + " ") {
+        for line in exposition.splitBytes(separator: "\n") where line.hasPrefix(metric + " ") {
             return UInt64(line.dropFirst(metric.count + 1)) ?? 0
         }
         return 0

@@ -225,6 +225,8 @@ extension RareEvent {
         "holdfast_store_lost_chunks_total", on: { try Testbed(seed: 78) }
     ) { testbed in
         let objects = try await testbed.putLarge(8)
+        // A copy that is still pending isn't counted as lost.
+        try await testbed.simulator.loop.sleep(for: .seconds(5))
         let victim = testbed[2]
         let store = try #require(testbed.cluster.node(on: victim)?.store)
         let chunks = await testbed.cluster.run(on: victim) { await store.status().chunks }
