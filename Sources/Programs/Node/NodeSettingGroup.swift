@@ -18,7 +18,8 @@ package struct NodeSettingGroup: Sendable {
     let settings: [NodeSetting]
 
     package static let all: [Self] = [
-        .general, .addresses, .edge, .diskCache, .proxy, .storage, .garbageCollection, .backups,
+        .general, .addresses, .edge, .diskCache, .proxy, .storage, .raft, .garbageCollection,
+        .backups,
     ]
 
     /// Ranges of durations, in seconds. The lower bounds are only sensible for test clusters.
@@ -135,7 +136,7 @@ package struct NodeSettingGroup: Sendable {
         ])
 
     private static let storage = Self(
-        topic: "node-storage", title: "Disk space, Raft logs and repair",
+        topic: "node-storage", title: "Disks and repair",
         settings: [
             .directories(
                 "disks", \.disks, "The chunk disks of the first start. Later, use holdfast disk."),
@@ -153,19 +154,6 @@ package struct NodeSettingGroup: Sendable {
             .mebibytes(
                 "ballast-mib", 0...65_536, \.disk.ballastBytes,
                 "Size of a file that is deleted when space is low, so deletes still work."),
-            .count(
-                "raft-retention-entries", 1_000...100_000_000, \.log.entriesKeptForSlow,
-                "Log entries that each Raft group retains for slow or offline followers."),
-            .mebibytes(
-                "raft-retention-mib", 1...65_536, \.log.bytesKeptForSlow,
-                "The same limit by size. Followers that lag further receive a snapshot."),
-            .mebibytes(
-                "snapshot-rate-mib", 1...65_536, \.log.snapshots.bytesPerSecond,
-                "The maximum rate, per second, at which this node downloads snapshots."),
-            .count(
-                "invalidation-log-entries", 1_024...16_777_216, \.log.invalidationsKept,
-                "Cache invalidations that each group retains for edges. An edge that lags further "
-                    + "resets its cache."),
             .duration(
                 "store-timeout", Self.upToAYear, \.placement.storeTimeout,
                 "How long a store may be unreachable before its chunks are re-replicated."),
@@ -179,6 +167,24 @@ package struct NodeSettingGroup: Sendable {
             .duration(
                 "scrub-interval", Self.upToAYear, \.maintenance.scrubPeriod,
                 "How often a store reads and verifies all its chunks."),
+        ])
+
+    private static let raft = Self(
+        topic: "node-raft", title: "Raft logs",
+        settings: [
+            .count(
+                "raft-retention-entries", 1_000...100_000_000, \.log.entriesKeptForSlow,
+                "Log entries that each Raft group retains for slow or offline followers."),
+            .mebibytes(
+                "raft-retention-mib", 1...65_536, \.log.bytesKeptForSlow,
+                "The same limit by size. Followers that lag further receive a snapshot."),
+            .mebibytes(
+                "snapshot-rate-mib", 1...65_536, \.log.snapshots.bytesPerSecond,
+                "The maximum rate, per second, at which this node downloads snapshots."),
+            .count(
+                "invalidation-log-entries", 1_024...16_777_216, \.log.invalidationsKept,
+                "Cache invalidations that each group retains for edges. An edge that lags further "
+                    + "resets its cache."),
         ])
 
     private static let backups = Self(
