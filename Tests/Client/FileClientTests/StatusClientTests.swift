@@ -27,7 +27,7 @@ private struct FixedStatus: HTTPResponder {
     @Test func `every node is queried, and each kind of failure is distinguished`() {
         let good =
             #"{"node":7,"version":"1","ready":true,"links":[],"groups":[],"certificates":[],"#
-            + #""hasInstalledCertificate":false,"#
+            + #""hasInstalledCertificate":false,"spaceWarningPercent":85,"#
             + #""isBackupFailing":false,"lacksMasterKey":false,"hasLostChunks":false,"clones":[],"#
             + #""tenants":[]}"#
         let answers: [FixedStatus?] = [

@@ -182,7 +182,7 @@ struct DamageScenarioTests {
             settings.log.entriesKeptForSlow = 8
             try Testbed(seed: 31, settings).run { testbed in
                 let load = Load(testbed)
-                try await load.awaitWrites(by: 60)
+                try await load.awaitWrites(by: 65)
                 testbed[4].crash()
                 // Enough for the others to flush, and truncate what the node lacks.
                 try await load.awaitWrites(by: 30)
