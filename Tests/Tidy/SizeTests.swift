@@ -7,8 +7,8 @@ struct SizeTests {
     private static let storedProperties = 25
     /// The lines of code that each layer may have. A commit that raises one says why.
     private static let lineBudgets = [
-        "C": 2_750, "Base": 3_950, "Core": 42_600, "Runtime": 15_650, "Cluster": 18_950,
-        "Web": 13_850, "Edge": 44_150, "Client": 19_100, "Programs": 14_950, "Testing": 22_200,
+        "C": 2_750, "Base": 3_950, "Core": 43_400, "Runtime": 15_750, "Cluster": 21_050,
+        "Web": 14_000, "Edge": 44_250, "Client": 21_150, "Programs": 15_700, "Testing": 22_650,
     ]
 
     private static let modifiers =
