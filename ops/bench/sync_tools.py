@@ -166,7 +166,8 @@ class ClusterClient(Tool):
         self.ca = self.cluster / "authority/ca.pem"
 
     def configure(self, rows):
-        run(HOLDFAST, "init", "--dir", self.cluster, "--nodes", self.nodes, "--host", SERVER)
+        run(HOLDFAST, "init", "--dir", self.cluster, "--nodes", self.nodes, "--host", SERVER,
+            "--zones", ",".join(f"node-{index + 1}" for index in range(self.nodes)))
         cluster("up", "--no-demo", "--dir", self.cluster, env=os.environ | {"HOLDFAST_PROGRAM": HOLDFAST})
         password = self.directory / "password"
         password.write_text(run(HOLDFAST, "user", "add", "ada", "--dir", self.cluster))

@@ -23,7 +23,8 @@ def test_a_backup_in_s3_is_restored_into_a_cluster_with_other_groups_and_keys(tm
         assert "has users, buckets or files" in s3.admin(*restore, fails=True)
 
         new = Cluster(tmp_path / "new", nodes=3)
-        new.admin("init", "--nodes", "3", "--data-groups", "1", "--base-port", str(free_base_port()))
+        new.admin("init", "--nodes", "3", "--zones", "a,b,c", "--data-groups", "1",
+                  "--base-port", str(free_base_port()))
         with new:
             # The edge now has the key of the drive that the restore replaces.
             first = new.sign_in("admin", (new.directory / "admin-password").read_text().strip())
