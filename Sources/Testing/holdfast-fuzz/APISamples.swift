@@ -54,7 +54,7 @@ enum APISamples {
         PATCH /v1/teams/crew||{"display_name":"D"}
         PUT /v1/teams/crew/members/ben||{"role":"editor"}
         POST /v1/teams/crew/drives||{"name":"plans","quota_bytes":100}
-        GET /v1/drives/ben/backlog
+        GET /v1/drives/ada/backlog
         PATCH /v1/drives/ben||{"quota_bytes":7000}
         POST /v1/sessions||{"username":"ada","password":"correct horse","label":"l",\#
         "scope":{"role":"viewer","folder":"$dir"}}
