@@ -156,7 +156,8 @@ package struct MachineRun: Sendable {
         try await self.cluster.withFiles { files throws(FileError) in
             for name in ["data", "identity"] { try files.removeTree("\(directory)/\(name)") }
         }
-        let words = try await self.holdfast(["node", "add"]).split(whereSeparator: \.isWhitespace)
+        let words = try await self.holdfast(["node", "add", "--zone", "node-\(node)"])
+            .split(whereSeparator: \.isWhitespace)
         let token = words.drop { $0 != "--join" }.prefix(2).map(String.init)
         try await self.start([node], token)
     }
