@@ -21,7 +21,7 @@ extension FuzzTarget {
         + Array(repeating: 0, count: 35)
     private static let statusSample = """
         {"node":1,"copies":3,"toleratedLosses":1,"problems":[],"tenants":[],\
-        "backup":{"ageSeconds":1,"maxAgeSeconds":2},\
+        "backup":{"ageSeconds":1,"maxAgeSeconds":2,"missingChunks":0},\
         "groups":[{"id":1,"voters":[1],"leader":1,"hasQuorum":true}],\
         "caches":[{"node":1,"zone":"z","role":"cache","isUp":true,"hitPercent":5,"memoryBytes":1,\
         "diskBytes":1,"originBytes":1,"diskUsedBytes":1,"diskLimitBytes":2}],\
