@@ -158,7 +158,7 @@ struct DiskSupervisor: Sendable {
             if writes { due = self.set.loop.now + Self.writeProbePeriod }
             guard isOpen, await self.probe(path, writes: writes) else { break }
             if await self.isRemounted(path) {
-                self.disk.takeOffline("it was mounted anew", isBroken: false)
+                self.disk.takeOffline("it was remounted", isBroken: false)
                 break
             }
             await self.measure(store)

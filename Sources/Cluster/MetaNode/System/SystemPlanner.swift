@@ -93,7 +93,7 @@ final class SystemPlanner {
     ) {
         guard !self.isMarkingZones, let layout = self.services.layout() else { return }
         let heard = self.seen(within: self.settings.placement.absenceTimeout)
-        // A new leader keeps its predecessor's verdict until it hears from the zone.
+        // A new leader keeps its predecessor's decision until it hears from the zone.
         let absent = unheard.union(Set(records.filter(\.isZoneDown).map(\.id)).subtracting(heard))
             .union(self.stores { !$0.contains { $0.state == .online } })
         let down = OutagePlan.downStores(of: layout, absent: absent)
