@@ -124,7 +124,7 @@ let all: [Target] = [
     module("Sources/Core/Health", "Primitives Wire"),
     module("Sources/Core/Placement", "Primitives Wire"),
     module("Sources/Core/Signing", "Formats Primitives"),
-    module("Sources/Core/SyncPlan", "OrderedStorage Primitives"),
+    module("Sources/Core/SyncPlan", "OrderedStorage Primitives Wire"),
 
     module("Sources/Runtime/Compression", "CZlib CZstd CZstdShim Primitives"),
     module("Sources/Runtime/Cryptography", "COpenSSL COpenSSLShim IORuntime Primitives Signing"),
@@ -239,7 +239,7 @@ let all: [Target] = [
         APIDocuments Compression Cryptography Delta Formats HTTPSyntax HTTPTransport Health
         IORuntime Primitives Signing Telemetry
         """),
-    module("Sources/Client/Settings", "FileClient IORuntime Primitives Telemetry"),
+    module("Sources/Client/Settings", "FileClient HTTPTransport IORuntime Primitives Telemetry"),
     module(
         "Sources/Client/SyncAgent",
         "Cryptography FileClient Formats IORuntime OrderedStorage Primitives SyncPlan"),
@@ -262,8 +262,9 @@ let all: [Target] = [
         "Sources/Programs/holdfast",
         """
         APIDocuments Backup CThumbnail Catalog ChunkStore ClusterClient Cryptography DriveAccess
-        EdgeNode Export FileClient Formats Gateway Health IORuntime Node OrderedStorage Placement
-        Primitives RocksStore Settings Signing StoreNode SyncAgent SyncPlan Telemetry
+        EdgeNode Export FileClient Formats Gateway HTTPTransport Health IORuntime Node
+        OrderedStorage Placement Primitives RocksStore Settings Signing StoreNode SyncAgent SyncPlan
+        Telemetry
         """),
 
     module(
@@ -484,8 +485,8 @@ let all: [Target] = [
     tests(
         "Tests/Testing/WorkloadsTests",
         """
-        APITesting Catalog FileClient Formats IORuntime Primitives SimulatedRuntime Simulation
-        SyncAgent Telemetry TestSupport Workloads
+        APITesting Catalog FileClient Formats IORuntime MetaNode ObjectAccess Primitives
+        SimulatedRuntime Simulation StoreNode SyncAgent Telemetry TestSupport Workloads
         """),
     tests("Tests/Tidy", "TestSupport", data: ["banned-terms.txt"]),
 ]

@@ -1,6 +1,9 @@
 # Functions shared by the scripts in this folder.
 # shellcheck shell=bash
 
+# The nodes are on this machine, where a proxy can't reach them.
+export no_proxy="localhost,127.0.0.1,${no_proxy:-${NO_PROXY:-}}"
+
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 # Tests set HOLDFAST_PROGRAM to use another build.
 holdfast=${HOLDFAST_PROGRAM:-$root/.build/release/holdfast}

@@ -7,8 +7,8 @@ struct SizeTests {
     private static let storedProperties = 25
     /// The lines of code that each layer may have. A commit that raises one says why.
     private static let lineBudgets = [
-        "C": 2_750, "Base": 3_950, "Core": 43_400, "Runtime": 15_750, "Cluster": 21_050,
-        "Web": 14_000, "Edge": 44_250, "Client": 21_150, "Programs": 15_700, "Testing": 22_650,
+        "C": 2_800, "Base": 3_950, "Core": 43_700, "Runtime": 15_900, "Cluster": 21_050,
+        "Web": 14_000, "Edge": 44_350, "Client": 23_400, "Programs": 15_950, "Testing": 22_900,
     ]
 
     private static let modifiers =

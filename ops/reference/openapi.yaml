@@ -893,11 +893,11 @@ paths:
                     properties:
                       action:
                         type: string
-                        enum: [put, create-folder, set-executable, move, copy, delete, restore, delete-permanently]
+                        enum: [put, create-folder, set-attributes, move, copy, delete, restore, delete-permanently]
                         description: >
                           `put` stores a file, and creates missing folders. If its `if_absent` or `if_version` fails only
                           because the file already has this name, content, time and flags, it succeeds without a new
-                          version, so it can be retried. `set-executable` creates no version. `copy` applies to files
+                          version, so it can be retried. `set-attributes` creates no version. `copy` applies to files
                           only. `delete` moves to the trash. `restore` renames an item if its name is taken
                       id: {type: string, nullable: true, description: "The item. `create-folder` takes a destination instead, and `put` either"}
                       parent_id: {type: string, nullable: true, description: "The destination's folder. For `move` and `copy`, it must be in the same drive"}
@@ -907,8 +907,9 @@ paths:
                       version_id: {type: string, nullable: true, description: "For `copy`: the version to copy, instead of the current one"}
                       replace: {type: boolean, nullable: true, description: "For `move` and `copy`: store the content as a new version of an existing file at the destination"}
                       size: {type: integer, minimum: 0, maximum: 262144, description: "For `put`: the number of bytes"}
-                      modified_at: {type: string, format: date-time, nullable: true, description: "For `put` and `copy`. A copy keeps its source's time and flags unless one of them is given"}
-                      executable: {type: boolean, nullable: true, description: "For `put`, `copy` and `set-executable`"}
+                      modified_at: {type: string, format: date-time, nullable: true, description: "For `put`, `copy` and `set-attributes`. A copy keeps its source's time and flags unless one of them is given"}
+                      executable: {type: boolean, nullable: true, description: "For `put`, `copy` and `set-attributes`. An existing file keeps the flags that aren't given"}
+                      owner_only: {type: boolean, nullable: true, description: "Like `executable`"}
                       symlink: {type: boolean, nullable: true, description: "For `put` and `copy`: the content is the target of a symbolic link"}
                       if_absent: {type: boolean, nullable: true, description: "For `put` and `copy`: the destination must not exist"}
                       if_version: {type: string, nullable: true, description: "The `version_id` that the file, or a copy's destination, must have. Unlike an ETag, it survives a move"}
@@ -1921,6 +1922,7 @@ paths:
           schema: {type: string, format: date-time}
           description: The file's modification time on the client
         - {name: executable, in: query, schema: {type: boolean}}
+        - {name: owner_only, in: query, schema: {type: boolean}}
         - {$ref: "#/components/parameters/ifMatch"}
         - name: If-None-Match
           in: header
@@ -2079,6 +2081,7 @@ paths:
                   nullable: true
                   description: The file's modification time on the client
                 executable: {type: boolean, nullable: true}
+                owner_only: {type: boolean, nullable: true}
                 parents: {type: boolean, nullable: true, description: Create missing parent folders}
                 keep_both:
                   type: boolean
@@ -2117,6 +2120,18 @@ paths:
           in: query
           schema: {type: string, pattern: '^[0-9a-f]{64}$'}
           description: The chunk is rejected unless it has this hash, after any patch is applied
+        - name: offset
+          in: query
+          schema: {type: integer, minimum: 0, default: 0}
+          description: >
+            With a session, a chunk of up to 32 MiB can be sent in consecutive ranges. A range is ignored unless it
+            begins where the stored bytes end, so continue at the response's `offset`
+        - name: length
+          in: query
+          schema: {type: integer}
+          description: >
+            The size of the range after any patch is applied, by default the rest. Other ranges have at least 16 KiB,
+            and a busy server may refuse more than 512 KiB with 503
       requestBody:
         required: true
         content:
@@ -2124,16 +2139,17 @@ paths:
           "application/octet-stream": {schema: {type: string, format: binary}}
       responses:
         "200":
-          description: The chunk is stored
+          description: The chunk is stored up to `offset`
           headers:
             ETag: {schema: {type: string}}
           content:
             application/json:
               schema:
                 type: object
-                required: [status, file]
+                required: [status, offset, file]
                 properties:
-                  status: {type: string, enum: [uploaded]}
+                  status: {type: string, enum: [uploading, uploaded]}
+                  offset: {type: integer, format: int64}
                   file:
                     nullable: true
                     description: The file, if this chunk completed the upload
@@ -2963,6 +2979,7 @@ components:
         updated_at: {type: string, format: date-time}
         modified_at: {type: string, format: date-time, description: The modification time on the client}
         executable: {type: boolean}
+        owner_only: {type: boolean, description: "On devices, the file's group and others have no access. It doesn't affect sharing"}
         version_id: {type: string}
         change: {type: string, description: The number of the last change to the item or anything below it}
         role: {$ref: "#/components/schemas/Role"}

@@ -214,10 +214,13 @@ public struct StoreOptions: Sendable, Equatable {
     public var families: [Family]
     /// Whether writes go through a write-ahead log (`.synced`, `.buffered`) or not (`.unlogged`).
     public var isLogged: Bool
+    /// Whether the owner can rebuild the data. Missing or foreign files then count as corruption.
+    public var isDisposable: Bool
 
-    public init(families: [Family], isLogged: Bool) {
+    public init(families: [Family], isLogged: Bool, isDisposable: Bool = false) {
         self.families = families
         self.isLogged = isLogged
+        self.isDisposable = isDisposable
     }
 }
 

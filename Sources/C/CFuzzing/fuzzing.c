@@ -27,9 +27,12 @@ void holdfast_fuzz_fail(const char *reason) {
     _exit(1);
 }
 
+// Setting up a target can take seconds, which the previous input must not be blamed for.
+static volatile sig_atomic_t is_running;
+
 static void on_signal(int number) {
     if (number != SIGVTALRM) holdfast_fuzz_fail("crashed");
-    if (begun == begun_at_last_tick) holdfast_fuzz_fail("took too long");
+    if (is_running && begun == begun_at_last_tick) holdfast_fuzz_fail("took too long");
     begun_at_last_tick = begun;
 }
 
@@ -51,10 +54,14 @@ void holdfast_fuzz_begin(
     input_count = count < sizeof input_bytes ? count : sizeof input_bytes;
     if (input_count > 0) memcpy(input_bytes, input, input_count);
     begun += 1;
+    is_running = 1;
     allowance = max_bytes;
 }
 
-void holdfast_fuzz_end(void) { allowance = SIZE_MAX; }
+void holdfast_fuzz_end(void) {
+    is_running = 0;
+    allowance = SIZE_MAX;
+}
 
 static void charge(size_t size) {
     if (allowance == SIZE_MAX) return;

@@ -89,7 +89,7 @@ int holdfast_file_size(int descriptor, uint64_t *size_bytes) {
 
 int holdfast_set_modified(const char *path, int64_t seconds, int64_t nanoseconds) {
     struct timespec times[2] = {
-        {.tv_nsec = UTIME_OMIT},
+        {.tv_nsec = UTIME_NOW},  // libfuse 2 ignores a call that omits the access time.
         {.tv_sec = seconds, .tv_nsec = nanoseconds},
     };
     return utimensat(AT_FDCWD, path, times, 0) == 0 ? 0 : -errno;

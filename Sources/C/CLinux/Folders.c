@@ -7,6 +7,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <sys/inotify.h>
+#include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/vfs.h>
@@ -45,6 +46,8 @@ int holdfast_entry_status(int folder, const char *name, holdfast_entry *entry) {
         .modified = nanoseconds(found.stx_mtime),
         .changed = nanoseconds(found.stx_ctime),
         .is_mount_point = found.stx_attributes & STATX_ATTR_MOUNT_ROOT,
+        .is_owner_only =
+            S_ISREG(found.stx_mode) && holdfast_is_owner_only(folder, name, found.stx_mode),
     };
     return 0;
 }
@@ -59,10 +62,23 @@ int holdfast_rename(int source, const char *from, int target, const char *to, bo
     return renameat(source, from, target, to) == 0 ? 0 : -errno;
 }
 
+int holdfast_copy_file(int source, int folder, const char *name) {
+    int target = openat(folder, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (target < 0) return -errno;
+    ssize_t count;
+    do {
+        count = copy_file_range(source, NULL, target, NULL, 1 << 30, 0);
+        if (count < 0 && errno == EXDEV) count = sendfile(target, source, NULL, 1 << 30);
+    } while (count > 0 || (count < 0 && errno == EINTR));
+    int result = count < 0 ? -errno : 0;
+    close(target);
+    return result;
+}
+
 int holdfast_set_entry_modified(int folder, const char *name, int64_t time) {
     int64_t rest = time % 1000000000;
     struct timespec times[2] = {
-        {.tv_nsec = UTIME_OMIT},
+        {.tv_nsec = UTIME_NOW},  // libfuse 2 ignores a call that omits the access time.
         {.tv_sec = time / 1000000000 - (rest < 0), .tv_nsec = rest < 0 ? rest + 1000000000 : rest},
     };
     return utimensat(folder, name, times, AT_SYMLINK_NOFOLLOW) == 0 ? 0 : -errno;

@@ -34,13 +34,15 @@ package final class FileClient: Sendable {
     let edges: EdgeClient
 
     /// Creates a client. `security` is required for `https://` edges.
+    ///
+    /// - Parameter sibling: A client whose bandwidth limits and watchdog also cover this one.
     package init(
         _ environment: any Environment, loop: any EventLoop, options: FileClientOptions,
-        security: (any ChannelSecurity)? = nil
+        security: (any ChannelSecurity)? = nil, sibling: FileClient? = nil
     ) {
         self.edges = EdgeClient(
             environment, loop: loop, options: options, signer: RequestSigner(options),
-            security: security)
+            security: security, sibling: sibling?.edges)
         self.objects = ObjectClient(edges: self.edges)
         self.versions = VersionClient(objects: self.objects)
         self.slots = TransferSlots { [edges = self.edges, jobs = options.jobs] in
@@ -58,6 +60,13 @@ package final class FileClient: Sendable {
         self.environment = environment
     }
 
+    /// Returns a client with the same session and bandwidth, which can sync another folder.
+    package func sibling() -> FileClient {
+        FileClient(
+            self.environment, loop: self.edges.loop, options: self.options,
+            security: self.edges.security, sibling: self)
+    }
+
     /// The access key ID, or `nil` if the client has none.
     package var accessKey: String? {
         if case .accessKey(let key, _) = self.options.credentials { key } else { nil }
@@ -68,6 +77,7 @@ package final class FileClient: Sendable {
         var limits = self.edges.network.estimate { $0.transferLimits(for: [direction], at: $1) }
         limits.requestsInFlight = self.edges.concurrency.withLock { $0 }.scaled(
             limits.requestsInFlight)
+        limits.requestBytes = min(limits.requestBytes, self.edges.maxBodyBytes)
         return limits
     }
 

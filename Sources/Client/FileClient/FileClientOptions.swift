@@ -1,4 +1,5 @@
 import Cryptography
+import HTTPTransport
 import Primitives
 import Telemetry
 
@@ -21,6 +22,8 @@ package struct FileClientOptions: Sendable {
     package var maxUploadBytesPerSecond: UInt64?
     package var maxDownloadBytesPerSecond: UInt64?
     package var attempts = EdgeAttempts.Limits()
+    /// The settings that every connection starts from, including its proxy.
+    package var http = HTTPClientSettings()
     /// Called before the pause that follows a round in which every edge failed, and when an edge
     /// is abandoned after a timeout.
     package var onRetry: @Sendable (FailedAttempt) -> Void = { _ in }
@@ -61,6 +64,8 @@ package struct FileClientOptions: Sendable {
 enum TransferBounds {
     /// The number of bytes per file held in memory at a time.
     static let pieceBytes = 1 << 20
+    /// The size below which a request's body is not divided, however often it is interrupted.
+    static let minBodyBytes = 64 << 10
     /// The maximum size of one read from a connection.
     static let readBytes = 256 << 10
     /// Files up to this size are read twice even over TLS, so that the signature covers their hash.

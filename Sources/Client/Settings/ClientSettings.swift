@@ -1,4 +1,5 @@
 import FileClient
+import HTTPTransport
 import IORuntime
 import Primitives
 import Telemetry
@@ -34,6 +35,7 @@ package struct ClientSettings: Sendable {
         _ options: ParsedOptions, variables: [String: String], files: any FileSystem
     ) throws(SettingsError) {
         let sources = try Self.sources(options, variables: variables, files: files)
+        guard sources.find("key") ?? sources.find("token") != nil else { throw .notSignedIn }
         var checked = FileClientOptions(
             edges: try Self.edges(sources), try Self.credentials(sources, files))
         if let jobs = try sources.number("jobs", in: FileClientOptions.jobsRange) {
@@ -46,10 +48,16 @@ package struct ClientSettings: Sendable {
         checked.maxUploadBytesPerSecond = try sources.rate("upload-limit", atLeast: minLimit)
         checked.maxDownloadBytesPerSecond = try sources.rate("download-limit", atLeast: minLimit)
         checked.stateDirectory = Self.stateDirectory(variables)
+        checked.http.proxies = Self.proxies(variables)
         self.options = checked
         self.authorities = try sources.find("ca").map { found throws(SettingsError) in
             String(decoding: try Self.contents(found, files), as: UTF8.self)
         }
+    }
+
+    /// Reads the proxy variables. Unlike for curl, `no_proxy` defaults to this machine.
+    package static func proxies(_ variables: [String: String]) -> ProxySettings {
+        ProxySettings(["NO_PROXY": "localhost,127.0.0.0/8,::1"].merging(variables) { $1 })
     }
 
     /// Returns the access key if one is set, otherwise the session saved by `holdfast login`.

@@ -154,6 +154,8 @@ package struct SettingSources: Sendable {
 /// An invalid or missing setting. It never contains a secret.
 package enum SettingsError: Error, Equatable, Sendable {
     case missing(String, option: Bool, variable: String)
+    /// A client has neither a session nor an access key.
+    case notSignedIn
     case notANumber(String, value: String, range: ClosedRange<Int>)
     case invalidDuration(String, value: String)
     case durationOutOfRange(String, value: String, seconds: ClosedRange<Int64>)
@@ -172,6 +174,7 @@ extension SettingsError: CustomStringConvertible {
         case .missing(let name, let option, let variable):
             "\(name) is not set: "
                 + (option ? "pass --\(name) or set \(variable)" : "set \(variable)")
+        case .notSignedIn: "not signed in; run holdfast login URL, or set HOLDFAST_KEY"
         case .notANumber(let origin, let value, let range):
             "\(origin): invalid value '\(value)': expected an integer from \(range.lowerBound) "
                 + "to \(range.upperBound)"

@@ -22,10 +22,15 @@ struct Arrivals: Sendable {
     /// The lanes of the jobs that have ended. Their results may have to wait for the feed.
     var freedLanes: [JobLane] = []
     var hasRemoteChanged = false
+    /// The paths whose state the user has asked for.
+    var queries: [(path: String, answer: OneShot<FileState>)] = []
+    /// When another agent of the `ShareGroup` asked what this one has yet to upload.
+    var askedAt: Instant?
 
     var isEmpty: Bool {
         self.requests == Requests() && self.events.isEmpty && self.results.isEmpty
-            && self.freedLanes.isEmpty && !self.hasRemoteChanged
+            && self.freedLanes.isEmpty && !self.hasRemoteChanged && self.queries.isEmpty
+            && self.askedAt == nil
     }
 
     /// Moves what a round can handle without the feed to `other`.
@@ -33,6 +38,7 @@ struct Arrivals: Sendable {
         // A confirmation that waited would also cover what later rounds find.
         other.requests.uploads += exchange(&self.requests.uploads, with: [])
         other.requests.decision = self.requests.decision.take() ?? other.requests.decision
+        other.queries += exchange(&self.queries, with: [])
         other.events += exchange(&self.events, with: [])
         other.freedLanes += exchange(&self.freedLanes, with: [])
         other.results += self.results.filter { !$0.needsPull }
@@ -55,6 +61,7 @@ final class AgentInbox: Sendable {
         var status = SyncStatus()
         var transfers: [(id: EntryID, file: SyncStatus.Transfer, progress: TransferProgress)] = []
         var isCancelled = false
+        var excludedPaths: [String]?
     }
 
     private let loop: any EventLoop
@@ -108,6 +115,12 @@ final class AgentInbox: Sendable {
         set { self.state.withLock { $0.isCancelled = newValue } }
     }
 
+    /// Replaces the excluded paths of the options once a folder has moved.
+    var excludedPaths: [String]? {
+        get { self.state.withLock { $0.excludedPaths } }
+        set { self.state.withLock { $0.excludedPaths = newValue } }
+    }
+
     // MARK: Status
 
     var status: SyncStatus {
@@ -121,7 +134,7 @@ final class AgentInbox: Sendable {
             status.transfers = state.transfers.map { _, file, progress in
                 var (file, counts) = (file, progress.counts)
                 counts.bytesDone += counts.bytesKept
-                file.doneBytes = min(counts.bytesDone, file.totalBytes)
+                file.doneBytes = min(counts.bytesDone, file.sizeBytes)
                 return file
             }
             return status
@@ -152,7 +165,7 @@ final class AgentInbox: Sendable {
     ) async throws(Failure) -> Value {
         let progress = TransferProgress()
         let file = SyncStatus.Transfer(
-            path: work.path, isUpload: isUpload, doneBytes: 0, totalBytes: work.sizeBytes)
+            path: work.path, isUpload: isUpload, doneBytes: 0, sizeBytes: work.sizeBytes)
         self.state.withLock { $0.transfers.append((work.entry.id, file, progress)) }
         defer { self.state.withLock { $0.transfers.removeAll { $0.id == work.entry.id } } }
         return try await transfer(progress)

@@ -1,5 +1,6 @@
 import FileClient
 import IORuntime
+import OrderedStorage
 import Primitives
 import SyncPlan
 
@@ -37,7 +38,7 @@ final class AgentRun {
             let engine: SharedEngine
             do throws(SyncError) {
                 engine = try await SharedEngine.open(setup, isContinuous: isContinuous)
-            } catch { return error }
+            } catch { return await Self.repair(after: error, setup) }
             let error = await withDiscardingTaskGroup { group -> SyncError? in
                 defer { group.cancelAll() }
                 do throws(SyncError) {
@@ -51,9 +52,21 @@ final class AgentRun {
             await engine.close()
             // The jobs' results refer to the closed engine.
             setup.inbox.post { $0 = Arrivals(requests: $0.requests) }
-            return error
+            return await Self.repair(after: error, setup)
         } onCancel: {
             setup.inbox.isCancelled = true
+        }
+    }
+
+    /// Removes the closed state if `error` shows that it is damaged, since merging both sides loses
+    /// nothing. Returns what to report.
+    private static func repair(after error: SyncError?, _ setup: Setup) async -> SyncError? {
+        guard case .state(.corrupt(let detail)) = error else { return error }
+        return await setup.environment.blocking(.metadata) {
+            do throws(FileError) {
+                try setup.environment.files.removeTree("\(setup.options.folder)/\(StatePath.store)")
+                return .outdatedState(reason: "the sync state is corrupt (\(detail))")
+            } catch { return .file(error) }
         }
     }
 
@@ -77,7 +90,10 @@ final class AgentRun {
         while !Task.isCancelled {
             var arrivals = inbox.take()
             if arrivals.requests.verifies { self.verificationsLeft = Self.maxVerifications }
-            if arrivals.hasRemoteChanged { self.isWatchingRemote = false }
+            if arrivals.hasRemoteChanged {
+                self.isWatchingRemote = false
+                arrivals.hasRemoteChanged = self.remoteWatcher?.takeAnnounced() != self.feed.change
+            }
             if rescans { arrivals.events.append(.overflow) }
             // The feed is read after the results were taken, so that it includes their effects.
             let needsPull =
@@ -143,7 +159,9 @@ final class AgentRun {
         )
         let round = Round(arrivals: arrivals, pull: pull, transferLimits: transferLimits)
         let report = try await self.engine.run { (engine) throws(SyncError) in
-            try engine.advance(round)
+            let report = try engine.advance(round)
+            for (path, answer) in arrivals.queries { answer.send(engine.state(of: path)) }
+            return report
         }
         for job in report.jobs {
             group.addTask { [runner, inbox = self.setup.inbox] in

@@ -34,11 +34,38 @@ extension Engine {
         if case .hashRemote(let stamp) = work.action {
             return self.trees.didHashRemote(id, version: stamp.version, hash: hashes.contentHash)
         }
-        guard let entry = self.trees[id], entry.localStamp == work.entry.localStamp,
+        guard !work.isPrefix, let entry = self.trees[id], entry.localStamp == work.entry.localStamp,
             entry.local?.content?.sizeBytes == hashes.sizeBytes
         else { return }
+        self.schedule.busyFiles.didRead(id, at: self.now)
         self.trees.update(id) { $0.local?.content?.hash = hashes.contentHash }
+        // FAT rounds and clamps times at a remount, and shifts them with the time zone.
+        if !self.folder.features.hasChangeTimes, let synced = entry.synced,
+            synced.content?.hash == hashes.contentHash
+        {
+            self.trees.update(id) { $0.local?.attributes.modified = synced.attributes.modified }
+        }
         self.blockHashes[id] = hashes.sizeBytes > RemoteFolder.maxSmallFileBytes ? hashes : nil
+    }
+
+    /// Lets the hashed part of each growing file stand for it until the next scan, so that this
+    /// round uploads it. Its stamp matches no file, so the file is never replaced or deleted.
+    func adoptPrefixes(_ result: JobResult) {
+        for case (let work, .success(.hashed(let hashes))) in zip(result.job.items, result.outcomes)
+        {
+            guard work.isPrefix, let entry = self.trees[work.entry.id],
+                let place = entry.local?.place,
+                entry.localStamp?.inode == work.entry.localStamp?.inode,
+                self.trees.path(of: entry.id, on: .local) == work.path
+            else { continue }
+            self.trees.update(entry.id) {
+                $0.local?.content = Content(hash: hashes.contentHash, sizeBytes: hashes.sizeBytes)
+                $0.localStamp?.changed = -1
+            }
+            self.blockHashes[entry.id] = hashes
+            self.holds.hold(entry.id, until: self.now, problem: .busy)
+            self.folder.unscanned.append(place)
+        }
     }
 
     private func didSend(_ work: Work, _ item: RemoteItem?) {
@@ -48,6 +75,7 @@ extension Engine {
         }
         switch work.operation {
         case .upload:
+            if work.path == SyncRules.ignoreFile { self.trees.position.acceptedRules = nil }
             self.blockHashes[id] = nil
             self.didTransfer(work)
             log(.uploaded(work.path))
@@ -60,13 +88,13 @@ extension Engine {
             log(.moved(from ?? work.path, to: to ?? place.name, isLocal: false))
         case .copyRemote(let place):
             log(.conflict(work.path, copy: self.trees.path(to: place, on: .remote) ?? place.name))
-        case .createFolder, .setExecutable, .renameAside, .download, .hash, .checkHistory: break
+        case .createFolder, .setAttributes, .renameAside, .download, .hash, .checkHistory: break
         }
     }
 
     /// Installs a download, unless the entry has changed in a way that the plan didn't know of.
     private func install(_ work: Work, hash: [UInt8], clock: inout Int64?) throws(ItemError) {
-        guard case .download(let stamp, _) = work.action, let version = work.entry.remote,
+        guard case .download(let stamp, _, _) = work.action, let version = work.entry.remote,
             var content = version.content
         else { return }
         content.hash = hash
@@ -83,7 +111,7 @@ extension Engine {
         }
         clock = time
         try self.folder.install(
-            entry, content, isExecutable: version.isExecutable,
+            entry, content, version.attributes,
             keepsLocal: work.operation == .download(keepsLocal: true), clock: time)
         self.didTransfer(work)
     }

@@ -12,7 +12,8 @@ extension Engine {
             self.trees,
             Planner.Context(
                 isWritable: self.isWritable, now: self.folder.author.time,
-                user: self.folder.author.user, busy: self.schedule.busy,
+                user: self.folder.author.user, device: self.folder.author.device,
+                busy: self.schedule.busy,
                 isHeld: { [unowned self] in self.holds.contains($0, at: now) }))
     }
 
@@ -26,11 +27,15 @@ extension Engine {
         }
     }
 
-    /// Returns the deletions among `ids`, except of what has only been given an unusable name.
+    /// Returns the deletions among `ids`, except of what has only been given an unusable name,
+    /// or is in a git pack that the server lacks.
     func deletions(among ids: [EntryID]) -> [EntryID] {
         let renamed = Set(self.scanner.skipped.values.flatMap { $0.values.compactMap(\.inode) })
+        let packed = self.trees.packedByGit(ids)
         return ids.filter { id in
-            guard let entry = self.trees[id], entry.awaitsApproval else { return false }
+            guard let entry = self.trees[id], entry.awaitsApproval, packed[id] != false else {
+                return false
+            }
             return renamed.isEmpty
                 || !sequence(first: entry) { $0.remote.flatMap { self.trees[$0.place.parent] } }
                     .prefix(SyncTrees.maxDepth).prefix { $0.local == nil }
@@ -40,6 +45,11 @@ extension Engine {
 
     /// Approves the `due` deletions that the scan has confirmed, or does as the user has decided.
     func approve(_ due: [EntryID], _ decision: Requests.Decision?) {
+        if self.trees.position.mayBeIncomplete {
+            let missing = decision == nil ? self.deletions(among: self.trees.openIDs) : []
+            self.deletionGuard.hold(missing)
+            self.trees.position.mayBeIncomplete = !missing.isEmpty
+        }
         guard decision != nil || (!due.isEmpty && !self.scanner.isDirty) else { return }
         let (waiting, now) = (self.deletions(among: self.trees.openIDs), self.now)
         if let decision {
@@ -52,11 +62,14 @@ extension Engine {
             self.deletionGuard = DeletionGuard()
             return
         }
+        guard self.isQuiet(orHolds: due) else { return }
         let totals = self.trees.totals
+        let packed = self.trees.packedByGit(waiting)
+        let due = self.deletions(among: due).filter { !self.holds.contains($0, at: now) }
         let approved = self.deletionGuard.approve(
-            self.deletions(among: due).filter { !self.holds.contains($0, at: now) },
-            waiting: waiting, total: Int(clamping: totals.files + totals.folders), at: now)
-        for id in approved { self.trees.approveDeletion(id) }
+            due.filter { packed[$0] == nil }, waiting: waiting.filter { packed[$0] == nil },
+            total: Int(clamping: totals.files + totals.folders), at: now)
+        for id in approved + due.filter({ packed[$0] != nil }) { self.trees.approveDeletion(id) }
     }
 
     // MARK: Planning
@@ -149,7 +162,7 @@ extension Engine {
                 if self.trees[entry.id]?.isLeftover == true {
                     self.scanner.mark(entry.id, .listing)
                 }
-            case .setExecutable: try self.folder.setExecutable(entry)
+            case .setAttributes(_, let new): try self.folder.setAttributes(of: entry, to: new)
             case .upload, .download, .copyRemote, .hash, .checkHistory: break
             }
             self.holds.succeed(entry.id, at: self.now)
@@ -163,6 +176,15 @@ extension Engine {
         return steps.compactMap { step in
             guard let entry = self.trees[step.id] else { return nil }
             do throws(ItemError) {
+                if step.operation == .delete(.remote) {
+                    guard self.isQuiet(orHolds: [entry.id]) else { return nil }
+                    try self.checkNotMoving(entry)
+                }
+                if step.operation == .createFolder(.remote),
+                    try onItem({ () throws(FileError) in try self.holdsAsCopy(entry.id) })
+                {
+                    return nil
+                }
                 guard let action = self.action(step.operation, entry),
                     let path = self.trees.path(
                         of: entry.id, on: entry.local == nil ? .remote : .local)
@@ -173,10 +195,17 @@ extension Engine {
                 if step.operation == .upload || step.operation == .download(keepsLocal: true) {
                     try self.folder.checkNotFormerlyIgnored(entry, at: path)
                 }
-                if case .download = action { try self.reserve(for: entry, from: &freeBytes) }
+                if case .download = action {
+                    try self.reserve(for: entry, from: &freeBytes)
+                    self.trees.willDownload(entry.id)
+                }
+                let isPrefix =
+                    step.operation == .hash(.local)
+                    && self.schedule.busyFiles.isPrefixDue(entry.id, at: self.now)
+                if isPrefix { self.schedule.busyFiles.didRead(entry.id, at: self.now) }
                 return Work(
                     entry: entry, operation: step.operation, action: action, path: path,
-                    sent: self.trees.willSend(step))
+                    sent: self.trees.willSend(step), isPrefix: isPrefix)
             } catch {
                 self.fail(entry.id, error)
                 return nil
@@ -213,7 +242,10 @@ extension Engine {
         case .checkHistory: return .listVersions(stamp)
         case .download:
             let base = entry.local != nil ? entry : remote.content.flatMap(self.trees.entry(with:))
-            return .download(stamp, base: base.flatMap { self.trees.path(of: $0.id, on: .local) })
+            let folder = self.trees.path(of: (entry.local ?? remote).place.parent, on: .local) ?? ""
+            return .download(
+                stamp, base: base.flatMap { self.trees.path(of: $0.id, on: .local) },
+                folder: Array(folder.utf8))
         case .move(_, let target):
             return self.remotePlace(target).map {
                 .change(.move(stamp.number, from: place, to: $0))
@@ -223,21 +255,25 @@ extension Engine {
                 entry.isFolder
                     ? .deleteFolder(stamp.number, at: place, change: stamp.change)
                     : .deleteFile(stamp.number, at: place, version: stamp.version))
-        case .setExecutable:
+        case .setAttributes(_, let attributes):
+            let new = FileAttributes(
+                TreeNode(remote.place, content: remote.content, attributes: attributes))
             return .change(
-                .setExecutable(stamp.number, version: stamp.version, !remote.isExecutable))
+                .setAttributes(stamp.number, version: stamp.version, from: .init(remote), to: new))
         case .copyRemote(let target):
+            var attributes = FileAttributes(remote)
+            // See `LocalFolder.keepPrivate`.
+            if target.parent != remote.place.parent {
+                attributes.isOwnerOnly = !attributes.isSymbolicLink
+            }
             return self.remotePlace(target).map {
-                let attributes = FileAttributes(remote, modified: stamp.modified)
-                return .change(
-                    .copy(stamp.number, version: stamp.version, to: .new($0), attributes))
+                .change(.copy(stamp.number, version: stamp.version, to: .new($0), attributes))
             }
         }
     }
 
     private func upload(_ entry: SyncEntry) -> Work.Action? {
-        guard let local = entry.local, let content = local.content, let stamp = entry.localStamp
-        else { return nil }
+        guard let local = entry.local, let content = local.content else { return nil }
         let destination: Destination
         if entry.remote != nil, let remote = entry.remoteStamp {
             destination = .version(of: remote.number, replacing: remote.version)
@@ -245,7 +281,7 @@ extension Engine {
             guard let place = self.remotePlace(local.place) else { return nil }
             destination = .new(place)
         }
-        let attributes = FileAttributes(local, modified: stamp.modified)
+        let attributes = FileAttributes(local)
         // If the drive already has the content, the server copies it.
         if !self.holds.hasFailed(entry.id), let twin = self.trees.entry(with: content)?.remoteStamp
         {
@@ -263,9 +299,10 @@ extension Engine {
 }
 
 extension FileAttributes {
-    fileprivate init(_ node: TreeNode, modified: Int64) {
+    fileprivate init(_ node: TreeNode) {
         self.init(
-            modifiedNanoseconds: modified, isExecutable: node.isExecutable,
-            isSymbolicLink: node.content?.isLink == true)
+            modifiedNanoseconds: node.attributes.modified,
+            isExecutable: node.attributes.isExecutable,
+            isOwnerOnly: node.attributes.isOwnerOnly, isSymbolicLink: node.content?.isLink == true)
     }
 }

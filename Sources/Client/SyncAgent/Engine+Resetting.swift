@@ -42,6 +42,7 @@ extension Engine {
         try onState { () throws(StoreError) in try self.trees.check() }
         try self.reset(keepsFolder: true, isRevoked: true)
         let tree = self.folder.tree
+        self.folder.trash.isRevoking = true
         self.folder.trashLimit.forgetAnswers(keepsDenials: false)
         self.folder.trashLimit.measure(freeBytes: try onFolder(tree.freeBytes))
         for (entry, path) in synced.reversed() {
@@ -65,7 +66,7 @@ extension Engine {
     private static func setAside(in tree: any FolderTree) throws(FileError) {
         let target = Array(Self.unsynced.utf8)
         for item in try tree.list([])
-        where item.name != target && item.name != Array(SyncRules.stateFolder.utf8) {
+        where item.name != target && !SyncRules.ownNames.contains(item.text) {
             do { try tree.createFolder(target) } catch .exists {}
             // If an earlier revocation has left the same name there, the item stays where it is.
             do {

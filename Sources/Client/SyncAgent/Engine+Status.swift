@@ -70,33 +70,48 @@ extension Engine {
                 .first { $0 != entry.synced?.content }
             self.status.pendingBytes &+= changed?.sizeBytes ?? 0
             if entry.awaitsApproval { deleted.append(id) }
-            if let problem = self.holds.problem(of: id) {
-                self.addProblem(self.path(of: id), problem)
-            }
         }
-        for id in self.schedule.readOnly { self.addProblem(self.path(of: id), .readOnly) }
-        for (name, error) in self.folder.stranded.sorted(by: { $0.key < $1.key }) {
-            self.addProblem("\(StatePath.temporary)/\(name)", error)
+        self.forEachProblem { _, path, error in self.addProblem(path(), error) }
+        self.status.ignoredCount = self.scanner.ignored.values.reduce(0) { $0 + $1.count }
+        self.status.notices = self.folder.trash.massChanges.map(\.notice)
+        let copies = self.trees.conflictCopies
+        self.status.conflictCount = copies.count
+        self.status.conflicts = copies.suffix(SyncStatus.maxListed)
+            .compactMap { self.trees.path(of: $0, on: .local) }
+        self.schedule.deletions = self.deletions(among: deleted)
+        self.deletionGuard.keep(self.schedule.deletions)
+        self.status.heldDeletions = self.deletionGuard.held.count
+        let held = self.deletionGuard.held
+        self.status.heldPaths =
+            held
+            .filter { !held.contains(self.trees[$0]?.remote?.place.parent ?? .root) }
+            .sorted().prefix(SyncStatus.maxListed).map(self.path(of:))
+    }
+
+    /// Visits what is stuck, with its entry or else its folder. Paths are computed on demand.
+    func forEachProblem(_ visit: (EntryID, _ path: @escaping () -> String, ItemError) -> Void) {
+        for id in self.trees.openIDs {
+            guard let error = self.holds.problem(of: id), self.trees[id]?.isLeftover == false
+            else { continue }
+            visit(id, { self.path(of: id) }, error)
+        }
+        for id in self.schedule.readOnly { visit(id, { self.path(of: id) }, .readOnly) }
+        for (path, error) in self.folder.stranded.sorted(by: { $0.key < $1.key }) {
+            visit(.root, { path }, error)
         }
         for (folder, names) in self.scanner.skipped.sorted(by: { $0.key < $1.key }) {
             for (name, (error, _)) in names.sorted(by: { $0.key.lexicographicallyPrecedes($1.key) })
             {
                 let parts = [self.path(of: folder), String(decoding: name, as: UTF8.self)]
-                self.addProblem(parts.filter { !$0.isEmpty }.joined(separator: "/"), error)
+                visit(folder, { parts.filter { !$0.isEmpty }.joined(separator: "/") }, error)
             }
         }
-        let copies = self.trees.conflictCopies
-        self.status.conflictCount = copies.count
-        self.status.conflicts = copies.prefix(SyncStatus.maxListed)
-            .compactMap { self.trees.path(of: $0, on: .local) }
-        self.schedule.deletions = self.deletions(among: deleted)
-        self.deletionGuard.keep(self.schedule.deletions)
-        self.status.heldDeletions = self.deletionGuard.held.count
     }
 
     private func addProblem(_ path: @autoclosure () -> String, _ error: ItemError) {
         self.status.problemCount += 1
-        guard self.status.problems.count < SyncStatus.maxListed else { return }
+        let isListed = self.status.problems.reversed().contains { $0.code == error.code }
+        guard self.status.problems.count < SyncStatus.maxListed || !isListed else { return }
         self.status.problems.append(
             SyncStatus.Problem(path: path(), code: error.code, message: error.message))
     }

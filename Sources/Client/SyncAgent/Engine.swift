@@ -4,6 +4,7 @@ import IORuntime
 import OrderedStorage
 import Primitives
 import SyncPlan
+import Synchronization
 
 /// The input of a round.
 struct Round: Sendable {
@@ -41,7 +42,7 @@ final class Engine {
     let scanner: Scanner
     let store: any OrderedStore
     /// Whether the user may still be working, so that it pays to wait before sending a change.
-    private let isContinuous: Bool
+    let isContinuous: Bool
     var holds = Holds()
     var schedule = Schedule()
     var deletionGuard = DeletionGuard()
@@ -59,15 +60,29 @@ final class Engine {
     private var ignoreFile: EntryStatus??
 
     var now: Instant { self.setup.environment.now }
+    private var isOwnDrive: Bool { self.trees.position.drive == self.trees.position.user }
+    private var remoteRules: SyncEntry? {
+        self.trees.entry(at: Place(.root, SyncRules.ignoreFile), on: .remote)
+    }
 
     init(_ setup: Setup, isContinuous: Bool) throws(SyncError) {
         let tree: any FolderTree
         do { tree = try setup.environment.openFolder(setup.options.folder) } catch .notFound {
-            throw .notMounted(folder: setup.options.folder)
+            throw setup.isShare ? .shareMissing : .notMounted(folder: setup.options.folder)
         } catch { throw .file(error) }
         var store: (any OrderedStore)?
         do throws(SyncError) {
+            if setup.isShare, tree.shareID(of: []) == setup.options.remotePath {
+                // Here the marker shows that the folder is mounted.
+                do { try tree.createFolder(Array(SyncRules.stateFolder.utf8)) } catch .exists {
+                } catch { throw .file(error) }
+            }
             try Self.checkMounted(tree, setup)
+            if let group = setup.group, !setup.isShare {
+                // The first scan doesn't wait for the supervisor.
+                let records = try onFolder(ShareFolders(tree).records)
+                group.records.withLock { if $0.isEmpty { $0 = records } }
+            }
             let opened = try Self.openState(setup)
             (store, self.store, self.trees) = (opened.store, opened.store, opened.trees)
             let known = opened.trees.position.remotePath
@@ -91,6 +106,13 @@ final class Engine {
         self.isContinuous = isContinuous
         self.nextFullScan = setup.environment.now
         self.serverTime = (setup.environment.wallClock, setup.environment.now)
+        self.schedule.lastDeletion = setup.environment.now
+        self.scanner.shares = setup.isShare ? nil : setup.group
+        let known = exchange(&self.trees.position.localIdentity, with: self.folder.identity)
+        guard known != self.folder.identity, known != 0 else { return }
+        setup.options.log(.notice("the folder is a copy of a synced one; comparing all files"))
+        self.trees.position.writer = setup.environment.randomNumber()
+        (self.trees.position.mayBeIncomplete, self.scanner.isCopy) = (true, true)
     }
 
     func close() {
@@ -101,14 +123,7 @@ final class Engine {
 
     /// Runs one round. After an error the engine must be closed.
     func advance(_ round: Round) throws(SyncError) -> Report {
-        let identity = try Self.checkMounted(self.folder.tree, self.setup)
-        let known = exchange(&self.trees.position.localIdentity, with: identity)
-        if known != identity, known != 0 {
-            // The copy may be incomplete, and what it lacks must not count as deleted.
-            self.trees.position.writer = 0
-            try self.reset(keepsFolder: true)
-            throw .outdatedState(reason: "the folder is a copy of a synced one")
-        }
+        try Self.checkMounted(self.folder.tree, self.setup)
         self.folder.author.time = self.serverTime.time + (self.now - self.serverTime.at)
         let requests = round.arrivals.requests
         try onFolder { () throws(FileError) in
@@ -120,6 +135,7 @@ final class Engine {
         for lane in round.arrivals.freedLanes { self.schedule.running[lane, default: 0] -= 1 }
         for result in round.arrivals.results { self.finish(result) }
         self.holdUploadsOverQuota()
+        if self.schedule.isFirstRound { try self.recoverLocalChanges() }
         if let pull = round.pull { try self.apply(pull) }
         // Files that change during each download would otherwise keep their lane forever.
         self.trees.postpone(
@@ -127,8 +143,11 @@ final class Engine {
                 if case .download = $0.action { $0.entry.id } else { nil }
             })
 
+        self.noteForGroup(round.arrivals)
         for event in round.arrivals.events { self.scanner.mark(event) }
+        if requests.verifies { self.scanner.verify() }
         if requests != Requests() { self.holds.retryAll(at: self.now) }
+        if requests.verifies { self.schedule.busyFiles = BusyFiles() }
         let isPlanning = self.schedule.isPlanDue(at: self.now) || requests != Requests()
         let deletions = isPlanning ? self.dueDeletions() : []
         // Without events, a deletion may be a move into a folder that was already scanned.
@@ -138,6 +157,10 @@ final class Engine {
             self.scanner.mark(.root, .subtree)
         }
         try self.scan()
+        for result in round.arrivals.results { self.adoptPrefixes(result) }
+        if requests.decision == .confirm || self.trees.position.acceptedRules == nil {
+            self.scanner.acceptRules()
+        }
         if requests.verifies || self.now >= self.nextExpiry {
             self.nextExpiry = self.now + Self.scanInterval
             self.folder.trashLimit.forgetAnswers(keepsDenials: false)
@@ -149,9 +172,12 @@ final class Engine {
         if isPlanning {
             self.approve(deletions, requests.decision)
             self.plan()
+            self.publishUnsent()
         }
         try onState { () throws(StoreError) in try self.trees.check() }
-        if self.trees.hasNewExclusions { try self.commit() }
+        // After a crash, the stored trees must explain what was done to the folder.
+        let changesFolder = self.schedule.queues[.local]?.isEmpty == false
+        if self.trees.hasNewExclusions || changesFolder { try self.commit() }
         let jobs = self.dispatch(round.transferLimits, isPlanFresh: isPlanning)
         try self.commit()
         return self.report(jobs, hasPlanned: isPlanning, nextFullScan: self.nextFullScan)
@@ -166,6 +192,7 @@ final class Engine {
 
     private func apply(_ pull: Pull) throws(SyncError) {
         var position = self.trees.position
+        let (isNew, isFirstPull) = (position.user.isEmpty, position.cursor.isEmpty)
         position.remotePath = Self.normalized(self.setup.options.remotePath)
         (position.drive, position.number) = (pull.folder.drive, pull.folder.number)
         (position.restoreGeneration, position.cursor) = (
@@ -175,11 +202,45 @@ final class Engine {
         self.trees.position = position
         self.isWritable = pull.state.isWritable
         self.serverTime = (pull.state.serverTime, self.now)
-        self.folder.author = (pull.user, pull.state.serverTime)
+        self.status.device = try onFolder(self.setup.deviceName)
+        self.folder.author = (pull.user, self.status.device, pull.state.serverTime)
+        self.trees.setExcludedPaths(self.setup.excludedPaths)
+        let oldRules = self.remoteRules?.remoteStamp
         let isTree = self.trees.apply(pull.update)
+        if !isFirstPull {
+            self.distrustRestoredRules(after: oldRules, accepted: position.acceptedRules)
+        }
         let totals = self.trees.totals
         let ours = FolderTotals(files: totals.files, folders: totals.folders, bytes: totals.bytes)
         guard isTree, ours == pull.state.totals else { throw self.outdated("the totals differ") }
+        // A lost state may have known of a revocation. The first scan finds out.
+        if isNew, !self.isOwnDrive {
+            self.trees.position.wasRevoked =
+                self.trees.entry(at: Place(.root, Self.unsynced), on: .remote) == nil
+        }
+        try self.saveExclusions()
+    }
+
+    /// Treats a new version of the ignore file as another user's if one may have restored it, which
+    /// keeps its author and its modification time.
+    private func distrustRestoredRules(after old: RemoteStamp?, accepted: SyncRules?) {
+        guard let entry = self.remoteRules, let new = entry.remoteStamp,
+            new.version != old?.version,
+            !self.isOwnDrive || new.modified <= old?.modified ?? .min
+        else { return }
+        let isKnown = [entry.local, entry.synced].contains { $0?.content == entry.remote?.content }
+        self.trees.position.acceptedRules = accepted ?? (isKnown ? nil : self.trees.rules)
+    }
+
+    /// Saves the excluded paths that have followed their folders, before the trees are committed.
+    private func saveExclusions() throws(SyncError) {
+        let (old, new) = (self.setup.excludedPaths, self.trees.rules.excludedPaths)
+        guard old != new else { return }
+        try onFolder { () throws(FileError) in
+            try self.setup.options.moveExclusions(Dictionary(zip(old, new)) { $1 })
+        }
+        self.setup.inbox.excludedPaths = new
+        self.scanner.mark(.root, .subtree)
     }
 
     /// Compares the remote tree with the server's digest of it.
@@ -224,16 +285,16 @@ final class Engine {
         let changes = try self.scanner.scan { self.setup.inbox.isCancelled }
         // What an unmounted folder shows must never be committed.
         try Self.checkMounted(self.folder.tree, self.setup)
-        for (id, change) in changes where self.isContinuous {
-            self.holds.hold(id, until: self.now + change.delay)
-        }
+        for (id, change) in changes where self.isContinuous { self.hold(id, after: change) }
+        let deleted = changes.filter { $0.change == .deleted && self.trees[$0.id]?.synced != nil }
+        if !deleted.isEmpty { self.schedule.lastDeletion = self.now }
+        _ = self.isQuiet(orHolds: deleted.map(\.id))
         if isFull { self.fullScanDuration = self.now - start }
         var interval = self.scanner.isWatching ? Self.scanInterval : Self.unwatchedScanInterval
         if self.scanner.hasMissedLinks { interval = Self.hardLinkScanDelay }
         let next = self.now + max(interval, self.fullScanDuration * Self.scanShare)
         self.nextFullScan = isFull ? next : min(self.nextFullScan, next)
         if isFull { self.hasScannedAll = true }
-        let errors = self.scanner.skipped.values.flatMap { $0.values.map(\.error) }
         let isAllReadable = self.scanner.skipped.values.allSatisfy { $0[[]] == nil }
         if hasRules, isAllReadable, !self.scanner.isDirty {
             self.folder.former.rules.prune(under: self.trees.rules) { path in
@@ -246,8 +307,20 @@ final class Engine {
                 }
             }
         }
-        if !errors.contains(.setAside) { self.trees.position.wasRevoked = false }
+        if self.trees.position.wasRevoked {
+            self.trees.position.wasRevoked = try onFolder { () throws(FileError) in
+                try self.folder.tree.status(Array(Self.unsynced.utf8)) != nil
+            }
+        }
         self.status.isWatching = self.scanner.isWatching || !self.isContinuous
+    }
+
+    private func hold(_ id: EntryID, after change: Scanner.Change) {
+        guard change == .written, let content = self.trees[id]?.local?.content, !content.isLink
+        else { return self.holds.hold(id, until: self.now + change.delay) }
+        let (due, isLagging) = self.schedule.busyFiles.didChange(
+            id, sizeBytes: content.sizeBytes, at: self.now, delay: change.delay)
+        self.holds.hold(id, until: due, problem: isLagging ? .busy : nil)
     }
 
     /// Reads the ignore file if it may have changed, unless an editor is in the middle of a save.
@@ -261,7 +334,7 @@ final class Engine {
             return true
         }
         var patterns: [UInt8] = []
-        let remote = self.trees.entry(at: Place(.root, SyncRules.ignoreFile), on: .remote)
+        let remote = self.remoteRules
         // The lookups ignore case, so they also find a file that was renamed to another case.
         let isRenamed = entry?.local.map { $0.place.name != SyncRules.ignoreFile } == true
         let isBeingSaved =
@@ -275,7 +348,7 @@ final class Engine {
             } catch .notFound { return false }
         }
         self.ignoreFile = .some(status)
-        let rules = SyncRules(patterns: patterns, excludedPaths: self.setup.options.excludedPaths)
+        let rules = SyncRules(patterns: patterns, excludedPaths: self.setup.excludedPaths)
         guard rules != self.trees.rules else { return true }
         self.trees.setRules(rules)
         self.scanner.mark(.root, .subtree)
@@ -284,21 +357,13 @@ final class Engine {
 
     // MARK: Opening
 
-    /// Returns the state folder's birth time, or else its inode, which not all file systems keep.
-    @discardableResult
-    private static func checkMounted(_ tree: any FolderTree, _ setup: Setup) throws(SyncError)
-        -> UInt64
-    {
+    private static func checkMounted(_ tree: any FolderTree, _ setup: Setup) throws(SyncError) {
         let state = Array(SyncRules.stateFolder.utf8)
-        guard tree.isInPlace(),
-            let status = try onFolder({ () throws(FileError) in try tree.status(state) }),
-            status.kind == .directory
-        else { throw .notMounted(folder: setup.options.folder) }
-        let created = UInt64(bitPattern: status.identity.createdNanoseconds)
-        return created != 0 ? created : status.identity.inode
+        guard tree.isInPlace(), !setup.isShare || tree.shareID(of: []) == setup.options.remotePath,
+            try onFolder({ () throws(FileError) in try tree.status(state) })?.kind == .directory
+        else { throw setup.isShare ? .shareMissing : .notMounted(folder: setup.options.folder) }
     }
 
-    /// Opens the state. A corrupt one is replaced, since merging both sides loses nothing.
     private static func openState(
         _ setup: Setup
     ) throws(SyncError) -> (store: any OrderedStore, trees: SyncTrees) {
@@ -313,12 +378,7 @@ final class Engine {
                 store.close()
                 throw error
             }
-        } catch .corrupt(let detail) {
-            if let unsupportedVersion { throw .unsupportedState(version: unsupportedVersion) }
-            try onFolder { () throws(FileError) in try setup.environment.files.removeTree(directory)
-            }
-            throw .outdatedState(reason: "the sync state is corrupt (\(detail))")
-        } catch { throw .state(error) }
+        } catch { throw unsupportedVersion.map(SyncError.unsupportedState) ?? .state(error) }
     }
 
     private static func normalized(_ remotePath: String) -> String {

@@ -25,8 +25,8 @@ struct Holds {
     func problem(of id: EntryID) -> ItemError? { self.holds[id]?.problem }
 
     /// Holds an entry that has just changed, in place of any earlier hold.
-    mutating func hold(_ id: EntryID, until time: Instant) {
-        self.holds[id] = Hold(until: time)
+    mutating func hold(_ id: EntryID, until time: Instant, problem: ItemError? = nil) {
+        self.holds[id] = Hold(until: time, problem: problem)
     }
 
     /// Holds an entry for twice as long as after its previous failure.
@@ -36,13 +36,16 @@ struct Holds {
         let limit = error == .inUse ? Self.maxInUseDelay : Self.maxDelay
         hold.until = now + min(first * (1 << min(hold.failures, 12)), limit)
         hold.failures += 1
-        hold.problem = error.isTransient && hold.failures < Self.maxTransientFailures ? nil : error
+        let isReported = !error.isTransient || hold.failures >= Self.maxTransientFailures
+        if isReported || hold.problem != .busy { hold.problem = isReported ? error : nil }
         self.holds[id] = hold
     }
 
     /// Forgets an entry's failures. A change since its operation began still holds it.
     mutating func succeed(_ id: EntryID, at now: Instant) {
-        self.holds[id] = self.holds[id].flatMap { $0.until > now ? Hold(until: $0.until) : nil }
+        self.holds[id] = self.holds[id].flatMap {
+            $0.until > now ? Hold(until: $0.until, problem: $0.problem == .busy ? .busy : nil) : nil
+        }
     }
 
     /// Ends the wait of all entries that have failed.

@@ -10,6 +10,8 @@ struct ItemError: Error, Equatable, Sendable {
 
     static let changed = ItemError(
         code: "changing", message: "it keeps changing", isTransient: true)
+    static let busy = ItemError(
+        code: "busy", message: "it keeps changing; its latest state is sent when that stops")
     static let blocked = ItemError(
         code: "blocked", message: "a file that isn't synced has its name", isTransient: true)
     static let inUse = ItemError(
@@ -17,6 +19,9 @@ struct ItemError: Error, Equatable, Sendable {
     static let corrupted = ItemError(
         code: "corrupted", message: "the download doesn't match its checksum")
     static let diskFull = ItemError(code: "disk-full", message: "the local disk is full")
+    static let permissionDenied = ItemError(
+        code: "permission-denied",
+        message: "permission denied on this device; check its permissions and those of its folder")
     static let readOnly = ItemError(
         code: "read-only", message: "you have read-only access, so it stays on this device")
     static let waiting = ItemError(code: "waiting", message: "it is waiting for another change")
@@ -25,6 +30,9 @@ struct ItemError: Error, Equatable, Sendable {
         message: "another name differs only in case or Unicode spelling; rename one of them")
     static let invalidName = ItemError(
         code: "invalid-name", message: "its name isn't UTF-8 or has control characters; rename it")
+    static let unsupportedName = ItemError(
+        code: "unsupported-name",
+        message: "this disk can't store names with any of \(DiskFeatures.reserved); rename it")
     static let unsupportedType = ItemError(
         code: "unsupported-type", message: "sockets, pipes and devices aren't synced")
     static let mountPoint = ItemError(
@@ -48,6 +56,10 @@ struct ItemError: Error, Equatable, Sendable {
         message: "it was ignored until its folder or .holdfastignore changed on the server; "
             + "list it in .holdfastignore again to keep it private, "
             + "or run holdfast sync confirm --upload PATH")
+    static let newlyIgnored = ItemError(
+        code: "newly-ignored",
+        message: ".holdfastignore was changed elsewhere, so your edits stay on this device; "
+            + "remove the pattern, or accept it with holdfast sync confirm")
     static let awaitsTrash = ItemError(
         code: "waiting", message: "it is waiting for space in the local trash")
     static let localTrashFull = ItemError(
@@ -65,6 +77,7 @@ extension ItemError {
         case .notFound: self = .changed
         case .exists: self = .blocked
         case .full: self = .diskFull
+        case .system(_, _, errno: 13): self = .permissionDenied  // EACCES
         case .system: self.init(code: "local-error", message: "\(error)")
         }
     }

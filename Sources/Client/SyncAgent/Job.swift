@@ -22,7 +22,7 @@ enum JobLane: CaseIterable, Sendable {
         let isLarge = operation.sizeBytes(of: entry) > RemoteFolder.maxSmallFileBytes
         switch operation {
         case .createFolder(let side), .move(let side, _), .delete(let side),
-            .setExecutable(let side):
+            .setAttributes(let side, _):
             self = side == .local ? .local : .send
         case .renameAside: self = .local
         case .copyRemote: self = .send
@@ -57,8 +57,9 @@ struct Work: Sendable {
         case change(RemoteChange)
         /// The hashes are known unless the agent has restarted since it hashed the file.
         case upload(Destination, FileAttributes, BlockHashes?)
-        /// `base` is the path of a local file that may have parts of the content.
-        case download(RemoteStamp, base: String?)
+        /// `base` is the path of a local file that may have parts of the content, and `folder`
+        /// that of the local folder that the file is for.
+        case download(RemoteStamp, base: String?, folder: [UInt8])
     }
 
     /// The entry when the operation began.
@@ -68,6 +69,8 @@ struct Work: Sendable {
     /// The entry's local path, or its remote one if it has none.
     let path: String
     var sent: SentChange?
+    /// Whether to hash what a growing file has so far.
+    var isPrefix = false
 
     var sizeBytes: UInt64 { self.operation.sizeBytes(of: self.entry) }
 }
@@ -118,7 +121,7 @@ extension Operation {
         switch self {
         case .upload, .hash(.local): entry.local?.content?.sizeBytes ?? 0
         case .download: entry.remote?.content?.sizeBytes ?? 0
-        case .createFolder, .move, .renameAside, .delete, .setExecutable, .copyRemote,
+        case .createFolder, .move, .renameAside, .delete, .setAttributes, .copyRemote,
             .hash(.remote), .checkHistory:
             0
         }

@@ -19,13 +19,21 @@ struct JobRunner: Sendable {
             switch job.lane {
             case .local: outcomes = []
             case .hash, .hashLarge: outcomes = try await self.hash(job.items)
+            case .send where self.exceedsRequest(job, .upload),
+                .fetch where self.exceedsRequest(job, .download), .upload, .download, .downloadHuge:
+                outcomes = [.success(try await self.transfer(job.items[0]))]
             case .send: outcomes = try await self.send(job.items)
             case .fetch: outcomes = try await self.fetch(job.items)
-            case .upload, .download, .downloadHuge:
-                outcomes = [.success(try await self.transfer(job.items[0]))]
             }
         } catch { outcomes = job.items.map { _ in .failure(error) } }
         return JobResult(job: job, outcomes: outcomes)
+    }
+
+    /// Returns whether a job has one file that is too large for a batch, which can't resume it.
+    private func exceedsRequest(_ job: Job, _ direction: NetworkEstimator.Direction) -> Bool {
+        job.items.count == 1
+            && job.items[0].sizeBytes
+                > self.setup.client.transferLimits(for: direction).requestBytes
     }
 
     // MARK: Hashing
@@ -37,12 +45,14 @@ struct JobRunner: Sendable {
             try self.tree.touch(StatePath.clock)
         }
         var outcomes: Outcomes = []
-        if items.allSatisfy({ $0.sizeBytes <= RemoteFolder.maxSmallFileBytes }) {
+        if items.allSatisfy({ !$0.isPrefix && $0.sizeBytes <= RemoteFolder.maxSmallFileBytes }) {
             outcomes = await self.setup.environment.blocking(.compute) {
                 items.map { work in
                     Result { () throws(ItemError) in
                         try self.checkQuiet(work, at: clock)
-                        return .hashed(BlockHashes(bytes: try self.read(work)))
+                        let bytes = try self.read(work)
+                        try self.checkUnchanged(work)
+                        return .hashed(BlockHashes(bytes: bytes))
                     }
                 }
             }
@@ -61,6 +71,7 @@ struct JobRunner: Sendable {
     }
 
     private func hashLarge(_ work: Work, at clock: Int64) async throws(ItemError) -> Outcome {
+        if work.isPrefix { return try await self.hashPrefix(work) }
         let environment = self.setup.environment
         try await environment.blocking(.disk) { () throws(ItemError) in
             try self.checkQuiet(work, at: clock)
@@ -72,6 +83,18 @@ struct JobRunner: Sendable {
             try self.checkUnchanged(work)
         }
         return .hashed(hashes)
+    }
+
+    /// Hashes what a growing file has so far. If two reads agree, it had those bytes between them.
+    private func hashPrefix(_ work: Work) async throws(ItemError) -> Outcome {
+        try await self.reading(work) { (file) async throws(FileClientError) in
+            let environment = self.setup.environment
+            let hashes = try await BlockHashes.of(file, environment)
+            guard hashes.sizeBytes >= work.sizeBytes,
+                try await BlockHashes.of(file, environment, maxBytes: hashes.sizeBytes) == hashes
+            else { throw .changedWhileSent(path: work.path) }
+            return .hashed(hashes)
+        }
     }
 
     private func checkQuiet(_ work: Work, at clock: Int64) throws(ItemError) {
@@ -91,7 +114,7 @@ struct JobRunner: Sendable {
         guard work.entry.isUnchanged(status) else { throw .changed }
     }
 
-    /// Reads a small file or a link's target as it was scanned.
+    /// Reads a link's target, or as much of a small file as the entry has.
     private func read(_ work: Work) throws(ItemError) -> [UInt8] {
         let path = Array(work.path.utf8)
         let bytes = try onItem { () throws(FileError) in
@@ -100,7 +123,6 @@ struct JobRunner: Sendable {
             defer { file.close() }
             return try file.read(Int(work.sizeBytes), at: 0)
         }
-        try self.checkUnchanged(work)
         guard bytes.count == work.sizeBytes else { throw .changed }
         return bytes
     }
@@ -159,7 +181,8 @@ struct JobRunner: Sendable {
 
     private func write(_ bytes: [UInt8], for work: Work) throws(ItemError) -> Outcome {
         let hash = BlockHashes(bytes: bytes).contentHash
-        guard let content = work.entry.remote?.content, let stamp = work.entry.remoteStamp,
+        guard let content = work.entry.remote?.content,
+            case .download(let stamp, _, let folder) = work.action,
             bytes.count == content.sizeBytes, (content.hash ?? hash) == hash
         else { throw .corrupted }
         let path = StatePath.download(work.entry.id)
@@ -168,7 +191,7 @@ struct JobRunner: Sendable {
             if content.isLink {
                 try self.tree.createLink(path, to: bytes)
             } else {
-                let file = try self.tree.open(path, .create)
+                let file = try self.tree.create(path, asIn: folder)
                 defer { file.close() }
                 try file.write(bytes, at: 0)
             }
@@ -188,10 +211,13 @@ struct JobRunner: Sendable {
                 .hashed(try await self.remote.hashes(of: stamp.number, version: stamp.version))
             }
         case .listVersions(let stamp):
+            let ours = work.entry.local?.content?.hash
             return try await self.request { () async throws(FileClientError) in
-                .versions(try await self.remote.contentHashes(ofVersionsOf: stamp.number))
+                .versions(
+                    try await self.remote.contentHashes(ofVersionsOf: stamp.number, wanted: ours))
             }
-        case .download(let stamp, let base): return try await self.download(work, stamp, base: base)
+        case .download(let stamp, let base, let folder):
+            return try await self.download(work, stamp, base: base, into: folder)
         case .upload(let destination, let attributes, let known):
             return try await self.reading(work) { (file) async throws(FileClientError) in
                 var hashes = known
@@ -210,13 +236,17 @@ struct JobRunner: Sendable {
     }
 
     private func download(
-        _ work: Work, _ stamp: RemoteStamp, base basePath: String?
+        _ work: Work, _ stamp: RemoteStamp, base basePath: String?, into folder: [UInt8]
     ) async throws(ItemError) -> Outcome {
         guard let content = work.entry.remote?.content, !content.isLink else { throw .corrupted }
         let path = StatePath.download(work.entry.id)
         let (partial, base) = try await self.onDisk { () throws(FileError) in
-            if try self.tree.status(path)?.kind == .symbolicLink { try self.tree.remove(path) }
-            let partial = try self.tree.open(path, .openOrCreate)
+            let partial: any File
+            do throws(FileError) { partial = try self.tree.open(path, .update) } catch {
+                // An earlier attempt may have left a link, or a file that is already read-only.
+                if try self.tree.status(path) != nil { try self.tree.remove(path) }
+                partial = try self.tree.create(path, asIn: folder)
+            }
             // Without a base, the whole file is downloaded.
             do throws(FileError) {
                 guard let basePath else { return (partial, (any File)?.none) }

@@ -1,3 +1,5 @@
+import Cryptography
+import FileClient
 import IORuntime
 import Primitives
 import SyncPlan
@@ -5,7 +7,7 @@ import SyncPlan
 // A program can write to a file between the last check and its replacement. So a file is never
 // overwritten or unlinked in place. It is moved to the temporary folder, under a name that lists
 // the states in which it may be discarded or go to the trash. In any other state it goes back to
-// the user, also after a crash.
+// the user, also after a crash. In another subvolume, it gets such a name in its own folder.
 extension LocalFolder {
     /// How many names a conflict copy tries. If all are taken, it stays in the temporary folder.
     private static let maxCopyNames = 1_000
@@ -19,7 +21,8 @@ extension LocalFolder {
     ///   - content: The downloaded version, which may no longer be the current one.
     ///   - clock: The file system's time before this call.
     func install(
-        _ entry: SyncEntry, _ content: Content, isExecutable: Bool, keepsLocal: Bool, clock: Int64
+        _ entry: SyncEntry, _ content: Content, _ attributes: NodeAttributes, keepsLocal: Bool,
+        clock: Int64
     ) throws(ItemError) {
         guard let place = (entry.local ?? entry.remote)?.place else { return }
         let text = try entry.local == nil ? self.path(to: place) : self.path(of: entry)
@@ -28,23 +31,24 @@ extension LocalFolder {
         let old = entry.local == nil || keepsLocal ? [] : [try self.willDisplace(entry, at: text)]
         let (new, installed) = try onItem { () throws(FileError) in
             try self.willChange(text)
-            if self.hasExecutableBit, !content.isLink {
-                let model = self.permissionSource(for: entry, at: place)
-                if let model { try self.tree.copyPermissions(from: model.path, to: download) }
-                if isExecutable != (model?.isExecutable == true) {
-                    try self.tree.setExecutable(download, isExecutable)
-                }
+            if !content.isLink, let model = self.permissionSource(for: entry, at: place) {
+                try self.tree.copyPermissions(from: model, to: download)
             }
+            try self.setFlags(attributes, at: download, mayOpen: false)
             guard let new = try self.tree.status(download) else { throw .notFound(path: text) }
             if entry.local == nil {
-                try self.tree.rename(download, to: path)
+                try self.tree.move(download, to: path)
             } else {
-                try self.replace(path, of: entry.id, discarding: [Self.fingerprint(new)] + old)
+                try self.replace(path, of: entry.id, discarding: old)
             }
             return (new, try self.tree.status(path))
         }
         self.didChange(path)
-        let node = TreeNode(place, content: content, isExecutable: isExecutable)
+        var node = TreeNode(place, content: content, attributes: attributes)
+        // If the server has cleared the flag, the next plan opens the file.
+        if new.isOwnerOnly, entry.synced?.attributes.isOwnerOnly == true {
+            node.attributes.isOwnerOnly = true
+        }
         self.trees.didWriteLocal(entry.id, node, stamp: LocalStamp(installed ?? new))
         // A write since the rename shows in the modification time only if that was in the past.
         if installed.map(Self.fingerprint) != Self.fingerprint(new)
@@ -58,57 +62,77 @@ extension LocalFolder {
 
     /// Returns the file whose permissions a download gets: the one that it replaces, or that it is
     /// a conflict copy of.
-    private func permissionSource(
-        for entry: SyncEntry, at place: Place
-    ) -> (path: [UInt8], isExecutable: Bool)? {
+    private func permissionSource(for entry: SyncEntry, at place: Place) -> [UInt8]? {
         let original = ConflictName.original(of: place.name).flatMap {
             self.trees.entry(at: Place(place.parent, $0), on: .local)
         }
         guard let source = entry.local == nil ? original : entry, let node = source.local,
             node.content?.isLink == false, let path = self.trees.path(of: source.id, on: .local)
         else { return nil }
-        return (Array(path.utf8), node.isExecutable)
+        return Array(path.utf8)
     }
 
     func removeFile(_ entry: SyncEntry, at path: [UInt8]) throws(ItemError) {
         if self.tree.isOpenForWriting(path) { throw .inUse }
         let text = String(decoding: path, as: UTF8.self)
-        let name = try Self.displacedName(
-            entry.id, discarding: [self.willDisplace(entry, at: text)])
+        let state = try self.willDisplace(entry, at: text)
         try onItem { () throws(FileError) in
             try self.willChange(text)
-            try self.tree.rename(path, to: Self.temporary(name))
+            let displaced = try self.temporary(for: path) + Self.displacedName(entry.id, [state])
+            try self.tree.rename(path, to: displaced)
+            self.release(displaced)
         }
-        self.release(name)
     }
 
     /// Prepares the trash for a synced file, and returns the state in which it may be removed.
     private func willDisplace(_ entry: SyncEntry, at path: String) throws(ItemError) -> String {
         let state = Self.fingerprint(entry)
-        guard try self.trashLimit.admit(entry) else { return state }
-        try onItem { () throws(FileError) in
-            try self.trash.describe(LocalTrash.id(entry.id, state), entry, at: path)
+        let (isKept, id) = (try self.trashLimit.admit(entry), LocalTrash.id(entry.id, state))
+        var record = self.trash.newRecord(entry, at: path)
+        // Otherwise the user has excluded the file, or has lost access to it.
+        if entry.remote?.content != entry.local?.content
+            || self.trees.path(of: entry.id, on: .remote) != path
+        {
+            let changed =
+                (entry.remote == nil ? nil : entry.remoteStamp?.updated) ?? self.author.time
+            self.trash.addToBurst(
+                &record, id: id, delay: self.author.time.milliseconds &- changed.milliseconds,
+                total: self.trees.totals.files)
         }
+        guard isKept else { return state }
+        try onItem { () throws(FileError) in try self.trash.describe(id, record) }
         return Self.trashMark + state
     }
 
     /// Deals with what a crash has left in the temporary folder, and removes obsolete downloads.
     func cleanUp() throws(FileError) {
         for file in try self.tree.list(Array(StatePath.temporary.utf8)) {
-            let name = String(decoding: file.name, as: UTF8.self)
-            if name.hasBytePrefix("old_") {
-                self.release(name)
-            } else if self.entry(inName: name).map({ $0.isSettled || $0.remote == nil }) ?? true {
-                try self.tree.remove(Self.temporary(name))
-            }
+            try self.cleanUp(Array("\(StatePath.temporary)/".utf8) + file.name)
+        }
+    }
+
+    /// Deals with one temporary file.
+    func cleanUp(_ path: [UInt8]) throws(FileError) {
+        let name = Self.name(of: path)
+        if name.hasBytePrefix("old_") {
+            self.release(path)
+        } else if self.entry(inName: name).map({ $0.isSettled || $0.remote == nil }) ?? true {
+            do { try self.tree.remove(path) } catch .notFound {}
         }
     }
 
     private func replace(_ path: [UInt8], of id: EntryID, discarding: [String]) throws(FileError) {
-        let name = Self.displacedName(id, discarding: discarding)
-        let (download, displaced) = (StatePath.download(id), Self.temporary(name))
+        let prefix = try self.temporary(for: path)
+        var download = StatePath.download(id)
+        if !download.starts(with: prefix) {
+            download = prefix + "new".utf8
+            try self.cleanUp(download)
+            try self.tree.move(StatePath.download(id), to: download)
+        }
+        let new = try self.tree.status(download).map(Self.fingerprint) ?? ""
+        let displaced = prefix + Self.displacedName(id, [new] + discarding)
         try self.tree.rename(download, to: displaced)
-        defer { self.release(name) }
+        defer { self.release(displaced) }
         guard try !self.tree.exchange(displaced, path) else { return }
         try self.tree.rename(displaced, to: download)
         try self.tree.rename(path, to: displaced)
@@ -117,20 +141,24 @@ extension LocalFolder {
 
     /// Tries again to give back the files for which that has failed.
     func releaseStranded() {
-        for name in self.stranded.keys.sorted() { self.release(name) }
+        for path in self.stranded.keys.sorted() { self.release(Array(path.utf8)) }
     }
 
     /// Discards or trashes a displaced file, or gives it back. After an error it is `stranded`.
-    private func release(_ name: String) {
-        let path = Self.temporary(name)
-        self.stranded[name] = nil
+    private func release(_ path: [UInt8]) {
+        let (name, text) = (Self.name(of: path), String(decoding: path, as: UTF8.self))
+        self.stranded[text] = nil
         // This comes first, or a program could write and close the file between the two checks.
         let isOpen = self.tree.isOpenForWriting(path)
         do throws(FileError) {
             guard let status = try self.tree.status(path) else { return }
             let states = isOpen ? [] : name.splitBytes(separator: "_").map(String.init)
-            let (state, entry) = (Self.fingerprint(status), self.entry(inName: name))
-            if states.contains(state) { return try self.tree.remove(path) }
+            let entry = self.entry(inName: name)
+            let state = try self.state(of: path, status, among: states, entry)
+            if states.contains(state) {
+                self.didChange(path)
+                return try self.tree.remove(path)
+            }
             guard states.contains(Self.trashMark + state), let owner = Self.id(inName: name) else {
                 return try self.giveBack(path, status, of: entry)
             }
@@ -139,13 +167,44 @@ extension LocalFolder {
             if try self.trash.record(id) == nil, let entry,
                 let origin = self.trees.path(of: owner, on: .local)
             {
-                try self.trash.describe(id, entry, at: origin)
+                try self.trash.describe(id, self.trash.newRecord(entry, at: origin))
             }
             try self.trash.add(id, from: path, sizeBytes: status.sizeBytes)
+            // Among the user's files, it would keep its folder from being deleted.
+            if !text.hasBytePrefix(StatePath.temporary) { try self.flush() }
         } catch {
-            self.stranded[name] = ItemError(
+            self.stranded[text] = ItemError(
                 code: "stranded", message: "a file with your edits can't be put back: \(error)")
         }
+    }
+
+    /// Returns a displaced file's fingerprint. If a remount has changed only its inode number, it
+    /// is recognized by its content, and gets the one that it had.
+    private func state(
+        of path: [UInt8], _ status: EntryStatus, among states: [String], _ entry: SyncEntry?
+    ) throws(FileError) -> String {
+        let state = Self.fingerprint(status)
+        let similar = states.map { String($0.trimmingPrefix(Self.trashMark)) }
+            .filter { $0.drop { $0 != "." } == state.drop { $0 != "." } }
+        guard !similar.contains(state), let new = similar.first, let old = similar.last,
+            let entry, entry.isSame(as: status), !entry.isFolder
+        else { return state }
+        let hash = try self.contentHash(of: path, status)
+        if hash == entry.synced?.content?.hash { return old }
+        return hash == entry.incoming?.content?.hash ? new : state
+    }
+
+    private func contentHash(of path: [UInt8], _ status: EntryStatus) throws(FileError) -> [UInt8] {
+        guard status.kind == .file else {
+            return BlockHashes(bytes: try self.tree.readLink(path)).contentHash
+        }
+        let (file, size) = (try self.tree.open(path, .read), Int(BlockHashes.blockBytes))
+        defer { file.close() }
+        let blocks = try stride(from: 0, to: status.sizeBytes, by: size).map {
+            offset throws(FileError) in
+            SHA256.hash(try file.read(size, at: offset))
+        }
+        return BlockHashes(sizeBytes: status.sizeBytes, blocks: blocks).contentHash
     }
 
     private func giveBack(_ path: [UInt8], _ status: EntryStatus, of entry: SyncEntry?)
@@ -162,21 +221,27 @@ extension LocalFolder {
         let prefix = folder.map { $0.isEmpty ? "" : "\($0)/" } ?? ""
         let time = min(
             Timestamp(milliseconds: status.modifiedNanoseconds / 1_000_000), self.author.time)
+        let site = self.trees.conflictPlace(for: place, on: .local)
         for number in 0...Self.maxCopyNames {
             let name =
                 number == 0
                 ? place.name
                 : ConflictName.make(
-                    place.name, isFolder: status.kind == .directory, user: self.author.user,
+                    site.name, isFolder: status.kind == .directory,
+                    origin: .local(user: self.author.user, device: self.author.device),
                     time: time, number: number)
-            let copy = Place(place.parent, name)
+            let copy = Place(number == 0 ? place.parent : site.parent, name)
+            let target = self.trees.path(to: copy, on: .local) ?? name
             if number > 0, self.trees.entry(at: copy, on: .remote) != nil { continue }
-            do { try self.tree.rename(path, to: Array((prefix + name).utf8)) } catch .exists {
-                continue
+            if copy.parent != place.parent {
+                self.keepPrivate(path, isFolder: status.kind == .directory)
             }
-            self.didChange(Array((prefix + name).utf8))
+            // A program would go on writing to the original of a copy.
+            let move = self.tree.isOpenForWriting(path) ? self.tree.rename : self.tree.move
+            do { try move(path, Array(target.utf8)) } catch .exists { continue }
+            self.didChange(Array(target.utf8))
             self.unscanned.append(copy)
-            if number > 0 { self.log(.conflict(prefix + place.name, copy: prefix + name)) }
+            if number > 0 { self.log(.conflict(prefix + place.name, copy: target)) }
             return
         }
         throw .exists(path: prefix + place.name)
@@ -184,12 +249,20 @@ extension LocalFolder {
 
     // MARK: Names
 
-    private static func temporary(_ name: String) -> [UInt8] {
-        Array("\(StatePath.temporary)/\(name)".utf8)
+    /// Returns the beginning of the temporary paths that a file can be renamed to.
+    private func temporary(for path: [UInt8]) throws(FileError) -> [UInt8] {
+        try self.tree.status(path)?.device == self.tree.status(StatePath.clock)?.device
+            ? Array("\(StatePath.temporary)/".utf8) : StatePath.temporary("", beside: path)
     }
 
-    private static func displacedName(_ id: EntryID, discarding fingerprints: [String]) -> String {
-        (["old", "\(id.rawValue)"] + fingerprints).joined(separator: "_")
+    /// Returns what follows that beginning.
+    private static func name(of path: [UInt8]) -> String {
+        let name = path.split(separator: UInt8(ascii: "/")).last ?? []
+        return String(decoding: name.trimmingPrefix(SyncRules.temporaryPrefix.utf8), as: UTF8.self)
+    }
+
+    private static func displacedName(_ id: EntryID, _ fingerprints: [String]) -> [UInt8] {
+        Array((["old", "\(id.rawValue)"] + fingerprints).joined(separator: "_").utf8)
     }
 
     private func entry(inName name: String) -> SyncEntry? {
@@ -203,7 +276,7 @@ extension LocalFolder {
 
     /// Returns what identifies a state of a file across renames, which set its change time.
     private static func fingerprint(_ status: EntryStatus) -> String {
-        "\(status.identity.inode).\(status.sizeBytes).\(status.modifiedNanoseconds)"
+        "\(LocalStamp(status).inode).\(status.sizeBytes).\(status.modifiedNanoseconds)"
     }
 
     private static func fingerprint(_ entry: SyncEntry) -> String {

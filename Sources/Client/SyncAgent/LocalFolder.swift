@@ -7,9 +7,18 @@ enum StatePath {
     static let store = "\(SyncRules.stateFolder)/state"
     /// An empty file whose times are set to read the file system's clock.
     static let clock = Array("\(SyncRules.stateFolder)/clock".utf8)
+    /// An empty file that is never changed, so that only a copy of it has other times.
+    static let identity = Array("\(SyncRules.stateFolder)/identity".utf8)
     static let temporary = "\(SyncRules.stateFolder)/tmp"
     static let trash = "\(SyncRules.stateFolder)/trash"
+    static let cloneTag = "\(SyncRules.stateFolder)/clone-tag"
     static let formerRules = Array("\(SyncRules.stateFolder)/former-rules".utf8)
+
+    /// Returns the path of a temporary file in the same folder as `path`.
+    static func temporary(_ name: String, beside path: [UInt8]) -> [UInt8] {
+        let end = path.lastIndex(of: UInt8(ascii: "/")).map { $0 + 1 } ?? 0
+        return Array(path[..<end]) + (SyncRules.temporaryPrefix + name).utf8
+    }
 
     /// Where a file is downloaded to. A large download resumes from it.
     static func download(_ id: EntryID) -> [UInt8] {
@@ -24,14 +33,15 @@ enum StatePath {
 final class LocalFolder {
     let tree: any FolderTree
     let trees: SyncTrees
-    /// Whether the file system stores the executable bit.
-    let hasExecutableBit: Bool
+    let features: DiskFeatures
+    /// A number that a remount keeps, and that differs in a copy of the folder.
+    let identity: UInt64
     let log: @Sendable (SyncEvent) -> Void
-    /// The user and the server's time, which label conflict copies.
-    var author: (user: String, time: Timestamp)
+    /// The user, the device and the server's time, which label conflict copies.
+    var author: (user: String, device: String, time: Timestamp)
     /// The places that have changed in a way that the local tree doesn't show yet.
     var unscanned: [Place] = []
-    /// The files in the temporary folder that have edits and couldn't be put back, by their name.
+    /// The displaced files that have edits and couldn't be put back, by their path.
     var stranded: [String: ItemError] = [:]
     var former: FormerRulesFile
     let trash: LocalTrash
@@ -39,10 +49,11 @@ final class LocalFolder {
     private var unflushed: [[UInt8]] = []
 
     init(_ tree: any FolderTree, _ trees: SyncTrees, _ setup: Setup) throws(FileError) {
-        do { try tree.createFolder(Array(StatePath.temporary.utf8)) } catch .exists {}
-        try tree.open(StatePath.clock, .openOrCreate).close()
-        // The store syncs its contents, but not its own name.
-        try tree.sync([Array(StatePath.store.utf8)])
+        try Self.repairLayout(tree, setup)
+        self.features = try DiskFeatures(tree)
+        let stamp = try tree.status(StatePath.identity).map(LocalStamp.init)
+        self.identity = UInt64(
+            bitPattern: stamp.map { $0.created != 0 ? $0.created : $0.changed } ?? 0)
         do { try tree.makePrivate(Array(SyncRules.stateFolder.utf8)) } catch {
             // Some file systems have no permissions.
             setup.options.log(.notice("other users may be able to read the local trash: \(error)"))
@@ -52,14 +63,25 @@ final class LocalFolder {
         self.trashLimit = TrashLimit(self.trash, maxBytes: setup.options.maxTrashBytes)
         self.tree = tree
         self.trees = trees
-        self.hasExecutableBit = [true, false].allSatisfy { bit in
-            do throws(FileError) {
-                try tree.setExecutable(StatePath.clock, bit)
-                return try tree.status(StatePath.clock)?.isExecutable == bit
-            } catch { return false }
-        }
         self.log = setup.options.log
-        self.author = (trees.position.drive, setup.environment.wallClock)
+        self.author = (
+            trees.position.user, try setup.deviceName(), setup.environment.wallClock
+        )
+    }
+
+    /// Creates the agent's files, and renames anything of the wrong kind that has their names.
+    private static func repairLayout(_ tree: any FolderTree, _ setup: Setup) throws(FileError) {
+        let folders = [StatePath.temporary, StatePath.trash].map { Array($0.utf8) }
+        let files = [StatePath.clock, StatePath.identity]
+        for path in folders + files + [StatePath.formerRules] {
+            let kind: FileKind = folders.contains(path) ? .directory : .file
+            guard try tree.status(path)?.kind ?? kind != kind else { continue }
+            try tree.rename(path, to: path + ".damaged-\(setup.environment.randomNumber())".utf8)
+        }
+        do { try tree.createFolder(Array(StatePath.temporary.utf8)) } catch .exists {}
+        for path in files { try tree.open(path, .openOrCreate).close() }
+        // The store syncs its contents, but not its own name.
+        try tree.sync([Array(StatePath.store.utf8), StatePath.identity])
     }
 
     /// Keeps the current rules as former ones if the agent is about to change the ignore file.
@@ -106,14 +128,27 @@ final class LocalFolder {
         // Under another name, an edit that is held would be uploaded.
         try self.checkNotFormerlyIgnored(entry, at: from)
         if entry.isFolder { self.former.rules.move(from, to: to, under: self.trees.rules) }
-        try onItem { () throws(FileError) in
+        if isAside, place.parent != entry.local?.place.parent {
+            self.keepPrivate(Array(from.utf8), isFolder: entry.isFolder)
+        }
+        do throws(FileError) {
             for path in [from, to] { try self.willChange(path) }
             try self.tree.rename(Array(from.utf8), to: Array(to.utf8))
+        } catch {
+            guard error.isCrossDevice else { throw ItemError(error) }
+            return self.trees.didFailToMove(entry.id)
         }
         for path in [from, to] { self.didChange(Array(path.utf8)) }
         self.trees.didMoveLocal(entry.id, to: place, isAside: isAside)
         self.unscanned.append(place)
         self.log(isAside ? .conflict(from, copy: to) : .moved(from, to: to, isLocal: true))
+    }
+
+    /// Denies others access to a conflict copy that leaves `.git`, whose mode may have done so.
+    /// That fails for links, other users' files, and on disks without permissions.
+    func keepPrivate(_ path: [UInt8], isFolder: Bool) {
+        do { try isFolder ? self.tree.makePrivate(path) : self.tree.setOwnerOnly(path, true) } catch
+        {}
     }
 
     func delete(_ entry: SyncEntry) throws(ItemError) {
@@ -132,15 +167,39 @@ final class LocalFolder {
         self.log(.deleted(path, isLocal: true))
     }
 
-    func setExecutable(_ entry: SyncEntry) throws(ItemError) {
-        guard let bit = entry.remote?.isExecutable, let place = entry.local?.place else { return }
+    func setAttributes(of entry: SyncEntry, to new: NodeAttributes) throws(ItemError) {
+        guard let old = entry.local else { return }
         let path = Array(try self.path(of: entry).utf8)
-        if self.hasExecutableBit {
-            try onItem { () throws(FileError) in try self.tree.setExecutable(path, bit) }
-            self.didChange(path)
-            self.unscanned.append(place)
+        let isTouched = new.modified != old.attributes.modified
+        if isTouched, self.tree.isOpenForWriting(path) { throw .inUse }
+        let status = try onItem { () throws(FileError) in
+            try self.setFlags(new, at: path, mayOpen: entry.synced?.attributes.isOwnerOnly == true)
+            if isTouched { try self.tree.setModified(path, nanoseconds: new.modified) }
+            return try self.tree.status(path)
         }
-        self.trees.didSetExecutable(entry.id, bit)
+        self.didChange(path)
+        self.unscanned.append(old.place)
+        self.trees.didSetAttributes(entry.id, new)
+        guard isTouched, let status else { return }
+        // The file system may have rounded the time, and setting it may have hidden a write.
+        self.trees.update(entry.id) {
+            $0.localStamp?.modified = status.modifiedNanoseconds
+            $0.local?.content?.hash = nil
+        }
+    }
+
+    /// Changes a file's mode where it contradicts `new`. A private file stays so unless `mayOpen`.
+    func setFlags(_ new: NodeAttributes, at path: [UInt8], mayOpen: Bool) throws(FileError) {
+        guard self.features.hasPermissions, let old = try self.tree.status(path), old.kind == .file
+        else {
+            return
+        }
+        if old.isOwnerOnly != new.isOwnerOnly, new.isOwnerOnly || mayOpen {
+            try self.tree.setOwnerOnly(path, new.isOwnerOnly)
+        }
+        if old.isExecutable != new.isExecutable {
+            try self.tree.setExecutable(path, new.isExecutable)
+        }
     }
 
     // MARK: Checked paths
@@ -158,6 +217,7 @@ final class LocalFolder {
 
     /// Returns the path of `place`, provided that its folder has not moved since it was scanned.
     func path(to place: Place) throws(ItemError) -> String {
+        guard self.features.allows(place.name) else { throw .unsupportedName }
         guard let parent = self.trees.path(of: place.parent, on: .local),
             try onItem({ () throws(FileError) in try self.hasFolder(place.parent, at: parent) })
         else {

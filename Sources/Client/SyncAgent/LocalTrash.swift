@@ -21,6 +21,26 @@ package final class LocalTrash {
         /// The remote item's number and the content hash, with which the server can be asked.
         var number: String?
         package var hash: String?
+        /// The `ChangeBurst`, if the server caused the removal.
+        var burst: String?
+        var successor: Successor?
+        /// Whether `git gc` explains its deletion.
+        var isPruned: Bool?
+        /// Whether it is from a revoked share. Restoring it could upload it to another drive.
+        package var isRevoked = false
+    }
+
+    /// The version that replaced a file.
+    struct Successor: Codable {
+        let sizeBytes: UInt64
+        let modifiedSeconds: Int64
+
+        /// Allows for file systems that round times to two seconds.
+        func matches(_ status: EntryStatus) -> Bool {
+            let offset = status.modifiedNanoseconds / 1_000_000_000 &- self.modifiedSeconds
+            return status.kind != .directory && status.sizeBytes == self.sizeBytes
+                && offset.magnitude <= 2
+        }
     }
 
     package typealias Item = (id: String, sizeBytes: UInt64, record: Record)
@@ -33,6 +53,12 @@ package final class LocalTrash {
 
     package private(set) var items: [String: Item] = [:]
     private(set) var usedBytes: UInt64 = 0
+    /// The mass changes that can be undone. Each is stored as `ID.mass`.
+    package private(set) var massChanges: [IncomingMassChange] = []
+    private var unsaved: [String: IncomingMassChange] = [:]
+    private var burst = ChangeBurst()
+    /// Whether the files that are added from now on are from a revoked share.
+    var isRevoking = false
     private let tree: any FolderTree
     private let environment: any Environment
     private let clock: JSONFile<Reading>
@@ -53,6 +79,7 @@ package final class LocalTrash {
         try self.load()
         let newest = self.items.values.map(\.record.ageMilliseconds).max() ?? 0
         self.ageAtBoot = max(self.ageAtBoot, newest &- self.uptime)
+        self.burst = ChangeBurst(after: self.oldestFirst.map(\.record))
     }
 
     package var oldestFirst: [Item] {
@@ -63,23 +90,64 @@ package final class LocalTrash {
 
     /// Moves a file back, under another name if its own is taken, and returns its path.
     package func restore(_ item: Item) throws(FileError) -> String {
-        var names = item.record.path.splitBytes(separator: "/").map(String.init)
+        try self.move(item, from: Self.path(item.id), to: item.record.path, in: self.tree)
+    }
+
+    /// Restores a file of the synced folder `root` elsewhere. All paths are absolute.
+    package func restore(_ item: Item, from root: String, to target: String) throws(FileError)
+        -> String
+    {
+        let all = try self.environment.openFolder("/")
+        defer { all.close() }
+        let source = "\(root)/".utf8.dropFirst() + Self.path(item.id)
+        return try "/" + self.move(item, from: source, to: target, in: all)
+    }
+
+    private func move(
+        _ item: Item, from source: [UInt8], to target: String, in tree: any FolderTree
+    ) throws(FileError) -> String {
+        var names = target.splitBytes(separator: "/").map(String.init)
         let name = names.popLast() ?? item.id
         var prefix = ""
         for folder in names {
             let path = Array((prefix + folder).utf8)
-            do { try self.tree.createFolder(path) } catch .exists {}
-            guard try self.tree.status(path)?.kind == .directory else { break }
+            do { try tree.createFolder(path) } catch .exists {}
+            guard try tree.status(path)?.kind == .directory else { break }
+            // A share that has taken the folder's name would upload the file to another drive.
+            if !target.hasBytePrefix("/"), tree.shareID(of: path) != nil { break }
             prefix += folder + "/"
         }
         var path = prefix + name
-        do { try self.tree.rename(Self.path(item.id), to: Array(path.utf8)) } catch .exists {
+        do { try tree.move(source, to: Array(path.utf8)) } catch .exists {
             path = prefix + ConflictName.adding("restored \(item.id)", to: name, isFolder: false)
-            try self.tree.rename(Self.path(item.id), to: Array(path.utf8))
+            try tree.move(source, to: Array(path.utf8))
         }
-        try self.tree.sync([Array(path.utf8)])
+        try tree.sync([Array(path.utf8)])
         try self.remove(item.id)
         return path
+    }
+
+    /// Puts the files back as they were before a mass change, and returns their paths. What
+    /// replaced one goes to the trash. If that has been edited since, both are kept.
+    package func undo(_ change: IncomingMassChange) throws(FileError) -> [String] {
+        let items = self.oldestFirst.filter { $0.record.burst == change.id && !$0.record.isRevoked }
+        var restored: [String] = []
+        let byPath = Dictionary(grouping: items, by: \.record.path)
+        for (path, states) in byPath.sorted(by: { $0.key < $1.key }) {
+            if let successor = states.last?.record.successor,
+                let status = try self.tree.status(Array(path.utf8)), successor.matches(status),
+                !self.tree.isOpenForWriting(Array(path.utf8))
+            {
+                let id = Self.id(.root, "\(self.environment.randomNumber())")
+                try self.recordFile(id).append(self.newRecord(path))
+                let aside = StatePath.temporary(id, beside: Array(path.utf8))
+                try self.tree.rename(Array(path.utf8), to: aside)
+                try self.tree.move(aside, to: Self.path(id))
+            }
+            restored.append(try self.restore(states[0]))
+        }
+        try self.massFile(change.id).remove()
+        return restored
     }
 
     /// Deletes a file permanently.
@@ -99,13 +167,33 @@ package final class LocalTrash {
 
     func record(_ id: String) throws(FileError) -> Record? { try self.recordFile(id).read().last }
 
-    /// Writes the record of a file that is about to be added.
-    func describe(_ id: String, _ entry: SyncEntry, at path: String) throws(FileError) {
-        do { try self.tree.createFolder(Array(StatePath.trash.utf8)) } catch .exists {}
+    /// Returns the record for a synced file.
+    func newRecord(_ entry: SyncEntry, at path: String) -> Record {
         var record = self.newRecord(path)
         record.number = entry.remoteStamp.map { "\($0.number)" }
         record.hash = entry.local?.content?.hash.map { Hex.encode($0) }
+        if let content = entry.remote?.content, let stamp = entry.remoteStamp {
+            record.successor = Successor(
+                sizeBytes: content.sizeBytes, modifiedSeconds: stamp.modified / 1_000_000_000)
+        } else if ChangeBurst.gitPrunes(path, sizeBytes: entry.local?.content?.sizeBytes ?? 0) {
+            record.isPruned = true
+        }
+        return record
+    }
+
+    /// Writes the record of a file that is about to be added.
+    func describe(_ id: String, _ record: Record) throws(FileError) {
+        do { try self.tree.createFolder(Array(StatePath.trash.utf8)) } catch .exists {}
         try self.recordFile(id).append(record)
+    }
+
+    /// Counts a file that the server has deleted or replaced; see `ChangeBurst.add`.
+    func addToBurst(_ record: inout Record, id: String, delay: Int64, total: UInt64) {
+        if let change = self.burst.add(record, id: id, delay: delay, total: total) {
+            self.massChanges = self.massChanges.filter { $0.id != change.id } + [change]
+            self.unsaved[change.id] = change
+        }
+        record.burst = self.burst.id
     }
 
     /// Adds a file, which stays at `path` until `moveArrivals`.
@@ -116,15 +204,31 @@ package final class LocalTrash {
 
     /// Moves the added files in once their records are durable. Returns the paths that changed.
     func moveArrivals() throws(FileError) -> [[UInt8]] {
-        guard !self.arrivals.isEmpty else { return [] }
+        guard !self.arrivals.isEmpty || !self.unsaved.isEmpty else { return [] }
         do { try self.tree.createFolder(Array(StatePath.trash.utf8)) } catch .exists {}
-        try self.tree.sync(self.arrivals.map { self.recordFile($0.id).path })
+        let changes = exchange(&self.unsaved, with: [:]).values.sorted { $0.id < $1.id }
+        for change in changes { try self.massFile(change.id).append(change) }
+        try self.tree.sync(
+            self.arrivals.map { self.recordFile($0.id).path }
+                + changes.map { self.massFile($0.id).path })
         for (id, path) in self.arrivals {
-            do { try self.tree.rename(path, to: Self.path(id)) } catch .exists {
+            do { try self.tree.move(path, to: Self.path(id)) } catch .exists {
                 try self.tree.remove(path)
             } catch .notFound {}
         }
         return exchange(&self.arrivals, with: []).flatMap { [Self.path($0.id), $0.path] }
+    }
+
+    /// Takes over the trash of the revoked share in the folder `name`.
+    func adopt(_ other: LocalTrash, of name: String) throws(FileError) {
+        self.isRevoking = true
+        do { try self.tree.createFolder(Array(StatePath.trash.utf8)) } catch .exists {}
+        for item in other.oldestFirst {
+            let id = Self.id(.root, "\(name)/\(item.id)")
+            try self.recordFile(id).append(self.newRecord("\(name)/\(item.record.path)"))
+            self.arrivals.append((id, "\(name)/".utf8 + Self.path(item.id)))
+        }
+        try self.tree.sync(self.moveArrivals())
     }
 
     /// Reads the trash again, and removes the files that both the age clock and the date say have
@@ -141,11 +245,15 @@ package final class LocalTrash {
         {
             try self.remove(id)
         }
+        for change in self.massChanges
+        where now.ageMilliseconds &- change.ageMilliseconds >= retention {
+            try self.massFile(change.id).remove()
+        }
         // Without the reading, files only stay longer.
         try self.clock.remove()
-        guard !self.items.isEmpty else { return }
+        guard !self.items.isEmpty || !self.massChanges.isEmpty else { return }
         let reading = Reading(ageMilliseconds: now.ageMilliseconds, uptimeMilliseconds: self.uptime)
-        do { try self.clock.append(reading) } catch .full {}
+        do { try self.clock.append(reading) } catch .full, .notFound {}
     }
 
     /// Finds the files, and returns all names in the trash.
@@ -161,6 +269,13 @@ package final class LocalTrash {
             if record == nil { record = try self.record(id) }
             self.count(id, sizeBytes: file.status.sizeBytes, record)
         }
+        let announced = exchange(&self.massChanges, with: []).count
+        for name in names where name.hasByteSuffix(".mass") {
+            let id = String(name.prefix { $0 != "." })
+            self.massChanges += try self.massFile(id).read().suffix(1)
+        }
+        // What follows an undo is a new burst.
+        if self.massChanges.count < announced { self.burst = ChangeBurst() }
         return names
     }
 
@@ -173,11 +288,15 @@ package final class LocalTrash {
     private func newRecord(_ path: String) -> Record {
         Record(
             path: path, dateMilliseconds: self.environment.wallClock.milliseconds,
-            ageMilliseconds: self.ageAtBoot &+ self.uptime)
+            ageMilliseconds: self.ageAtBoot &+ self.uptime, isRevoked: self.isRevoking)
     }
 
     private func recordFile(_ id: String) -> JSONFile<Record> {
         JSONFile(tree: self.tree, path: Self.path(id + ".json"))
+    }
+
+    private func massFile(_ id: String) -> JSONFile<IncomingMassChange> {
+        JSONFile(tree: self.tree, path: Self.path(id + ".mass"))
     }
 
     private static func path(_ name: String) -> [UInt8] { Array("\(StatePath.trash)/\(name)".utf8) }

@@ -59,8 +59,13 @@ struct RemoteFeed {
         after results: [JobResult], afterPage: () async throws(FileClientError) -> Void
     ) async throws(SyncError) -> Pull {
         if !self.hasFenced || self.folder.needsFence {
+            let isShared = self.folder.isWriterShared
+            let writer = try await self.engine.run { (engine) throws(SyncError) in
+                if isShared { try engine.renewIdentity() }
+                return engine.trees.position.writer
+            }
             do throws(FileClientError) {
-                try await self.folder.fence(writer: self.engine.position.writer)
+                try await self.folder.fence(writer: writer)
                 self.hasFenced = true
             } catch {
                 // The feed says why the folder is missing.
@@ -144,9 +149,9 @@ struct RemoteFeed {
         }
         let isRevoked: Bool
         do { isRevoked = try await self.folder.isRevoked() } catch { throw .remote(error) }
-        guard isRevoked else { throw .remoteFolderMissing(remotePath: self.remotePath) }
+        guard isRevoked else { throw .remoteFolderMissing }
         try await self.engine.run { (engine) throws(SyncError) in try engine.revoke() }
-        throw .revoked(remotePath: self.remotePath)
+        throw .revoked
     }
 }
 
@@ -167,6 +172,7 @@ extension RemoteNode {
             content: item.file.map {
                 Content(hash: $0.contentHash, sizeBytes: $0.sizeBytes, isLink: isLink)
             }, isExecutable: attributes?.isExecutable == true && !isLink,
+            isOwnerOnly: attributes?.isOwnerOnly == true && !isLink,
             stamp: RemoteStamp(
                 number: item.number, version: item.file?.version ?? "", change: item.change,
                 modified: attributes?.modifiedNanoseconds ?? 0, updated: item.updated,

@@ -21,6 +21,7 @@ extension Scanner {
             var budget = IgnoreRules.maxSteps
             if rules.ignores(itemPath, isFolder: isFolder, budget: &budget) {
                 if let entry { self.trees.untrack(entry.id) }
+                self.ignore(item, at: place, itemPath)
                 if budget < 0 { self.skip(item.name, in: folder, item.status, .complexPatterns) }
             } else if item.status.isMountPoint {
                 // Its files would look deleted once it is unmounted, and those below it do now.
@@ -33,13 +34,15 @@ extension Scanner {
                 if entry.isFolder, self.mustDescend(into: entry.id, at: itemPath, scope) {
                     self.work.append((entry.id, .subtree))
                 }
+            } else if isFolder, self.skipsShare(item, in: folder, at: itemPath) {
+                continue
             } else if self.folder.former.rules.ignores(itemPath, isFolder: isFolder) {
                 self.skip(item.name, in: folder, item.status, .noLongerIgnored)
             } else if !SyncRules.isValid(name: place.name) || Array(place.name.utf8) != item.name {
                 self.skip(item.name, in: folder, item.status, .invalidName)
             } else if item.status.kind == .special {
                 self.skip(item.name, in: folder, item.status, .unsupportedType)
-            } else if isDeepest || rules.deselects(itemPath) {
+            } else if isDeepest || self.trees.deselects(place) {
                 self.skip(item.name, in: folder, item.status, isDeepest ? .tooDeep : .excluded)
             } else if itemPath == Engine.unsynced, self.trees.position.wasRevoked {
                 self.skip(item.name, in: folder, item.status, .setAside)
@@ -48,9 +51,35 @@ extension Scanner {
             }
         }
         for (name, entry) in zip(names, listing.known) where missing[name] != nil {
+            if entry.isFolder, let name = entry.local?.place.name {
+                self.missingFolders[folder, default: [:]][name] = entry.id
+            }
             self.trees.update(entry.id) { $0.local?.place = Place(.detached, "\($0.id.rawValue)") }
         }
         for (place, status) in arrivals { self.identify(place, status, scope) }
+    }
+
+    /// Counts an ignored item, and reports it if another user's pattern may be hiding an edit.
+    private func ignore(_ item: FolderEntry, at place: Place, _ path: String) {
+        guard !SyncRules.ownNames.contains(path) else { return }
+        self.ignored[place.parent, default: []].insert(item.name)
+        let (status, accepted) = (item.status, self.trees.position.acceptedRules)
+        guard accepted?.ignores(path, isFolder: status.kind == .directory) == false else { return }
+        let twin = self.trees.entry(at: place, on: .remote)
+        if twin?.remote?.content?.sizeBytes != status.sizeBytes
+            || twin?.remoteStamp?.modified != status.modifiedNanoseconds
+        {
+            self.skip(item.name, in: place.parent, status, .newlyIgnored)
+        }
+    }
+
+    /// Accepts another user's ignore patterns, provided that they have been reported.
+    func acceptRules() {
+        for (folder, names) in self.skipped
+        where names.values.contains(where: { $0.error == .newlyIgnored }) {
+            self.trees.position.acceptedRules = nil
+            self.skipped[folder] = names.filter { $0.value.error != .newlyIgnored }
+        }
     }
 
     private func skip(
@@ -102,8 +131,14 @@ extension Scanner {
         self.hasMovedFolder = self.hasMovedFolder || entry.local != nil
     }
 
-    /// Returns the entry that was synced at `place`, if its deletion or move has not been sent.
+    /// Returns the folder that was at `place` with another inode, as in a copy or before a remount,
+    /// or else the entry that was synced there, if its deletion or move has not been sent.
     private func owner(of place: Place, isFolder: Bool) -> SyncEntry? {
+        if isFolder, let id = self.missingFolders[place.parent]?[place.name],
+            self.trees[id]?.local?.place.parent == .detached
+        {
+            return self.trees[id]
+        }
         guard let entry = self.trees.entry(at: place, on: .remote), entry.isFolder == isFolder,
             entry.localStamp != nil, entry.synced?.place == entry.remote?.place,
             !entry.sent.contains(where: { $0.place != nil })
@@ -116,8 +151,14 @@ extension Scanner {
         let stamp = LocalStamp(status)
         guard let entry = self.trees.entry(withInode: stamp.inode),
             entry.isFolder == (status.kind == .directory),
-            entry.localStamp?.isSameFile(as: stamp) == true, !entry.isFolder || stamp.created != 0
+            entry.localStamp?.isSameFile(as: stamp) == true
         else { return nil }
+        // File systems without permissions make up inode numbers, and reuse them after a remount.
+        if stamp.created == 0 || !self.folder.features.hasPermissions,
+            (entry.local ?? entry.synced)?.content?.sizeBytes != status.sizeBytes
+        {
+            return nil
+        }
         guard let path = self.trees.path(of: entry.id, on: .local), let place = entry.local?.place
         else { return entry }
         do {
@@ -135,22 +176,50 @@ extension Scanner {
             .contains(folder)
     }
 
+    /// Returns a file's attributes, with what has changed on disk since its last stamp.
+    private func attributes(of entry: SyncEntry, _ status: EntryStatus) -> NodeAttributes {
+        let known = (entry.local ?? entry.synced)?.attributes
+        let stamp = known == nil ? nil : entry.localStamp
+        var new = known ?? NodeAttributes()
+        if status.modifiedNanoseconds != stamp?.modified {
+            new.modified = status.modifiedNanoseconds
+        }
+        guard self.folder.features.hasPermissions || status.kind != .file else { return new }
+        new.isExecutable = status.isExecutable
+        new.isOwnerOnly = status.isOwnerOnly && (new.isOwnerOnly || stamp?.isOwnerOnly != true)
+        return new
+    }
+
+    /// Returns whether a file is shorter or older than the one that it should be a copy of.
+    private func looksMiscopied(_ entry: SyncEntry, _ status: EntryStatus) -> Bool {
+        guard let old = entry.localStamp, let content = entry.local?.content else { return false }
+        // Archives drop fractions of a second, and FAT's times also shift with the time zone.
+        let isOlder = status.modifiedNanoseconds / 1_000_000_000 < old.modified / 1_000_000_000
+        return status.sizeBytes < content.sizeBytes
+            || (isOlder && self.folder.features.hasChangeTimes)
+    }
+
     private func update(_ entry: SyncEntry, at place: Place, _ status: EntryStatus) {
         let stamp = LocalStamp(status)
         var node = TreeNode(place)
         if !entry.isFolder {
             let old = entry.local?.content
-            let isUnchanged = entry.localStamp == stamp && old?.sizeBytes == status.sizeBytes
+            let isUnchanged =
+                entry.localStamp == stamp && old?.sizeBytes == status.sizeBytes
+                && entry.local?.place == place
+            if self.isCopy, self.looksMiscopied(entry, status) {
+                // Any difference from the server is now a conflict.
+                self.trees.update(entry.id) { $0.synced?.content?.hash = nil }
+            }
             node.content = Content(
                 hash: isUnchanged ? old?.hash : nil, sizeBytes: status.sizeBytes,
                 isLink: status.kind == .symbolicLink)
-            node.isExecutable =
-                self.folder.hasExecutableBit
-                ? status.isExecutable : (entry.local ?? entry.synced)?.isExecutable == true
+            node.attributes = self.attributes(of: entry, status)
         }
         guard node != entry.local || stamp != entry.localStamp else { return }
         self.trees.update(entry.id) { ($0.local, $0.localStamp) = (node, stamp) }
         guard !entry.isFolder else { return }
+        if self.isCopy { self.trees.update(entry.id) { $0.distrustAttributes() } }
         if status.hasHardLinks { self.hasMissedLinks = true }
         let isMoved = entry.synced.map { $0.place != place && entry.local?.place != place } == true
         self.changes.append((entry.id, isMoved ? .moved : .written))
@@ -177,9 +246,10 @@ extension LocalStamp {
     /// A folder's stamp omits the times, which change with its contents.
     init(_ status: EntryStatus) {
         let isFolder = status.kind == .directory
+        let created = status.identity.createdNanoseconds
         self.init(
-            inode: status.identity.inode, created: status.identity.createdNanoseconds,
+            inode: status.identity.inode &+ UInt64(bitPattern: created), created: created,
             modified: isFolder ? 0 : status.modifiedNanoseconds,
-            changed: isFolder ? 0 : status.changedNanoseconds)
+            changed: isFolder ? 0 : status.changedNanoseconds, isOwnerOnly: status.isOwnerOnly)
     }
 }

@@ -37,8 +37,16 @@ final class Scanner {
     private(set) var isWatching: Bool
     /// The names that can't be synced, by folder. The empty name is the folder itself.
     var skipped: [EntryID: [[UInt8]: (error: ItemError, inode: UInt64?)]] = [:]
+    /// The names that the rules ignore, by folder.
+    var ignored: [EntryID: Set<[UInt8]>] = [:]
     /// Whether a file with hard links has changed since the last full scan.
     var hasMissedLinks = false
+    /// The shares at the top of the folder, if it has any.
+    var shares: ShareGroup?
+    /// The identities of the folders that have had a share's marker, which `rm -rf` may take first.
+    var markedFolders: Set<String> = []
+    /// Whether this is the first scan of a copy of the folder that the trees describe.
+    var isCopy = false
     private var watches: [Int32: EntryID] = [:]
     private var dirty: [EntryID: Scope] = [.root: .subtree]
 
@@ -46,6 +54,8 @@ final class Scanner {
     var work: [(folder: EntryID, scope: Scope)] = []
     /// Folders that weren't where the tree has them. They are tried again after a folder has moved.
     var stalled: [EntryID: Scope] = [:]
+    /// The missing folders by their former parent and name.
+    var missingFolders: [EntryID: [String: EntryID]] = [:]
     var hasMovedFolder = false
     /// New folders with the name of a missing one, which may still turn up elsewhere.
     var undecided: [(folder: EntryID, scope: Scope)]? = []
@@ -78,10 +88,25 @@ final class Scanner {
         case .overflow: self.mark(.root, .subtree)
         case .changed(let watch, let name):
             if let id = self.watches[watch], id == .root || self.trees[id]?.local != nil {
+                let place = Place(id, String(decoding: name, as: UTF8.self))
+                if !self.folder.features.hasChangeTimes,
+                    let entry = self.trees.entry(at: place, on: .local)
+                {
+                    self.trees.update(entry.id) { $0.local?.content?.hash = nil }
+                }
                 return self.mark(id, .names([name]))
             }
             self.watches[watch] = nil
             self.watcher?.remove(watch)
+        }
+    }
+
+    /// Has all files hashed again if their stamps can't prove that they are unchanged.
+    func verify() {
+        guard !self.folder.features.hasChangeTimes else { return }
+        self.trees.walk(.root, on: .local) { entry in
+            self.trees.update(entry.id) { $0.local?.content?.hash = nil }
+            return true
         }
     }
 
@@ -93,6 +118,7 @@ final class Scanner {
         let isFull = self.willScanAll
         if isFull {
             oldWatches = self.watches.keys.sorted()
+            self.ignored = [:]
             (self.watches, self.skipped, self.isWatching) = ([:], [:], self.watcher != nil)
         }
         self.work = Self.ordered(self.dirty)
@@ -110,6 +136,7 @@ final class Scanner {
             self.hasMovedFolder = false
         }
         self.removeDetached()
+        (self.missingFolders, self.isCopy) = ([:], false)
         if isFull { self.hasMissedLinks = false }
         for (id, scope) in self.work + Self.ordered(self.stalled) + (self.undecided ?? [])
         where id == .root || self.trees.path(of: id, on: .local) != nil {
@@ -128,13 +155,20 @@ final class Scanner {
     private func visit(_ id: EntryID, _ scope: Scope) {
         guard let path = self.trees.path(of: id, on: .local) else { return self.stall(id, scope) }
         do throws(FileError) {
-            let listing = try self.read(id, at: path, scope)
+            var listing = try self.read(id, at: path, scope)
             // Checking afterwards proves that the listing belongs to this folder.
             guard try self.folder.hasFolder(id, at: path) else { throw .notFound(path: path) }
+            if self.untracksShare(id, listing) { return }
             if let watch = listing.watch { self.watches[watch] = id }
-            if listing.isWhole { self.skipped[id] = nil }
+            if listing.isWhole { (self.skipped[id], self.ignored[id]) = (nil, nil) }
             if listing.isWhole, listing.found.isEmpty { self.trees.didFindEmpty(id) }
+            // A settled file is known not to be ignored, but only under its remote path.
+            if self.trees.path(of: id, on: .remote) == path { listing.removeUnchanged() }
             self.compare(listing, of: id, at: path, scope)
+            for item in listing.found
+            where listing.isWhole && item.name.starts(with: SyncRules.temporaryPrefix.utf8) {
+                try self.folder.cleanUp((path.isEmpty ? [] : Array("\(path)/".utf8)) + item.name)
+            }
         } catch .notFound {
             self.stall(id, scope)
             if let place = self.trees[id]?.local?.place { self.visitLater(place) }
@@ -167,6 +201,26 @@ final class Scanner {
         var known: [SyncEntry] = []
         var isWhole = false
         var watch: Int32?
+
+        /// Removes the settled files that are as they were, which usually are nearly all.
+        mutating func removeUnchanged() {
+            var positions = [UInt64: Int](minimumCapacity: self.found.count)
+            for index in self.found.indices {
+                positions[LocalStamp(self.found[index].status).inode] = index
+            }
+            var isKept = [Bool](repeating: true, count: self.found.count)
+            self.known = self.known.filter { entry in
+                guard !entry.isFolder,
+                    let index = entry.localStamp.flatMap({ positions[$0.inode] }),
+                    entry.isSettled, entry.isUnchanged(self.found[index].status),
+                    entry.local?.attributes.isExecutable == self.found[index].status.isExecutable,
+                    entry.local?.place.name.utf8.elementsEqual(self.found[index].name) == true
+                else { return true }
+                isKept[index] = false
+                return false
+            }
+            self.found = self.found.indices.filter { isKept[$0] }.map { self.found[$0] }
+        }
     }
 
     private func read(_ id: EntryID, at path: String, _ scope: Scope) throws(FileError) -> Listing {
@@ -206,6 +260,7 @@ final class Scanner {
             }
         }
         for name in names { self.skipped[id]?[name] = nil }
+        self.ignored[id]?.subtract(names)
         return listing
     }
 
@@ -216,6 +271,7 @@ final class Scanner {
                 $0.local = nil
                 if $0.synced == nil, $0.sent.isEmpty { $0.localStamp = nil }
             }
+            self.ignored[entry.id] = nil
             self.changes.append((entry.id, .deleted))
             return true
         }

@@ -15,11 +15,24 @@ struct Schedule {
     var readOnly: [EntryID] = []
     /// The local deletions that awaited approval after the last plan.
     var deletions: [EntryID] = []
+    var busyFiles = BusyFiles()
+    /// When a scan last found a deletion, or else when the run began.
+    var lastDeletion = Instant(nanoseconds: 0)
+    /// The last probe of what a share's scanner leaves out, and when one last found a deletion.
+    var unscanned: (probe: FolderProbe, at: Instant)?
+    var lastShrink = Instant(nanoseconds: 0)
+    /// The last probe of each folder that may be a copy of a share, and the time of the first.
+    var newFolders: [EntryID: (probe: FolderProbe, since: Instant)] = [:]
+    /// When the `ShareGroup` was first asked about each deletion.
+    var asked: [EntryID: Instant] = [:]
+    /// The time of the group's last question, which the next complete scan answers.
+    var scannedAsOf = Instant(nanoseconds: 0)
     var maxBatchItems = Int.max
     /// The smallest upload that has just been refused for lack of space.
     var overQuota: [JobLane: (sizeBytes: UInt64, error: ItemError)] = [:]
     /// Whether the current round has changed something that the plan doesn't reflect.
     var isOutdated = false
+    private(set) var isFirstRound = true
     private(set) var plannedAt = Instant(nanoseconds: 0)
     private(set) var nextPlan = Instant(nanoseconds: 0)
 
@@ -29,7 +42,8 @@ struct Schedule {
     func isPlanDue(at now: Instant) -> Bool { self.isEmpty || now >= self.nextPlan }
 
     mutating func didPlan(from start: Instant, to end: Instant) {
-        self.plannedAt = start
+        (self.plannedAt, self.isFirstRound) = (start, false)
+        self.busyFiles.prune(at: start)
         self.nextPlan = start + (end - start) * Self.planShare
     }
 }

@@ -3,7 +3,8 @@
 // `SyncAgent` starts one `AgentRun` after another; any error ends a run, and the next one starts
 // from the stored state. A run works in rounds. It takes what has arrived in the `AgentInbox`,
 // reads the change feed, and lets `Engine` scan (`Scanner`), plan, change local files
-// (`LocalFolder`) and commit. Hashing and transfers run between the rounds as `Job`s.
+// (`LocalFolder`) and commit. Hashing and transfers run between the rounds as `Job`s. With
+// shares inside the folder, a `ShareSupervisor` runs one agent for each drive.
 
 import FileClient
 import IORuntime
@@ -15,23 +16,34 @@ import Primitives
 /// The caller must make sure that only one agent runs per folder.
 package final class SyncAgent: Sendable {
     private static let retryDelays = Duration.milliseconds(250)...Duration.seconds(15)
+    /// The longest delay while no edge answers, since the network may return at any moment.
+    private static let maxOfflineDelay = Duration.seconds(4)
     /// How often `runOnce` starts over because its state is outdated.
     private static let maxRestarts = 2
+    private static let queryTimeout = Duration.seconds(3)
 
-    private let setup: Setup
+    let setup: Setup
+    private let shares: ShareSupervisor?
 
     /// Creates an agent, which must run on `loop`, as `client` does.
     package init(
         _ environment: any Environment, loop: any EventLoop, client: FileClient,
         stores: any StoreFactory, options: SyncOptions
     ) {
-        self.setup = Setup(
+        var setup = Setup(
             environment: environment, loop: loop, client: client, stores: stores, options: options,
-            inbox: AgentInbox(loop))
+            inbox: AgentInbox(loop), cloneTagFile: "\(options.folder)/\(StatePath.cloneTag)")
+        if options.includesShares { setup.group = ShareGroup(setup.inbox, loop) }
+        self.setup = setup
+        self.shares = setup.group.map { ShareSupervisor(setup, $0) }
     }
+
+    /// Creates an agent for one remote folder of a `ShareGroup`.
+    init(_ setup: Setup) { (self.setup, self.shares) = (setup, nil) }
 
     /// Syncs until the task is cancelled, and retries whatever fails.
     package func run() async {
+        if let shares { return await shares.run() }
         var delay = Self.retryDelays.lowerBound
         var reported: SyncError?
         while !Task.isCancelled {
@@ -42,8 +54,15 @@ package final class SyncAgent: Sendable {
                 (delay, reported) = (Self.retryDelays.lowerBound, nil)
             }
             if error != reported { self.setup.options.log(.notice("\(error)")) }
-            reported = error
             self.setup.inbox.stop(with: error)
+            if exchange(&reported, with: error) != error { self.setup.group?.wakeSupervisor() }
+            if error == .shareMissing {
+                // A new state would get in the way of a removal that is in progress.
+                do { try await self.setup.loop.sleep(for: Engine.shareQuietPeriod) } catch {}
+            }
+            if case .remote(.retriesExhausted(_, _, _, nil, _)) = error {
+                delay = min(delay, Self.maxOfflineDelay)
+            }
             await self.setup.inbox.wait(atMost: delay)
             delay = min(delay * 2, Self.retryDelays.upperBound)
         }
@@ -51,6 +70,7 @@ package final class SyncAgent: Sendable {
 
     /// Makes one full pass. Both sides have been verified as equal if the state is `upToDate`.
     package func runOnce() async -> SyncStatus {
+        if let shares { return await shares.runOnce() }
         for restarts in 0...Self.maxRestarts {
             guard let error = await AgentRun.run(self.setup, isContinuous: false) else { break }
             guard case .outdatedState = error, restarts < Self.maxRestarts else {
@@ -62,31 +82,67 @@ package final class SyncAgent: Sendable {
         return self.status
     }
 
-    package var status: SyncStatus { self.setup.inbox.status }
+    package var status: SyncStatus { self.shares?.status ?? self.setup.inbox.status }
+
+    /// Returns the state of a relative path, or `nil` if the agent has stopped or is too busy.
+    package func state(of path: String, on loop: any EventLoop) async -> FileState? {
+        let idleShare = self.status.problems.first {
+            [ItemError.strayShare.code, "share-stopped"].contains($0.code)
+                && SyncedFolder.isPath(path, within: $0.path)
+        }
+        if let idleShare { return FileState(.notSynced, reason: idleShare.message) }
+        if let (agent, inner) = self.shares?.agent(at: path) {
+            return await agent.state(of: inner, on: loop)
+        }
+        if self.shares?.isStray(path) == true {
+            return FileState(.notSynced, reason: ItemError.strayShare.message)
+        }
+        if case .stopped = self.status.state { return nil }
+        let answer = OneShot<FileState>()
+        self.setup.inbox.post { $0.queries.append((path, answer)) }
+        return await answer.receive(on: loop, by: loop.now + Self.queryTimeout)
+    }
 
     /// Lets through what is held: a large number of deletions, and changes for which the local
-    /// trash has no space.
-    package func confirm() { self.setup.inbox.request { $0.decision = .confirm } }
+    /// trash has no space. Also accepts another user's ignore patterns.
+    /// A `path` limits that to the drive or share that it is in.
+    package func confirm(at path: String = "") {
+        self.request(at: path) { requests, _ in requests.decision = .confirm }
+    }
 
     /// Uploads the formerly ignored files at or below `path`, which is relative to the folder.
     package func confirmUpload(_ path: String) {
-        self.setup.inbox.request { $0.uploads.append(path) }
+        self.request(at: path) { $0.uploads.append($1) }
     }
 
     /// Downloads the files whose deletion is held again.
-    package func restoreDeletions() { self.setup.inbox.request { $0.decision = .restore } }
+    package func restoreDeletions(at path: String = "") {
+        self.request(at: path) { requests, _ in requests.decision = .restore }
+    }
 
     /// Scans the whole folder, retries what has failed, and compares a digest of the tree with the
     /// server's. The state is `scanning` or `syncing` until that is done.
-    package func verify() { self.setup.inbox.request { $0.verifies = true } }
+    package func verify() { self.request(at: "") { requests, _ in requests.verifies = true } }
+
+    func request(at path: String, _ change: @escaping @Sendable (inout Requests, String) -> Void) {
+        if let shares { return shares.request(at: path, change) }
+        self.setup.inbox.request { change(&$0, path) }
+    }
 }
 
 /// What all runs of an agent share.
 struct Setup: Sendable {
     let environment: any Environment
     let loop: any EventLoop
-    let client: FileClient
+    var client: FileClient
     let stores: any StoreFactory
-    let options: SyncOptions
-    let inbox: AgentInbox
+    var options: SyncOptions
+    var inbox: AgentInbox
+    /// The file with the suffix that tells this device from its clone, if it has noticed one.
+    let cloneTagFile: String
+    var group: ShareGroup?
+    /// Whether the folder is that of a share inside a synced folder.
+    var isShare = false
+
+    var excludedPaths: [String] { self.inbox.excludedPaths ?? self.options.excludedPaths }
 }

@@ -6,14 +6,16 @@ import OrderedStorage
 package enum SyncError: Error, Equatable, Sendable {
     /// The folder or its `.holdfast` folder is missing, as on a disk that is not mounted.
     case notMounted(folder: String)
+    /// The folder of a share inside the synced folder has lost its place, marker or state.
+    case shareMissing
     /// The local folder is already synced with another remote folder.
     case syncedElsewhere(remotePath: String)
     /// The folder is synced for a user other than the one who is signed in.
     case otherUser(String)
     /// The remote folder was deleted, or can't be accessed for now.
-    case remoteFolderMissing(remotePath: String)
+    case remoteFolderMissing
     /// The share was revoked.
-    case revoked(remotePath: String)
+    case revoked
     /// The agent's copy of the remote tree is wrong. It merges both sides again.
     case outdatedState(reason: String)
     /// Another release wrote the state, which is left as it is.
@@ -27,15 +29,17 @@ extension SyncError: CustomStringConvertible {
     package var description: String {
         switch self {
         case .notMounted(let folder):
-            "\(folder)/.holdfast is missing; sync resumes when the folder is mounted again"
+            "\(folder)/.holdfast is missing; sync resumes when the folder is mounted again. "
+                + "If you deleted it, create it as an empty folder"
+        case .shareMissing: "its folder was moved, or is being deleted"
         case .syncedElsewhere(let path):
             "the folder is already synced with \(path); run 'holdfast sync remove' on it first"
         case .otherUser(let user):
             "the folder is synced as \(user); sign in as \(user), or run 'holdfast sync remove'"
-        case .remoteFolderMissing(let path):
-            "\(path) was deleted, or you can no longer view it; sync resumes if it comes back"
-        case .revoked(let path):
-            "you no longer have access to \(path); any unsent edits are in the folder Unsynced"
+        case .remoteFolderMissing:
+            "the remote folder was deleted, or you lost access; sync resumes if it comes back"
+        case .revoked:
+            "you no longer have access to this share; any unsent edits are in the folder Unsynced"
         case .unsupportedState(let version):
             "the sync state has unsupported format version \(version); use the holdfast release "
                 + "that wrote it, or run 'holdfast sync remove' and sync the folder again"

@@ -1,3 +1,5 @@
+import IORuntime
+
 /// What to sync.
 package struct SyncOptions: Sendable {
     /// The local folder. It counts as not mounted unless it contains the folder `.holdfast`, which
@@ -7,6 +9,12 @@ package struct SyncOptions: Sendable {
     package var remotePath: String
     /// The relative paths that stay only on the server (selective sync).
     package var excludedPaths: [String]
+    /// Durably replaces excluded paths whose folders have moved, given by old path. It may block.
+    package var moveExclusions: @Sendable ([String: String]) throws(FileError) -> Void = { _ in }
+    /// The machine's name, which labels its conflict copies.
+    package var hostName: String
+    /// Whether accepted shares and team drives appear at the top of the folder.
+    package var includesShares = false
     /// The limit of the local trash, however large the disk is.
     package var maxTrashBytes: UInt64 = 100_000_000_000
     /// Receives events, on any thread.
@@ -14,11 +22,13 @@ package struct SyncOptions: Sendable {
 
     package init(
         folder: String, remotePath: String, excludedPaths: [String] = [],
+        hostName: String = "localhost",
         log: @escaping @Sendable (SyncEvent) -> Void = { _ in }
     ) {
         self.folder = folder
         self.remotePath = remotePath
         self.excludedPaths = excludedPaths
+        self.hostName = hostName
         self.log = log
     }
 }

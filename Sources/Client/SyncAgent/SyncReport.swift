@@ -12,23 +12,15 @@ package struct SyncReport: Codable, Equatable, Sendable {
         package var isBusy: Bool { self == .scanning || self == .syncing }
     }
 
-    package struct Transfer: Codable, Equatable, Sendable {
-        let path: String
-        let isUpload: Bool
-        let doneBytes: UInt64
-        let sizeBytes: UInt64
-    }
-
-    package struct Problem: Codable, Equatable, Sendable {
-        let path: String
-        let code: String
-        let message: String
-
-        package var text: String { "not synced: \(self.path): \(self.message)" }
+    /// Something that the agent has done.
+    @Memberwise package struct Change: Codable, Equatable, Sendable {
+        package let time: String
+        package let text: String
     }
 
     package let folder: String
     package let remote: String
+    package let device: String
     package var state: State
     /// Why nothing can be synced, in the state `error`.
     package var error: String?
@@ -40,17 +32,25 @@ package struct SyncReport: Codable, Equatable, Sendable {
     package let pendingItems: Int
     package let pendingBytes: UInt64
     package let transferredBytes: UInt64
-    package var transfers: [Transfer]
-    package let problems: [Problem]
+    package var transfers: [SyncStatus.Transfer]
+    package let problems: [SyncStatus.Problem]
     package let problemCount: Int
     package let conflicts: [String]
     package let conflictCount: Int
     package let heldDeletions: Int
+    package let heldPaths: [String]
+    package let notices: [SyncStatus.Problem]
+    package let ignoredCount: Int
+    /// The last changes, newest first.
+    package var recent: [Change] = []
+    /// The state of the path that was asked for.
+    package var file: FileState?
     package var isWatching: Bool
 
     package init(_ folder: SyncedFolder, _ status: SyncStatus = SyncStatus()) {
         self.folder = folder.path
         self.remote = folder.remotePath
+        self.device = status.device
         switch status.state {
         case .scanning: self.state = .scanning
         case .syncing: self.state = .syncing
@@ -67,18 +67,15 @@ package struct SyncReport: Codable, Equatable, Sendable {
             status.pendingBytes, status.transfers.reduce(0) { $0 &+ $1.doneBytes })
         self.pendingBytes = status.pendingBytes - partialBytes
         self.transferredBytes = status.transferredBytes &+ partialBytes
-        self.transfers = status.transfers.map {
-            Transfer(
-                path: $0.path, isUpload: $0.isUpload, doneBytes: $0.doneBytes,
-                sizeBytes: $0.totalBytes)
-        }
-        self.problems = status.problems.map {
-            Problem(path: $0.path, code: $0.code, message: $0.message)
-        }
+        self.transfers = status.transfers
+        self.problems = status.problems
         self.problemCount = status.problemCount
         self.conflicts = status.conflicts
         self.conflictCount = status.conflictCount
         self.heldDeletions = status.heldDeletions
+        self.heldPaths = status.heldPaths
+        self.notices = status.notices
+        self.ignoredCount = status.ignoredCount
         self.isWatching = status.isWatching
     }
 
@@ -95,7 +92,9 @@ package struct SyncReport: Codable, Equatable, Sendable {
     /// Whether anything waits for `sync confirm` without `--upload`.
     package var awaitsConfirmation: Bool {
         self.heldDeletions > 0
-            || self.problems.contains { $0.code == ItemError.localTrashFull.code }
+            || self.problems.contains {
+                [ItemError.localTrashFull.code, ItemError.newlyIgnored.code].contains($0.code)
+            }
     }
 
     /// The state in one line.
@@ -128,18 +127,19 @@ package struct SyncReport: Codable, Equatable, Sendable {
 
     /// What needs the user's attention, one line each.
     package var warnings: [String] {
-        var lines = self.problems.map(\.text)
-        if self.heldDeletions > 0 {
-            lines.append(
-                "\(TransferText.counted(self.heldDeletions, "deletion")) not sent to the server; "
-                    + "run holdfast sync confirm or holdfast sync restore")
-        }
+        var lines = self.problems.map { "not synced: \($0.text)" }
+        if self.heldDeletions > 0 { lines.append(Self.heldText(self.heldDeletions)) }
         if !self.isWatching {
             lines.append(
                 "out of inotify watches, so changes are noticed late; raise the sysctl "
                     + "fs.inotify.max_user_watches")
         }
-        return lines
+        return lines + self.notices.map(\.text)
+    }
+
+    static func heldText(_ count: Int) -> String {
+        "\(TransferText.counted(count, "deletion")) not sent to the server; "
+            + "run holdfast sync confirm or holdfast sync restore"
     }
 
     /// Returns the folder's paragraph in `sync status`.
@@ -158,7 +158,12 @@ package struct SyncReport: Codable, Equatable, Sendable {
         if self.problemCount > self.problems.count {
             lines.append("not synced: \(self.problemCount - self.problems.count) more")
         }
+        lines += self.heldPaths.map { "deletion held: \($0)" }
         lines += self.conflicts.map { "conflict: \($0)" }
+        if !self.conflicts.isEmpty { lines.append("this device: \(self.device)") }
+        if self.ignoredCount > 0 {
+            lines.append("ignored: \(TransferText.counted(self.ignoredCount, "item"))")
+        }
         lines += folder.excludedPaths.map { "excluded: \($0)" }
         for (name, limit) in [
             ("upload", folder.maxUploadBytesPerSecond),
@@ -166,6 +171,8 @@ package struct SyncReport: Codable, Equatable, Sendable {
         ] {
             if let limit { lines.append("\(name) limit: \(TransferText.size(limit))/s") }
         }
+        if !self.recent.isEmpty { lines.append("recent changes (UTC):") }
+        lines += self.recent.map { "  \(ListTime.text($0.time))  \($0.text)" }
         return (["\(self.folder) <-> \(self.remote)"] + lines.map { "  " + $0 })
             .map { TransferText.printable($0) + "\n" }.joined()
     }

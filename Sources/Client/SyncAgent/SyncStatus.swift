@@ -2,7 +2,7 @@ import Primitives
 
 /// What an agent knows about its folder. Paths are relative to the folder.
 package struct SyncStatus: Equatable, Sendable {
-    /// The maximum number of problems and of conflict copies that a status lists.
+    /// The maximum number of problems and of conflict copies that are listed per drive.
     package static let maxListed = 100
 
     /// What the agent is doing.
@@ -19,25 +19,31 @@ package struct SyncStatus: Equatable, Sendable {
     }
 
     /// A large file in transit.
-    @Memberwise package struct Transfer: Equatable, Sendable {
+    @Memberwise package struct Transfer: Codable, Equatable, Sendable {
         package var path: String
         package var isUpload: Bool
         package var doneBytes: UInt64
-        package var totalBytes: UInt64
+        package var sizeBytes: UInt64
     }
 
-    /// A file or folder that is not synced, and why.
-    @Memberwise package struct Problem: Equatable, Sendable {
+    /// A file or folder that is not synced and why, or a notice.
+    @Memberwise package struct Problem: Codable, Equatable, Sendable {
         package var path: String
         /// A stable identifier, such as `name-collision`, `disk-full` or the server's `locked`.
         package var code: String
         package var message: String
+        /// What `sync undo` takes, for a mass change.
+        package var id: String?
+
+        var text: String { self.path.isEmpty ? self.message : "\(self.path): \(self.message)" }
     }
 
     package var state = State.scanning
     /// When both sides became equal, or were last found equal by `SyncAgent.verify`. Unless the
     /// state is `upToDate`, they may have differed since.
     package var verified: Timestamp?
+    /// What conflict copies call this device. It is empty before the first round.
+    package var device = ""
     /// The totals of the remote folder.
     package var files: UInt64 = 0
     package var folders: UInt64 = 0
@@ -49,14 +55,20 @@ package struct SyncStatus: Equatable, Sendable {
     /// The size of the files that have been transferred since both sides were last equal.
     package var transferredBytes: UInt64 = 0
     package var transfers: [Transfer] = []
-    /// The first `maxListed` of `problemCount` problems.
+    /// The first `maxListed` of `problemCount` problems, and one for each further code.
     package var problems: [Problem] = []
     package var problemCount = 0
-    /// The paths of the first `maxListed` of `conflictCount` conflict copies.
+    /// What the user should know of, although it leaves nothing to sync.
+    package var notices: [Problem] = []
+    /// The paths of the last `maxListed` of `conflictCount` conflict copies.
     package var conflicts: [String] = []
     package var conflictCount = 0
     /// The number of local deletions that wait for `confirm` or `restoreDeletions`.
     package var heldDeletions = 0
+    /// Up to `maxListed` of them, without the contents of deleted folders.
+    package var heldPaths: [String] = []
+    /// The number of ignored local items. An ignored folder counts as one.
+    package var ignoredCount = 0
     /// Whether all folders are watched. If not, the system has run out of watches, and the agent
     /// scans periodically.
     package var isWatching = true

@@ -15,6 +15,7 @@ import Primitives
     package var maxUploadBytesPerSecond: UInt64?
     package var maxDownloadBytesPerSecond: UInt64?
     package var isPaused = false
+    package var includesShares = false
 
     private static let maxNameBytes = 32
 
@@ -44,6 +45,11 @@ import Primitives
 
     /// Returns whether an absolute path is this folder or inside it.
     package func contains(_ path: String) -> Bool { Self.isPath(path, within: self.path) }
+
+    /// Returns what follows this folder in an absolute path that it contains.
+    package func relativePath(_ path: String) -> String {
+        String(decoding: path.utf8.dropFirst(self.path.utf8.count + 1), as: UTF8.self)
+    }
 
     package static func isPath(_ path: String, within folder: String) -> Bool {
         (path + "/").hasBytePrefix(folder.withoutTrailingSlash + "/")

@@ -16,6 +16,7 @@ public struct FileDocument: CustomJSON, Equatable {
         case mimeType = "mime_type"
         case contentHash = "content_hash"
         case hasLinks = "has_links"
+        case ownerOnly = "owner_only"
         case createdAt = "created_at"
         case updatedAt = "updated_at"
         case modifiedAt = "modified_at"
@@ -86,6 +87,7 @@ public struct FileDocument: CustomJSON, Equatable {
     /// The modification time on the machine that uploaded the file, or `nil` for a folder.
     public var modified: Timestamp? { Self.time(self[.modifiedAt]) }
     public var isExecutable: Bool { self.value(.executable) == .bool(true) }
+    public var isOwnerOnly: Bool { self.value(.ownerOnly) == .bool(true) }
 
     public static func time(_ text: String?) -> Timestamp? {
         text.flatMap(ISOTime.nanoseconds).map { Timestamp(milliseconds: $0 / 1_000_000) }

@@ -36,6 +36,8 @@ import Primitives
 /// The response to a chunk. It has the file if that is now complete.
 @Memberwise public struct StoredChunkDocument: APIDocument {
     public let status: String
+    /// The number of the chunk's bytes that are stored.
+    public let offset: UInt64
     public let file: FileDocument?
 }
 

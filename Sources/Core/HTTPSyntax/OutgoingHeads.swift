@@ -33,7 +33,7 @@ import Primitives
 /// The request line and headers of an outgoing request, excluding the framing headers.
 public struct OutgoingRequest: Equatable, Sendable {
     public let method: Method
-    /// The target in origin form, already percent-encoded.
+    /// The target in origin form, already percent-encoded. For CONNECT it is the host.
     public let target: String
     /// The value of the `Host` header.
     public let host: String
@@ -51,8 +51,10 @@ public struct OutgoingRequest: Equatable, Sendable {
         guard !name.isEmpty, name.utf8.count <= Method.maxBytes,
             name.utf8.allSatisfy(ByteClass.isToken)
         else { throw .malformedName(name) }
-        guard target.utf8.first == ByteClass.slash || target == "*",
-            target.utf8.allSatisfy(ByteClass.isTarget)
+        let isPath = target.utf8.first == ByteClass.slash || target == "*"
+        guard
+            name == "CONNECT"
+                ? target == host : isPath && target.utf8.allSatisfy(ByteClass.isTarget)
         else { throw .forbiddenByte(in: "target") }
         guard !host.isEmpty, host.utf8.allSatisfy(ByteClass.isHost) else {
             throw .forbiddenByte(in: "Host")

@@ -1,23 +1,45 @@
 import Primitives
 
-/// The names of conflict copies, such as `plan (conflict, bob, 2026-12-26 1402).odt`.
+/// The names of conflict copies, such as `plan (conflict, bob on laptop, 2026-12-26 1402).odt`.
 public enum ConflictName {
     static let maxNameBytes = 255
     private static let maxExtensionBytes = 16
+    private static let maxHostNameBytes = 32
     private static let marker = Array(" (conflict, ".utf8)
+
+    /// Whose edit a copy has, and which device has created the copy.
+    public enum Origin {
+        /// The edit was made on that device.
+        case local(user: String, device: String)
+        /// The edit came from the server, which doesn't know where it was made.
+        case remote(user: String, device: String)
+    }
+
+    /// Returns what to call a device: the start of its host name, and its `cloneTag` if any.
+    public static func device(hostName: String, cloneTag: String) -> String {
+        [hostName, cloneTag].map { text in
+            text.prefix(Self.maxHostNameBytes).prefix { $0 != "." }
+                .filter { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "-") }
+        }.filter { !$0.isEmpty }.joined(separator: "-")
+    }
 
     /// Returns the name for a copy of `name`.
     ///
     /// - Parameters:
-    ///   - time: When `user` made the edit. The name shows it in UTC.
+    ///   - time: When the edit was made. The name shows it in UTC.
     ///   - number: Tells apart copies from the same minute, starting at 1.
     public static func make(
-        _ name: String, isFolder: Bool, user: String, time: Timestamp, number: Int
+        _ name: String, isFolder: Bool, origin: Origin, time: Timestamp, number: Int
     ) -> String {
         func padded(_ value: Int) -> String { value < 10 ? "0\(value)" : "\(value)" }
         let date = CalendarTime(time)
+        let author =
+            switch origin {
+            case .local(let user, let device): "\(user) on \(device)"
+            case .remote(let user, let device): "\(user), kept by \(device)"
+            }
         let label =
-            "conflict, \(user), \(date.year)-\(padded(date.month))-\(padded(date.day)) "
+            "conflict, \(author), \(date.year)-\(padded(date.month))-\(padded(date.day)) "
             + padded(date.hour) + padded(date.minute) + (number > 1 ? ", \(number)" : "")
         return self.adding(label, to: name, isFolder: isFolder)
     }

@@ -19,6 +19,9 @@ public struct DeletionGuard: Sendable {
     /// Forgets the held deletions that are not among `waiting`, because the items are back.
     public mutating func keep(_ waiting: [EntryID]) { self.held.formIntersection(waiting) }
 
+    /// Holds deletions however few they are.
+    public mutating func hold(_ ids: [EntryID]) { self.held.formUnion(ids) }
+
     /// Returns those of the `due` deletions that may be sent.
     ///
     /// - Parameters:

@@ -48,6 +48,8 @@ public struct IgnoreRules: Sendable, Equatable {
     private static let backslash = UInt8(ascii: "\\")
 
     private let rules: [Rule]
+    /// The rules that can match a name without a leading dot, which most default ones can't.
+    private let visibleRules: [Rule]
     /// Whether a result can depend on more than the last name, so that moving a folder can change
     /// what is ignored in it.
     public let hasAnchoredPatterns: Bool
@@ -57,6 +59,10 @@ public struct IgnoreRules: Sendable, Equatable {
         if text.count > Self.maxTextBytes { rest = rest[..<(rest.lastIndex(of: 10) ?? 0)] }
         if rest.starts(with: [0xEF, 0xBB, 0xBF]) { rest.removeFirst(3) }
         self.rules = rest.split(separator: 10).compactMap(Self.rule)
+        self.visibleRules = self.rules.filter {
+            guard case .name(let steps) = $0.pattern else { return true }
+            return steps.first != .one(ByteSet(".".utf8))
+        }
         self.hasAnchoredPatterns = self.rules.contains {
             if case .path = $0.pattern { true } else { false }
         }
@@ -71,7 +77,7 @@ public struct IgnoreRules: Sendable, Equatable {
     public func matches(_ path: [UInt8], isFolder: Bool, budget: inout Int) -> Bool {
         let name = path[(path.lastIndex(of: Self.slash).map { $0 + 1 } ?? 0)...]
         let names = self.hasAnchoredPatterns ? path.split(separator: Self.slash) : []
-        let last = self.rules.last { rule in
+        let last = (name.first == UInt8(ascii: ".") ? self.rules : self.visibleRules).last { rule in
             budget -= 1
             guard budget >= 0 else { return true }
             guard isFolder || !rule.isFolderOnly else { return false }

@@ -8,8 +8,7 @@ public enum Operation: Equatable, Sendable {
     case renameAside(to: Place)
     /// Deletes a file, a remote folder with its contents, or an empty local folder.
     case delete(Side)
-    /// Gives a file the executable bit that it has on the other side.
-    case setExecutable(Side)
+    case setAttributes(Side, to: NodeAttributes)
     case upload
     /// `keepsLocal` turns the local file into a conflict copy instead of discarding it.
     case download(keepsLocal: Bool)

@@ -1,6 +1,6 @@
 import Primitives
 
-// An entry's existence, place, executable bit and content are merged separately:
+// An entry's existence, place, attributes and content are merged separately:
 //
 //   both sides changed   outcome
 //   ------------------   -------------------------------------------------------------
@@ -10,7 +10,10 @@ import Primitives
 //   edited, edited       the later edit keeps the name, and the other becomes a conflict copy
 extension Planner {
     func decide(_ entry: SyncEntry) -> Decision {
-        if entry.agrees, !entry.sent.isEmpty { return .record(.unsent(entry.id)) }
+        if entry.agrees, !entry.isSettled { return .record(.unsent(entry.id)) }
+        if entry.incoming != nil, let content = entry.local?.content {
+            return content.hash == nil ? .run(.hash(.local)) : .record(.downloadEnded(entry.id))
+        }
         switch (entry.local, entry.remote) {
         case (nil, nil):
             return entry.synced == nil && entry.sent.isEmpty
@@ -84,6 +87,7 @@ extension Planner {
         self.trees.walk(entry.id, on: .remote) { child in
             guard obstacle == nil, let place = child.remote?.place else { return false }
             if child.isExcluded, child.local == nil {
+                if !child.isFolder, SyncRules.folderMetadata.contains(place.name) { return false }
                 // The user can't have meant to delete what this device doesn't show.
                 obstacle = .record(.unsynced(place.parent))
                 return false
@@ -114,7 +118,7 @@ extension Planner {
         guard rules.dependOnFolders, let path = self.trees.path(to: place, on: .local) else {
             return nil
         }
-        return rules.ignores(path, isFolder: entry.isFolder) || rules.deselects(path)
+        return rules.ignores(path, isFolder: entry.isFolder) || self.trees.deselects(place)
             ? .nothing : nil
     }
 
@@ -126,9 +130,11 @@ extension Planner {
             self.context.isWritable && !holder.isMoved(on: .remote)
             && (holder.isMoved(on: .local) || holder.isDeleted(on: .local))
         if side == .local || isLeaving { return .wait(for: holder.id, .name(side)) }
+        let place = self.trees.conflictPlace(for: place, on: .local)
         let aside = self.freePlace(for: entry.id, in: place.parent) {
             ConflictName.make(
-                place.name, isFolder: entry.isFolder, user: self.context.user,
+                place.name, isFolder: entry.isFolder,
+                origin: .local(user: self.context.user, device: self.context.device),
                 time: self.context.now, number: $0)
         }
         return .run(.renameAside(to: aside))
@@ -160,7 +166,7 @@ extension Planner {
     private func merge(_ entry: SyncEntry, _ local: TreeNode, _ remote: TreeNode) -> Decision {
         var agreed = entry.synced ?? TreeNode(mergeBaseOf: local, remote)
         if local.place == remote.place { agreed.place = local.place }
-        if local.isExecutable == remote.isExecutable { agreed.isExecutable = local.isExecutable }
+        agreed.attributes = agreed.attributes.adoptingAgreement(local.attributes, remote.attributes)
         if local.content == remote.content, local.content?.hash != nil {
             agreed.content = local.content
         }
@@ -181,25 +187,40 @@ extension Planner {
     ) -> Decision? {
         guard let ours = local.content, let theirs = remote.content else { return nil }
         guard ours.hash != nil else { return .run(.hash(.local)) }
-        if local.isExecutable != remote.isExecutable, !ours.isLink, !theirs.isLink {
-            let isOurs = local.isExecutable != synced.isExecutable && self.context.isWritable
-            return .run(.setExecutable(isOurs ? .remote : .local))
-        }
+        if let change = self.mergeAttributes(local, remote, synced) { return .run(change) }
         if ours == theirs { return nil }
         if ours == synced.content {
             return entry.isExcluded ? nil : .run(.download(keepsLocal: false))
         }
         guard theirs.hash != nil else { return .run(.hash(.remote)) }
-        guard self.context.isWritable else { return .run(.download(keepsLocal: true)) }
         // An upload may have been applied unnoticed, and then been undone by another user.
         let mayBeApplied = entry.sent.contains {
             $0.content != nil && $0.baseVersion != entry.remoteStamp?.version
         }
-        if theirs == synced.content, !mayBeApplied { return .run(.upload) }
-        if entry.mayBeDownloaded || entry.sent.contains(where: { $0.content != nil }) {
+        if theirs == synced.content, !mayBeApplied, self.context.isWritable { return .run(.upload) }
+        if entry.checkedContent != ours || entry.sent.contains(where: { $0.content != nil }) {
             return .run(.checkHistory)
         }
+        guard self.context.isWritable else { return .run(.download(keepsLocal: true)) }
         return self.resolveConflict(entry, remote)
+    }
+
+    /// Merges attributes, first into the local file. If both changed one, the server's stands.
+    private func mergeAttributes(_ local: TreeNode, _ remote: TreeNode, _ synced: TreeNode)
+        -> Operation?
+    {
+        guard local.content?.isLink == remote.content?.isLink else { return nil }
+        let merged = (self.context.isWritable ? local : synced).attributes
+            .applying(changesFrom: synced.attributes, to: remote.attributes)
+        for (side, old) in [(Side.local, local.attributes), (.remote, remote.attributes)] {
+            var new = merged
+            if local.content != remote.content {
+                // The time comes with the content, and the old content may have to stay private.
+                (new.modified, new.isOwnerOnly) = (old.modified, old.isOwnerOnly || new.isOwnerOnly)
+            }
+            if new != old { return .setAttributes(side, to: new) }
+        }
+        return nil
     }
 
     /// An edit counts from its modification time, but not from after it reached the server. So
@@ -207,20 +228,24 @@ extension Planner {
     private func resolveConflict(_ entry: SyncEntry, _ remote: TreeNode) -> Decision {
         guard let ours = entry.localStamp, let theirs = entry.remoteStamp else { return .nothing }
         let theirTime = min(theirs.modified, theirs.updated.nanoseconds)
-        guard min(ours.modified, self.context.now.nanoseconds) > theirTime else {
+        let (base, size) = (entry.synced?.content, entry.local?.content?.sizeBytes ?? 0)
+        let isTruncatedCopy = base?.hash == nil && size < base?.sizeBytes ?? 0
+        guard !isTruncatedCopy, min(ours.modified, self.context.now.nanoseconds) > theirTime else {
             return .run(.download(keepsLocal: true))
         }
-        // Every device derives the same name, so a retry or a third device finds the copy. One
-        // that is older than the version may be its source, whose deletion is on its way.
+        let place = self.trees.conflictPlace(for: remote.place, on: .remote)
+        // A retry derives the same name, and so finds the copy. One that is older than the version
+        // may be its source, whose deletion is on its way.
         let copy = self.freePlace(
-            for: entry.id, in: remote.place.parent,
+            for: entry.id, in: place.parent,
             accepting: {
                 $0.remote?.content == remote.content
                     && $0.remoteStamp?.change ?? .zero > theirs.change
             }
         ) {
             ConflictName.make(
-                remote.place.name, isFolder: false, user: theirs.updatedBy,
+                place.name, isFolder: false,
+                origin: .remote(user: theirs.updatedBy, device: self.context.device),
                 time: Timestamp(milliseconds: theirTime / 1_000_000), number: $0)
         }
         guard self.trees.entry(at: copy, on: .remote) != nil else {
@@ -242,10 +267,11 @@ extension SyncEntry {
 
 extension TreeNode {
     /// Creates the synced state of two nodes that have no common history. Its content equals
-    /// neither's, the remote spelling of the name wins, and so does an executable bit.
+    /// neither's, the remote time and spelling of the name win, and so does a flag that is set.
     init(mergeBaseOf local: TreeNode, _ remote: TreeNode) {
         self.init(
             local.place, content: local.content.map { _ in Content(hash: nil, sizeBytes: 0) },
-            isExecutable: local.isExecutable && remote.isExecutable)
+            attributes: NodeAttributes(modified: local.attributes.modified).adoptingAgreement(
+                local.attributes, remote.attributes))
     }
 }

@@ -19,18 +19,22 @@ public struct Planner {
         public var now: Timestamp
         /// The name that labels conflict copies of local edits.
         public var user: String
+        /// The name of this device, which labels the conflict copies that it creates.
+        public var device: String
         /// The entries with an operation in progress, which the planner leaves alone.
         public var busy: Set<EntryID>
         /// Returns whether an entry must wait, for example until its file is quiet.
         public var isHeld: (EntryID) -> Bool
 
         public init(
-            isWritable: Bool, now: Timestamp, user: String, busy: Set<EntryID> = [],
+            isWritable: Bool, now: Timestamp, user: String, device: String = "",
+            busy: Set<EntryID> = [],
             isHeld: @escaping (EntryID) -> Bool = { _ in false }
         ) {
             self.isWritable = isWritable
             self.now = now
             self.user = user
+            self.device = device
             self.busy = busy
             self.isHeld = isHeld
         }
@@ -53,6 +57,8 @@ public struct Planner {
         case unsynced(EntryID)
         /// The changes that were sent have not been applied, and are no longer needed.
         case unsent(EntryID)
+        /// A download has failed or was interrupted. The local content shows if it was installed.
+        case downloadEnded(EntryID)
         /// A local entry and a new remote one are the same item.
         case paired(EntryID, remote: EntryID)
     }
@@ -89,6 +95,21 @@ public struct Planner {
             if let plan = self.pass() { return plan }
         }
         return Plan()
+    }
+
+    /// Records what the sides agree on, although the remote tree may lack the outcomes of the
+    /// changes that were sent. A temporary name is never the user's.
+    public static func recordAgreements(in trees: SyncTrees) {
+        for id in trees.openIDs where trees[id]?.isMoved(on: .local) == true {
+            guard let place = trees[id]?.local?.place,
+                place.name.contains("(" + Self.temporaryLabel(id))
+            else { continue }
+            trees.didMoveLocal(id, to: place, isAside: false)
+        }
+        let sent = Set(trees.openIDs.filter { trees[$0]?.sent.isEmpty == false })
+        let context = Context(
+            isWritable: true, now: Timestamp(milliseconds: 0), user: "", busy: sent)
+        _ = Planner(trees, context).plan()
     }
 
     /// Returns whether a step from an earlier plan is still the right one.
@@ -197,10 +218,12 @@ public struct Planner {
         guard let entry = self.trees[id], let place = entry[side]?.place else { return nil }
         let free = self.freePlace(for: id, in: place.parent) {
             ConflictName.adding(
-                "moving \(id.rawValue)-\($0)", to: place.name, isFolder: entry.isFolder)
+                Self.temporaryLabel(id) + "\($0)", to: place.name, isFolder: entry.isFolder)
         }
         return Step(id: id, operation: .move(side, to: free))
     }
+
+    private static func temporaryLabel(_ id: EntryID) -> String { "moving \(id.rawValue)-" }
 
     /// Returns the first of the numbered names that is free on both sides, or that `accepts` takes.
     func freePlace(

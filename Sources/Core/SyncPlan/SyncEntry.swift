@@ -1,9 +1,9 @@
 import Primitives
+import Wire
 
 /// The ID of an entry on this device. It stays the same when the file or folder moves.
-public struct EntryID: Hashable, Comparable, Sendable {
+@Wire public struct EntryID: WireMessage, Hashable, Comparable {
     public let rawValue: UInt64
-    public init(rawValue: UInt64) { self.rawValue = rawValue }
 
     /// The synced folder itself.
     public static let root = EntryID(rawValue: 1)
@@ -21,30 +21,31 @@ public enum Side: Hashable, Sendable {
 }
 
 /// A name in a folder. Names are equal if they differ only in Unicode normalization.
-@Memberwise public struct Place: Equatable, Sendable {
+@Wire public struct Place: WireMessage, Equatable {
     @Label("_") public var parent: EntryID
-    @Label("_") public var name: String
+    @Label("_") @Limit(SyncStateFormat.maxFieldBytes) public var name: String
 }
 
 /// The content of a file, or the target of a symbolic link.
-@Memberwise public struct Content: Equatable, Sendable {
+@Wire public struct Content: WireMessage, Hashable {
     /// The files API's `content_hash`, or `nil` if it has not been computed.
-    public var hash: [UInt8]?
+    @Limit(SyncStateFormat.maxFieldBytes) public var hash: [UInt8]?
     public var sizeBytes: UInt64
     public var isLink: Bool = false
 }
 
 /// The state of a file or folder in one tree.
-@Memberwise public struct TreeNode: Equatable, Sendable {
+@Wire public struct TreeNode: WireMessage, Equatable {
     @Label("_") public var place: Place
     /// The content, or `nil` for a folder.
     public var content: Content?
-    public var isExecutable: Bool = false
+    public var attributes: NodeAttributes = NodeAttributes()
 }
 
 /// What the file system reported about an entry. A different stamp means that the content must be
 /// hashed again; it never decides by itself that the content has changed.
-@Memberwise public struct LocalStamp: Equatable, Sendable {
+@Wire public struct LocalStamp: WireMessage, Equatable {
+    /// The inode number plus the birth time, since each subvolume uses the same numbers.
     public var inode: UInt64
     /// The birth time in nanoseconds, or 0 if the file system doesn't record it.
     public var created: Int64
@@ -52,6 +53,7 @@ public enum Side: Hashable, Sendable {
     public var modified: Int64
     /// The inode's change time in nanoseconds.
     public var changed: Int64
+    public var isOwnerOnly: Bool = false
 
     /// Returns whether `other` describes the same file, rather than a new one that reuses the
     /// inode. A mistake would give the new file the old one's shares.
@@ -62,33 +64,33 @@ public enum Side: Hashable, Sendable {
 }
 
 /// What the server reported about an entry.
-@Memberwise public struct RemoteStamp: Equatable, Sendable {
+@Wire public struct RemoteStamp: WireMessage, Equatable {
     /// The item's number in its drive.
     public var number: UInt64
     /// A file's version ID. It is empty for a folder.
-    public var version: String
+    @Limit(SyncStateFormat.maxFieldBytes) public var version: String
     /// The change number, which for a folder covers everything below it.
     public var change: ChangeNumber
     /// The modification time in nanoseconds, as the writer declared it.
     public var modified: Int64
     /// The server's time of the last change.
     public var updated: Timestamp
-    public var updatedBy: String
+    @Limit(SyncStateFormat.maxFieldBytes) public var updatedBy: String
 }
 
 /// A change that was sent to the server, and may have been applied even if no response came. What
 /// it doesn't change is `nil`.
-public struct SentChange: Equatable, Sendable {
+@Wire public struct SentChange: WireMessage, Equatable {
     public var place: Place?
     var content: Content?
-    var isExecutable: Bool?
+    var attributes: NodeAttributes?
     /// The version that the content replaces, or `nil` for a new item.
-    var baseVersion: String?
+    @Limit(SyncStateFormat.maxFieldBytes) var baseVersion: String?
 
     /// Returns whether `node` has everything that this change sets.
     func isApplied(to node: TreeNode) -> Bool {
         (self.place ?? node.place) == node.place && (self.content ?? node.content) == node.content
-            && (self.content != nil || self.isExecutable ?? node.isExecutable == node.isExecutable)
+            && (self.content != nil || self.attributes ?? node.attributes == node.attributes)
     }
 }
 
@@ -107,20 +109,22 @@ public struct SentChange: Equatable, Sendable {
     /// Unconfirmed changes, oldest first. They keep the agent's own writes from looking like
     /// another user's.
     public var sent: [SentChange] = []
+    /// The version that is being downloaded. A crash may have kept its installation from being
+    /// recorded, and it must not look like the user's edit then.
+    public var incoming: TreeNode?
     /// Whether the entry stays on one side: a remote item that the rules exclude, or a local folder
     /// that was deleted on the server but still contains ignored files.
     public var isExcluded = false
     /// Whether the local copy was excluded, so that its absence may be the agent's own work, which
     /// a crash kept from being recorded. It isn't stored: scan and plan before the first commit.
     var wasExcluded = false
-    /// Whether the local file may be a download from before the state was dropped. It isn't stored.
-    /// After a crash, this is not assumed: the user may have moved the only copy of a file here.
-    var mayBeDownloaded = false
+    /// The local content that was last looked for among the remote versions. It isn't stored.
+    var checkedContent: Content?
 
     public subscript(side: Side) -> TreeNode? { side == .local ? self.local : self.remote }
 
     /// Whether the entry needs no work. A settled entry always exists on the server.
-    public var isSettled: Bool { self.sent.isEmpty && self.agrees }
+    public var isSettled: Bool { self.sent.isEmpty && self.incoming == nil && self.agrees }
 
     /// Whether the three trees agree. A change that is on its way can still end that.
     var agrees: Bool {
@@ -162,8 +166,22 @@ public struct SentChange: Equatable, Sendable {
         guard var node = self.synced ?? change.place.map({ TreeNode($0) }) else { return }
         node.place = change.place ?? node.place
         node.content = change.content ?? node.content
-        node.isExecutable = change.isExecutable ?? node.isExecutable
+        node.attributes = change.attributes ?? node.attributes
         self.synced = node
+    }
+
+    /// Records that the local file is a download of `version`.
+    mutating func receive(_ version: TreeNode) {
+        let place = self.synced?.place ?? version.place
+        (self.synced, self.incoming) = (version, nil)
+        self.synced?.place = place
+        self.sent.removeAll { $0.content != nil }
+    }
+
+    /// Keeps a time or flags that the local file may have lost from counting as the user's change.
+    public mutating func distrustAttributes() {
+        guard let local, let synced else { return }
+        self.synced?.attributes = TreeNode(mergeBaseOf: local, synced).attributes
     }
 
     /// Forgets that the entry was synced, so that it is new on the side that still has it.

@@ -2,21 +2,37 @@ import Primitives
 
 /// Decides which paths are not synced. Paths are relative to the synced folder.
 public struct SyncRules: Equatable, Sendable {
-    /// The folder that holds the agent's state. No item with this name is ever synced.
+    /// The folder that holds the agent's state.
     public static let stateFolder = ".holdfast"
+    /// The file that marks a folder as a share's, which belongs to another drive.
+    public static let shareMarker = ".holdfast-share"
+    /// No item with one of these names is ever synced.
+    public static let ownNames = [Self.stateFolder, Self.shareMarker]
+    /// Begins the names of the agent's files outside that folder, which are never synced either.
+    public static let temporaryPrefix = ".holdfast-tmp-"
     public static let ignoreFile = ".holdfastignore"
-    /// The swap and lock files of editors. The ignore file can negate these patterns.
-    private static let defaultPatterns = """
-        .*.sw[px]
-        .~lock.*#
-        ~$*
-        .#*
-        .goutputstream-*
-
-        """
+    /// What file managers leave in a folder. It doesn't keep the folder from being deleted.
+    static let folderMetadata = [".DS_Store", ".directory", "Thumbs.db", "desktop.ini"]
+    /// Names that only programs choose, unlike `*.tmp`. The ignore file can negate them.
+    private static let defaultPatterns = [
+        // Editors
+        [".*.sw[pxo]", ".*.kate-swp", ".~lock.*#", "~$*", "~*.tmp", ".#*", ".goutputstream-*"],
+        // Unfinished downloads
+        ["*.crdownload", "*.[a-z][a-z]*.part", ".org.chromium.Chromium.*", ".com.google.Chrome.*"],
+        // Desktops
+        Self.folderMetadata, ["._*", ".Trash/", ".Trash-[0-9]*/", ".Trashes/", "$RECYCLE.BIN/"],
+        [".Spotlight-V100/", ".fseventsd/", ".TemporaryItems/", "System Volume Information/"],
+        // File systems
+        ["lost+found/", ".fuse_hidden*", ".nfs[0-9a-f]???????*", ".zfs/"],
+        // Git
+        [
+            "index.lock", "HEAD.lock", "packed-refs.lock", "gc.pid", "tmp_obj_??????",
+            "tmp_pack_??????",
+        ],
+    ].joined().map { "\($0)\n" }.joined()
 
     public let patterns: [UInt8]
-    let excludedPaths: [String]
+    public let excludedPaths: [String]
     let ignored: IgnoreRules
     private let excludedKeys: Set<[UInt8]>
 
@@ -52,7 +68,9 @@ public struct SyncRules: Equatable, Sendable {
         let name =
             path.lastByteIndex(of: "/").map { path.utf8[$0...].dropFirst() } ?? path[...].utf8
         if name.first == UInt8(ascii: "."),
-            FoldedName.of(String(decoding: name, as: UTF8.self)) == Array(Self.stateFolder.utf8)
+            case let key = FoldedName.of(String(decoding: name, as: UTF8.self)),
+            Self.ownNames.contains(where: { key.elementsEqual($0.utf8) })
+                || key.starts(with: Self.temporaryPrefix.utf8)
         {
             return true
         }

@@ -1,12 +1,17 @@
 import OrderedStorage
 import Primitives
+import Wire
 
 /// Which remote folder is synced, and how far the remote tree has followed its change feed.
 public struct FolderPosition: Equatable, Sendable {
     /// Identifies the local folder, so that a copy of it is recognized. It is 0 at first.
     public var localIdentity: UInt64 = 0
+    /// Whether the folder is a copy that lacks files, until the user says if they were deleted.
+    public var mayBeIncomplete = false
     /// The random number under which the server fences this agent's requests. It is 0 at first.
     public var writer: UInt64 = 0
+    /// The suffix of the device's name when this agent last noticed a clone.
+    public var cloneTag = ""
     /// The remote folder as the user named it.
     public var remotePath = ""
     /// The user whose view of the folder this is.
@@ -21,6 +26,8 @@ public struct FolderPosition: Equatable, Sendable {
     public var digestChecked = Timestamp(milliseconds: 0)
     /// Whether access was revoked, until it is back and the unsent edits have been dealt with.
     public var wasRevoked = false
+    /// The rules from before another user changed the ignore file, until this one accepts that.
+    public var acceptedRules: SyncRules?
 
     public init() {}
 }
@@ -57,7 +64,9 @@ struct StateHeader: Equatable {
 /// The keys and values of the agent's state.
 enum SyncStateFormat {
     static let family = Family(index: 0, name: "default")
-    private static let version: UInt8 = 2
+    /// Bounds a name, a hash or a version ID.
+    static let maxFieldBytes = 64 << 10
+    private static let version: UInt8 = 3
 
     /// The first byte of a key. Raw values are stored, and never change.
     enum Kind: UInt8 {
@@ -117,8 +126,10 @@ enum SyncStateFormat {
         }
         writer.write(position.number)
         writer.write(position.localIdentity)
+        writer.write(position.mayBeIncomplete)
         writer.write(position.digestChecked.milliseconds)
         writer.write(position.wasRevoked)
+        writer.writeOptional(position.acceptedRules) { $0.writeBytes($1.patterns) }
         let totals = header.totals
         for number in [totals.files, totals.folders, totals.bytes, header.nextID] {
             writer.write(number)
@@ -126,6 +137,7 @@ enum SyncStateFormat {
         writer.writeBytes(header.rules.patterns)
         writer.writeArray(header.rules.excludedPaths) { $0.writeString($1) }
         writer.write(position.writer)
+        writer.writeString(position.cloneTag)
         return writer.bytes
     }
 
@@ -140,8 +152,12 @@ enum SyncStateFormat {
         header.position.cursor = try reader.readString()
         header.position.number = try reader.read()
         header.position.localIdentity = try reader.read()
+        header.position.mayBeIncomplete = try reader.readBool()
         header.position.digestChecked = Timestamp(milliseconds: try reader.read())
         header.position.wasRevoked = try reader.readBool()
+        header.position.acceptedRules = try reader.readOptional { (reader) throws(FormatError) in
+            SyncRules(patterns: Array(try reader.readBytes()))
+        }
         header.totals.files = try reader.read()
         header.totals.folders = try reader.read()
         header.totals.bytes = try reader.read()
@@ -152,6 +168,7 @@ enum SyncStateFormat {
                 (reader) throws(FormatError) in try reader.readString()
             })
         header.position.writer = try reader.read()
+        header.position.cloneTag = try reader.readString()
         return header
     }
 
@@ -172,26 +189,10 @@ enum SyncStateFormat {
             writer.write(isSame)
             if !isSame { writer.writeOptional(node, self.write) }
         }
-        writer.writeOptional(entry.localStamp) { writer, stamp in
-            writer.write(stamp.inode)
-            writer.write(stamp.created)
-            writer.write(stamp.modified)
-            writer.write(stamp.changed)
-        }
-        writer.writeOptional(entry.remoteStamp) { writer, stamp in
-            writer.write(stamp.number)
-            writer.writeString(stamp.version)
-            writer.write(stamp.change.rawValue)
-            writer.write(stamp.modified)
-            writer.write(stamp.updated.milliseconds)
-            writer.writeString(stamp.updatedBy)
-        }
-        writer.writeArray(entry.sent) { writer, change in
-            writer.writeOptional(change.place, self.write)
-            writer.writeOptional(change.content, self.write)
-            writer.writeOptional(change.isExecutable) { $0.write($1) }
-            writer.writeOptional(change.baseVersion) { $0.writeString($1) }
-        }
+        writer.writeOptional(entry.localStamp, self.write)
+        writer.writeOptional(entry.remoteStamp, self.write)
+        writer.writeOptional(entry.incoming, self.write)
+        writer.writeArray(entry.sent, self.write)
         return writer.bytes
     }
 
@@ -200,69 +201,26 @@ enum SyncStateFormat {
         var entry = SyncEntry(
             id: EntryID(rawValue: try reader.read()), isFolder: try reader.readBool())
         entry.isExcluded = try reader.readBool()
-        entry.local = try reader.readOptional(self.node)
-        entry.synced = try reader.readBool() ? entry.local : reader.readOptional(self.node)
-        entry.remote = try reader.readBool() ? entry.local : reader.readOptional(self.node)
-        entry.localStamp = try reader.readOptional { (reader) throws(FormatError) in
-            try LocalStamp(
-                inode: reader.read(), created: reader.read(), modified: reader.read(),
-                changed: reader.read())
-        }
-        entry.remoteStamp = try reader.readOptional { (reader) throws(FormatError) in
-            try RemoteStamp(
-                number: reader.read(), version: reader.readString(),
-                change: ChangeNumber(rawValue: reader.read()),
-                modified: reader.read(), updated: Timestamp(milliseconds: reader.read()),
-                updatedBy: reader.readString())
-        }
-        entry.sent = try reader.readArray(field: "sent", limit: SyncTrees.maxSentChanges) {
-            (reader) throws(FormatError) in
-            try SentChange(
-                place: reader.readOptional(self.place), content: reader.readOptional(self.content),
-                isExecutable: reader.readOptional { (reader) throws(FormatError) in
-                    try reader.readBool()
-                },
-                baseVersion: reader.readOptional { (reader) throws(FormatError) in
-                    try reader.readString()
-                })
-        }
+        entry.local = try reader.readOptional(self.read)
+        entry.synced = try reader.readBool() ? entry.local : reader.readOptional(self.read)
+        entry.remote = try reader.readBool() ? entry.local : reader.readOptional(self.read)
+        entry.localStamp = try reader.readOptional(self.read)
+        entry.remoteStamp = try reader.readOptional(self.read)
+        entry.incoming = try reader.readOptional(self.read)
+        entry.sent = try reader.readArray(field: "sent", limit: SyncTrees.maxSentChanges, self.read)
         guard !entry.isSettled || entry.remoteStamp != nil else {
             throw .invalid(field: "remote stamp", offset: reader.offset)
         }
         return entry
     }
 
-    private static func write(_ writer: inout ByteWriter, _ node: TreeNode) {
-        self.write(&writer, node.place)
-        writer.writeOptional(node.content, self.write)
-        writer.write(node.isExecutable)
+    private static func write(_ writer: inout ByteWriter, _ value: some WireMessage) {
+        value.encode(into: &writer)
     }
 
-    private static func node(_ reader: inout ByteReader) throws(FormatError) -> TreeNode {
-        try TreeNode(
-            self.place(&reader), content: reader.readOptional(self.content),
-            isExecutable: reader.readBool())
-    }
-
-    private static func write(_ writer: inout ByteWriter, _ place: Place) {
-        writer.write(place.parent.rawValue)
-        writer.writeString(place.name)
-    }
-
-    private static func place(_ reader: inout ByteReader) throws(FormatError) -> Place {
-        try Place(EntryID(rawValue: reader.read()), reader.readString())
-    }
-
-    private static func write(_ writer: inout ByteWriter, _ content: Content) {
-        writer.writeOptional(content.hash) { $0.writeBytes($1) }
-        writer.write(content.sizeBytes)
-        writer.write(content.isLink)
-    }
-
-    private static func content(_ reader: inout ByteReader) throws(FormatError) -> Content {
-        try Content(
-            hash: reader.readOptional { (reader) throws(FormatError) in
-                Array(try reader.readBytes())
-            }, sizeBytes: reader.read(), isLink: reader.readBool())
+    private static func read<T: WireMessage>(_ reader: inout ByteReader) throws(FormatError) -> T {
+        try T(from: &reader)
     }
 }
+
+extension ChangeNumber: WireMessage {}

@@ -12,10 +12,14 @@ extension SyncTrees {
         case .createFolder, .upload:
             change.place = entry.remote == nil ? entry.local?.place : nil
             change.content = entry.local?.content
-            change.isExecutable = entry.local?.isExecutable
+            change.attributes = entry.local?.attributes
+            // An upload doesn't clear the flag. That follows once the contents are equal.
+            if entry.remote?.attributes.isOwnerOnly == true {
+                change.attributes?.isOwnerOnly = true
+            }
             change.baseVersion = entry.remoteStamp?.version
         case .move(_, let place): change.place = place
-        case .setExecutable: change.isExecutable = entry.local?.isExecutable
+        case .setAttributes(_, let attributes): change.attributes = attributes
         case .delete, .copyRemote, .renameAside, .download, .hash, .checkHistory: return nil
         }
         self.update(step.id) {
@@ -60,10 +64,10 @@ extension SyncTrees {
             }
             if let applied { entry.confirm(applied) }
             entry.sent.removeAll { $0.content != nil }
-            // Otherwise old content is an edit, as when a conflict copy replaces its original.
-            guard exchange(&entry.mayBeDownloaded, with: false) else { return }
+            entry.checkedContent = entry.local?.content
+            // Going back to older content is an edit. A version without a hash may be the base.
             let base = entry.synced?.content?.hash
-            let newer = versions.prefix { base == nil || $0.hash != base }
+            let newer = versions.prefix { base == nil || ($0.hash ?? base) != base }
             if let ours = entry.local?.content, ours.hash != nil,
                 newer.contains(where: { $0.hash == ours.hash })
             {
@@ -74,23 +78,26 @@ extension SyncTrees {
 
     // MARK: Operations on the local folder
 
+    /// Notes that the current version is about to be downloaded. Commit before installing it.
+    public func willDownload(_ id: EntryID) { self.update(id) { $0.incoming = $0.remote } }
+
     /// Records that a folder was created or a download installed as `node`.
     public func didWriteLocal(_ id: EntryID, _ node: TreeNode, stamp: LocalStamp) {
         self.update(id) { entry in
-            let place = entry.synced?.place ?? node.place
-            (entry.local, entry.localStamp, entry.synced) = (node, stamp, node)
-            entry.synced?.place = place
-            entry.mayBeDownloaded = false
-            entry.sent.removeAll { $0.content != nil }
+            (entry.local, entry.localStamp) = (node, stamp)
+            entry.receive(node)
         }
     }
 
-    /// Records that a file was given the server's executable bit. The synced tree gets it too, or
-    /// it would look like the user's change if the server's bit changed back before the next plan.
-    public func didSetExecutable(_ id: EntryID, _ isExecutable: Bool) {
+    /// Records that a file was given attributes from the server. The synced tree gets them too, or
+    /// they would look like the user's change if the server's changed back before the next plan.
+    public func didSetAttributes(_ id: EntryID, _ new: NodeAttributes) {
         self.update(id) { entry in
-            entry.local?.isExecutable = isExecutable
-            entry.synced?.isExecutable = isExecutable
+            guard let old = entry.local?.attributes, let base = entry.synced?.attributes else {
+                return
+            }
+            entry.local?.attributes = new
+            entry.synced?.attributes = base.applying(changesFrom: old, to: new)
         }
     }
 
@@ -109,6 +116,18 @@ extension SyncTrees {
         self.update(id) { entry in
             entry.unsync()
             entry.isExcluded = true
+        }
+    }
+
+    /// Records that the file system can't make a local `move`. The item is then downloaded to its
+    /// new place and deleted at the old one, unless it has been edited there.
+    public func didFailToMove(_ id: EntryID) {
+        guard let old = self[id] else { return }
+        let new = self.create(isFolder: old.isFolder)
+        self.update(id) { ($0.remote, $0.remoteStamp, $0.sent) = (nil, nil, []) }
+        self.update(new) { ($0.remote, $0.remoteStamp) = (old.remote, old.remoteStamp) }
+        for child in self.children(of: id, on: .remote) {
+            self.update(child.id) { $0.remote?.place.parent = new }
         }
     }
 
@@ -160,7 +179,14 @@ extension SyncTrees {
             let missing: Side = entry.local == nil ? .local : .remote
             // A folder that was moved on one side survives a deletion on the other as a whole.
             self.unsync(id, missingOn: missing, isRecursive: entry.isMoved(on: missing.other))
-        case .unsent(let id): self.update(id) { $0.sent = [] }
+        case .unsent(let id): self.update(id) { ($0.sent, $0.incoming) = ([], nil) }
+        case .downloadEnded(let id):
+            self.update(id) { entry in
+                guard let version = entry.incoming.take() else { return }
+                guard version.content == entry.local?.content else { return }
+                entry.receive(version)
+                entry.distrustAttributes()
+            }
         case .paired(let id, let remote): self.moveRemote(from: remote, to: id)
         }
     }
@@ -183,10 +209,16 @@ extension SyncTrees {
             entry.unsync()
         }
         self.update(id) { entry in
+            // This is a forgotten download, which may be private only because of the umask.
+            if entry.synced == nil, entry.local?.attributes.modified == remote.attributes.modified,
+                !remote.attributes.isOwnerOnly
+            {
+                entry.local?.attributes.isOwnerOnly = false
+            }
             entry.synced = entry.synced ?? entry.local.map { TreeNode(mergeBaseOf: $0, remote) }
             (entry.remote, entry.remoteStamp) = (remote, old.remoteStamp)
             entry.isExcluded = old.isExcluded
-            entry.mayBeDownloaded = self.isNew
+            (entry.incoming, entry.checkedContent) = (old.incoming, nil)
             // An upload to another name didn't create this item, even if their contents are equal.
             entry.sent.removeAll { $0.content != nil && $0.place ?? remote.place != remote.place }
         }

@@ -8,6 +8,7 @@ import Primitives
     /// The content, or `nil` for a folder.
     public var content: Content?
     public var isExecutable: Bool
+    public var isOwnerOnly: Bool = false
     public var stamp: RemoteStamp
 }
 
@@ -45,11 +46,13 @@ public struct RemoteUpdate: Sendable {
 }
 
 extension SyncTrees {
-    /// Applies `update` to the remote tree.
+    /// Applies `update` to the remote tree. Excluded paths follow the folders that it moves.
     ///
     /// - Returns: `false` if the result is not a tree of valid names. The trees must then be
     ///   discarded without a commit.
     public func apply(_ update: RemoteUpdate) -> Bool {
+        let ignoreFile = self.remoteIgnoreFile
+        let anchors = self.rules.excludedPaths.map(self.anchor)
         var removed: [EntryID] = []
         if update.isComplete {
             self.walk(.root, on: .remote) { entry in
@@ -83,7 +86,45 @@ extension SyncTrees {
                 return true
             }
         }
+        if case let new = self.remoteIgnoreFile, new?.version != ignoreFile?.version, !self.isNew {
+            let isOwn = new?.updatedBy == self.position.user
+            self.position.acceptedRules = isOwn ? nil : self.position.acceptedRules ?? self.rules
+        }
+        let paths = zip(anchors, self.rules.excludedPaths).map { anchor, old in
+            guard let path = self.path(of: anchor.folder, on: .remote) else { return old }
+            let new = (path.splitBytes(separator: "/") + anchor.rest).joined(separator: "/")
+            return FoldedName.of(new) == FoldedName.of(old) ? old : new
+        }
+        self.setExcludedPaths(paths)
         return self.reviewMoves(changed.map(\.old))
+    }
+
+    private var remoteIgnoreFile: RemoteStamp? {
+        self.entry(at: Place(.root, SyncRules.ignoreFile), on: .remote)?.remoteStamp
+    }
+
+    /// Splits a path into its deepest remote folder, and the names below that.
+    private func anchor(_ path: String) -> (folder: EntryID, rest: ArraySlice<Substring>) {
+        var (folder, rest) = (EntryID.root, path.splitBytes(separator: "/")[...])
+        while let name = rest.first,
+            let entry = self.entry(at: Place(folder, String(name)), on: .remote), entry.isFolder
+        {
+            (folder, rest) = (entry.id, rest.dropFirst())
+        }
+        return (folder, rest)
+    }
+
+    /// Replaces the paths that selective sync leaves on the server.
+    public func setExcludedPaths(_ paths: [String]) {
+        guard paths != self.rules.excludedPaths else { return }
+        self.setRules(SyncRules(patterns: self.rules.patterns, excludedPaths: paths))
+    }
+
+    /// Returns whether selective sync excludes a place, even if a move of its folder is pending.
+    public func deselects(_ place: Place) -> Bool {
+        guard !self.rules.excludedPaths.isEmpty else { return false }
+        let path = self.path(to: place, on: .remote) ?? self.path(to: place, on: .local)
+        return path.map(self.rules.deselects) == true
     }
 
     /// Replaces the rules, and works out again which remote items they exclude.
@@ -134,7 +175,10 @@ extension SyncTrees {
             parent == .root || self[parent]?.isFolder == true
         else { return false }
         var node = TreeNode(
-            Place(parent, item.name), content: item.content, isExecutable: item.isExecutable)
+            Place(parent, item.name), content: item.content,
+            attributes: NodeAttributes(
+                isExecutable: item.isExecutable, isOwnerOnly: item.isOwnerOnly,
+                modified: item.content == nil ? 0 : item.stamp.modified))
         guard self.entry(at: node.place, on: .remote) == nil else { return false }
         // The server omits a hash that it would have to compute. Keep the one computed earlier.
         if item.content?.hash == nil, old.remoteStamp?.version == item.stamp.version,

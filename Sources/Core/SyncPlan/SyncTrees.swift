@@ -10,7 +10,7 @@ import Primitives
 /// throws, so the caller must call one of them before it acts on the absence of an entry.
 public final class SyncTrees {
     public static let storeOptions = StoreOptions(
-        families: [SyncStateFormat.family], isLogged: true)
+        families: [SyncStateFormat.family], isLogged: true, isDisposable: true)
     /// The maximum depth of a path. It is twice what a drive allows.
     public static let maxDepth = 128
     static let maxSentChanges = 4

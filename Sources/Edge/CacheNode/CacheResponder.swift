@@ -94,8 +94,8 @@ final class CacheResponder: HTTPResponder {
 
     func respond(to request: HTTPRequest, _ transport: HTTPExchange) async {
         if HealthEndpoints.handles(request.head) {
-            self.drain.noteBalancer(at: transport.loop.now)
             let isReadiness = request.head.path.elementsEqual(HealthEndpoints.readinessPath)
+            if isReadiness { self.drain.noteBalancer(at: transport.loop.now) }
             return await HealthEndpoints.respond(
                 notReady: isReadiness ? self.notReadyReason : nil, transport)
         }

@@ -280,13 +280,13 @@ package struct DriveHandle {
                 modifiedNanoseconds: modifiedNanoseconds, precondition: precondition))
     }
 
-    /// Sets or clears a file's executable bit, without creating a version.
-    package func setExecutable(
-        _ isExecutable: Bool, of path: ItemPath, precondition: ItemPrecondition
+    /// Gives a file the time and flags that `details` states, without creating a version.
+    package func setDetails(
+        _ details: FileDetails, of path: ItemPath, precondition: ItemPrecondition
     ) async throws -> LocatedItem {
         try await self.change(
             SetFileMetadata(
-                path, in: self.name, by: self.subject, isExecutable: isExecutable,
+                path, in: self.name, by: self.subject, details: details,
                 precondition: precondition))
     }
 

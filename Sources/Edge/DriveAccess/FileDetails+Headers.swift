@@ -6,15 +6,16 @@ import Primitives
 extension FileDetails {
     /// The modification time in seconds since the Unix epoch, as used by rclone and others.
     private static let time = "mtime"
-    /// Either `true` or absent. The `holdfast` client reads it.
-    private static let executable = "executable"
+    /// Either `true` or absent. The `holdfast` client reads them.
+    private static let (executable, ownerOnly) = ("executable", "owner-only")
 
     fileprivate var headers: [ObjectHeader] {
         let time = self.modifiedNanoseconds.map {
             ObjectHeader(name: Self.time, value: Timestamp.decimalSeconds(nanoseconds: $0))
         }
-        let isExecutable = ObjectHeader(name: Self.executable, value: "true")
-        return (time.map { [$0] } ?? []) + (self.isExecutable ? [isExecutable] : [])
+        let flags = [(Self.executable, self.isExecutable), (Self.ownerOnly, self.isOwnerOnly)]
+        return (time.map { [$0] } ?? [])
+            + flags.filter { $0.1 == true }.map { ObjectHeader(name: $0.0, value: "true") }
     }
 
     mutating func read(_ headers: [ObjectHeader]) {
@@ -25,6 +26,7 @@ extension FileDetails {
                     self.modifiedNanoseconds = time
                 }
             case Self.executable: self.isExecutable = header.value == "true"
+            case Self.ownerOnly: self.isOwnerOnly = header.value == "true"
             default: continue
             }
         }

@@ -85,7 +85,8 @@ final class EdgeRouter: HTTPResponder {
         if case .bucket(let name) = host { bucket = name }
         // Load balancers send any host name, and must not be rate limited or fill the log.
         if bucket == nil, HealthEndpoints.handles(request.head) {
-            self.health.drain.noteBalancer(at: began)
+            let isReadiness = request.head.path.elementsEqual(HealthEndpoints.readinessPath)
+            if isReadiness { self.health.drain.noteBalancer(at: began) }
             return await self.health.respond(to: request.head, transport)
         }
         let url = bucket == nil ? site ?? self.hosts.publicURL : nil

@@ -174,9 +174,12 @@ struct FilesRequest: DriveRequest {
         return number
     }
 
-    func flag(_ name: String) throws -> Bool {
+    func flag(_ name: String) throws -> Bool { try self.choice(name) ?? false }
+
+    func choice(_ name: String) throws -> Bool? {
         switch self.parameter(name) {
-        case nil, "false": return false
+        case nil: return nil
+        case "false": return false
         case "true": return true
         default: throw Refusal.invalid(name, "\(name) must be true or false")
         }

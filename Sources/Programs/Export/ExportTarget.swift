@@ -97,7 +97,7 @@ final class ExportTarget: Sendable {
         // A file system without times or permissions must not end the export.
         do throws(FileError) {
             try self.tree.setModified(draft.path, nanoseconds: modified)
-            if details.isExecutable { try self.tree.setExecutable(draft.path, true) }
+            if details.isExecutable == true { try self.tree.setExecutable(draft.path, true) }
         } catch {}
         do throws(FileError) {
             try self.move(draft, to: path)

@@ -65,11 +65,11 @@ enum ClientCommand {
         }
         var wanted = settings.options
         if !options.isGiven("quiet") { RetryNotice(environment).attach(to: &wanted) }
-        wanted.askForSecret = { await LoginCommand.secret($0, environment) }
+        wanted.askForSecret = { await LoginCommand.ask($0, isSecret: true, environment) }
         adjust(&wanted)
         return FileClient(
             environment, loop: loop ?? environment.loops[0], options: wanted,
-            security: try Self.security(wanted, settings))
+            security: try Self.security(wanted.edges, authorities: settings.authorities))
     }
 
     /// Returns the drive client of the signed-in user, or throws a usage error without a session.
@@ -89,9 +89,8 @@ enum ClientCommand {
         do {
             client = try await Self.client(
                 options, environment, loop: loop, variables: variables, adjust: adjust)
-        } catch SettingsError.missing {
-            throw CommandError.usage(
-                "\(command) requires a session; run holdfast login URL --username NAME")
+        } catch SettingsError.missing, SettingsError.notSignedIn {
+            throw CommandError.usage("not signed in; run holdfast login URL")
         }
         if let drives = client.drives { return (client, drives) }
         throw CommandError.usage(
@@ -131,18 +130,11 @@ enum ClientCommand {
         } catch { throw .file(error) }
     }
 
-    private static func security(
-        _ options: FileClientOptions, _ settings: ClientSettings
-    ) throws -> (any ChannelSecurity)? {
-        guard let edge = options.edges.first(where: \.isSecure) else { return nil }
-        return try Self.security(edge, authorities: settings.authorities)
-    }
-
     /// - Parameter authorities: The trusted CA certificates in PEM, or `nil` for the system's.
     static func security(
-        _ edge: EdgeAddress, authorities: String?
+        _ edges: [EdgeAddress], authorities: String?
     ) throws -> (any ChannelSecurity)? {
-        guard edge.isSecure else { return nil }
+        guard edges.contains(where: \.isSecure) else { return nil }
         do throws(CertificateError) {
             return try TLSChannelSecurity.https(
                 trust: authorities.map { .authorities($0) } ?? .system)

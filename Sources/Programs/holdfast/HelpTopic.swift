@@ -34,6 +34,7 @@ struct HelpTopic: Sendable {
             file. holdfast init writes the variables for a new cluster: source DIR/env.
 
             Without an access key, commands use the session created by holdfast login.
+            https_proxy, http_proxy and no_proxy select an HTTP proxy, as for curl.
 
             """)
 

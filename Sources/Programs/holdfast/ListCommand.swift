@@ -64,7 +64,14 @@ struct ObjectList {
 
     /// Lists the buckets, drives and shared items.
     func showRoot(_ client: FileClient) async throws(FileClientError) -> Bool {
-        let buckets = try await client.objects.buckets()
+        var buckets: [ListedBucket] = []
+        do throws(FileClientError) { buckets = try await client.objects.buckets() } catch {
+            // A session for files only has a drive, but can't list buckets.
+            guard case .refused(let refusal, _) = error, refusal.code == "AccessDenied",
+                let own = try await client.drives?.names().first
+            else { throw error }
+            buckets = [ListedBucket(name: own, created: "")]
+        }
         // Inherited drives are already listed as buckets.
         let places = try await (client.drives?.sharedItems() ?? []).filter { place in
             !buckets.contains { $0.name == place.path }
@@ -76,7 +83,8 @@ struct ObjectList {
         let lines = buckets.map { bucket in
             self.isJSON
                 ? JSONLine.object(["bucket": bucket.name, "created": bucket.created])
-                : "\(ListTime.text(bucket.created))  \(TransferText.printable(bucket.name))\n"
+                : Self.padded(ListTime.text(bucket.created), to: ListTime.columns, atStart: false)
+                    + "  \(TransferText.printable(bucket.name))\n"
         }
         return Terminal.write(lines.joined(), to: .output)
     }

@@ -1,5 +1,6 @@
 import Cryptography
 import FileClient
+import HTTPTransport
 import IORuntime
 import Primitives
 import Settings
@@ -10,21 +11,21 @@ enum LoginCommand {
     static let subcommand = Subcommand(
         name: "login", summary: "sign in, sign out, and show who is signed in",
         help: """
-            Usage: holdfast login URL[,URL…] --username NAME [OPTIONS]
+            Usage: holdfast login [URL[,URL…]] [OPTIONS]
 
-            Sign in at an edge, such as https://files.example.com. put, get, ls and the
-            other commands then start in your drive:
+            Sign in at a server, such as https://files.example.com, with your password or
+            in a browser. put, get, ls and the other commands then start in your drive.
 
-              holdfast put report.pdf documents/
-
-            With several URLs, commands fail over from one edge to the next. Without a URL,
-            HOLDFAST_EDGES is used. An access key (HOLDFAST_KEY) takes precedence over the
-            session. See also holdfast help paths.
+            With several URLs, commands fail over from one edge to the next. The default is
+            HOLDFAST_EDGES, or else the saved session's server. An access key (HOLDFAST_KEY)
+            takes precedence over the session. See also holdfast help paths.
 
             Sensitive commands such as team delete prompt for the password again if you
             signed in more than ten minutes ago. Scripts can pass it on standard input.
 
-              --username NAME       your username or email address
+              --browser             sign in with a browser, on any device. The session can
+                                    use and share files, but not manage teams or buckets
+              --username NAME       your username or email address, instead of a prompt
               --password-file FILE  read the password from the first line of FILE instead
                                     of prompting
               --code CODE           your two-factor authentication code, instead of a prompt
@@ -33,55 +34,11 @@ enum LoginCommand {
 
             """,
         parser: OptionParser(
-            values: ["username", "password-file", "code", "ca"], operands: 0...1,
+            flags: ["browser"], values: Self.passwordOptions + ["ca"], operands: 0...1,
             operandName: "URL"),
-        run: { options, environment in
-            let edges = try Self.edges(options)
-            guard let username = options.value("username") else {
-                throw CommandError.usage("missing option '--username'")
-            }
-            let variables = ProgramEnvironment.variables
-            guard let file = ClientSettings.sessionFile(variables) else {
-                throw CommandError.failed("cannot save the session: HOME is not set")
-            }
-            let password = try await Self.password(options, environment)
-            let ca = SettingSources(options: options, variables: variables).find("ca")?.value
-            var authorities: String?
-            if let file = ca {
-                authorities = try await ClientCommand.text(ofFile: file, environment)
-            }
-            let security = try ClientCommand.security(
-                edges.first(where: \.isSecure) ?? edges[0], authorities: authorities)
-            typealias Session = (token: String, username: String)
-            func signIn(code: String?) async throws(FileClientError) -> Session {
-                try await SignIn.session(
-                    for: username, password: password, code: code, label: "command line", at: edges,
-                    environment, loop: environment.loops[0], security: security)
-            }
-            let session: Session
-            let code = options.value("code")
-            do throws(FileClientError) { session = try await signIn(code: code) } catch {
-                guard code == nil, SignIn.asksForCode(error),
-                    let typed = await Self.secret("code: ", environment)
-                else { throw error }
-                session = try await signIn(code: typed)
-            }
-            let list = edges.map(\.description).joined(separator: ",")
-            var lines = [
-                "edges = \(list)", "user = \(session.username)", "token = \(session.token)",
-            ]
-            if let ca { lines.append("ca = \(InitCommand.absolute(ca))") }
-            try await Self.write(lines, to: file, environment)
-            Terminal.write("signed in as \(session.username)\n", to: .output)
-            let client = FileClient(
-                environment, loop: environment.loops[0],
-                options: FileClientOptions(edges: edges, .session(Redacted(session.token))),
-                security: security)
-            if ClientSettings.stateDirectory(variables) != nil {
-                try await SyncRegistry(environment).renewSessions(with: client, ca: ca, options)
-            }
-            return ExitStatus.success
-        })
+        run: { try await Self.login($0, $1) })
+
+    private static let passwordOptions = ["username", "password-file", "code"]
 
     static let logout = Subcommand(
         name: "logout", summary: LoginCommand.subcommand.summary,
@@ -89,7 +46,8 @@ enum LoginCommand {
             Usage: holdfast logout
 
             Sign out, and delete the saved session from this machine. Synced folders have
-            their own sessions, for files only, until holdfast sync remove.
+            their own sessions, for files only, until holdfast sync remove. Those that were
+            added after a sign-in with a browser share its session, and stop syncing.
 
             """,
         parser: ClientCommand.parser(operands: 0...0, operandName: ""),
@@ -103,23 +61,106 @@ enum LoginCommand {
             try await environment.blocking(.disk) {
                 if try files.status(file) != nil { try files.remove(file) }
             }
-            if ClientSettings.stateDirectory(ProgramEnvironment.variables) != nil,
-                try await !SyncRegistry(environment).folders().isEmpty
-            {
-                ErrorLine.note("synced folders stay signed in until holdfast sync remove")
+            if ClientSettings.stateDirectory(ProgramEnvironment.variables) != nil {
+                try await SyncRegistry(environment).reportLogout()
             }
             return ExitStatus.success
         })
 
-    /// Returns the edges from the command line, or else from the environment.
-    private static func edges(_ options: ParsedOptions) throws -> [EdgeAddress] {
-        let variable = SettingSources.variable(for: "edges")
-        guard let text = options.operands.first ?? ProgramEnvironment.variables[variable],
-            !text.isEmpty
-        else { throw CommandError.usage("missing argument URL, and \(variable) is not set") }
+    private static func login(
+        _ options: ParsedOptions, _ environment: RealEnvironment
+    ) async throws -> Int32 {
+        if options.flag("browser"), let name = Self.passwordOptions.first(where: options.isGiven) {
+            throw CommandError.usage("option '--\(name)' cannot be used with '--browser'")
+        }
+        let variables = ProgramEnvironment.variables
+        guard let file = ClientSettings.sessionFile(variables) else {
+            throw CommandError.failed("cannot save the session: HOME is not set")
+        }
+        var sources = SettingSources(options: options, variables: variables)
+        // The saved CA certificates are trusted only for the saved server.
+        if options.operands.isEmpty, sources.find("edges") == nil {
+            sources = try await environment.blocking(.disk) {
+                try ClientSettings.sources(options, variables: variables, files: environment.files)
+            }
+        }
+        let edges = try Self.edges(options.operands.first, or: sources.find("edges")?.value)
+        let ca = sources.find("ca")?.value
+        var authorities: String?
+        if let ca { authorities = try await ClientCommand.text(ofFile: ca, environment) }
+        let security = try ClientCommand.security(edges, authorities: authorities)
+        func client(_ credentials: FileClientOptions.Credentials) -> FileClient {
+            var wanted = FileClientOptions(edges: edges, credentials)
+            wanted.http.proxies = ClientSettings.proxies(variables)
+            RetryNotice(environment).attach(to: &wanted)
+            return FileClient(
+                environment, loop: environment.loops[0], options: wanted, security: security)
+        }
+        let session = try await Self.session(SignIn(client(.none)), options, environment)
+        let list = edges.map(\.description).joined(separator: ",")
+        var lines = ["edges = \(list)", "user = \(session.username)", "token = \(session.token)"]
+        if let ca { lines.append("ca = \(InitCommand.absolute(ca))") }
+        try await Self.write(lines, to: file, environment)
+        Terminal.write("signed in as \(session.username)\n", to: .output)
+        if ClientSettings.stateDirectory(variables) != nil {
+            try await SyncRegistry(environment).renewSessions(
+                with: client(.session(Redacted(session.token))), ca: ca, options)
+        }
+        return ExitStatus.success
+    }
+
+    /// Signs in, and prompts for whatever the options don't give.
+    private static func session(
+        _ signIn: SignIn, _ options: ParsedOptions, _ environment: RealEnvironment
+    ) async throws -> SignIn.Session {
+        var username = options.flag("browser") ? "" : options.value("username")
+        if username == nil {
+            username = await Self.ask("username (or Enter to use a browser): ", environment)
+        }
+        guard let username else { throw CommandError.usage("pass --username NAME or --browser") }
+        if username.isEmpty, !options.isGiven("username") {
+            let session = try await signIn.sessionFromBrowser { await Self.open($0, environment) }
+            if let session { return session }
+            throw CommandError.failed("the sign-in has expired; run holdfast login again")
+        }
+        let password = try await Self.password(options, environment)
+        func attempt(code: String?) async throws(FileClientError) -> SignIn.Session {
+            try await signIn.session(
+                for: username, password: password, code: code, label: "command line")
+        }
+        do throws(FileClientError) { return try await attempt(code: options.value("code")) } catch {
+            guard !options.isGiven("code"), SignIn.asksForCode(error),
+                let typed = await Self.ask("code: ", isSecret: true, environment)
+            else { throw error }
+            return try await attempt(code: typed)
+        }
+    }
+
+    /// Shows the URL of the sign-in page, and opens it if there is a desktop.
+    private static func open(_ url: String, _ environment: RealEnvironment) async {
+        Terminal.write("open this page to sign in:\n\n  \(url)\n\nwaiting…\n", to: .errors)
+        guard
+            ["DISPLAY", "WAYLAND_DISPLAY"].contains(
+                where: ProgramEnvironment.variables.keys.contains)
+        else { return }
+        let command = ChildCommand(
+            program: "xdg-open", arguments: [url], output: .discarded, errors: .discarded)
+        do { _ = try await environment.start(command) } catch { ErrorLine.note("\(error)") }
+    }
+
+    /// Parses a list of URLs. A bare host name means HTTPS, and the web app's path is ignored.
+    private static func edges(_ typed: String?, or saved: String?) throws -> [EdgeAddress] {
+        guard let text = typed ?? saved else {
+            throw CommandError.usage("missing argument URL, such as https://files.example.com")
+        }
         var edges: [EdgeAddress] = []
         for item in SettingSources.list(text) {
-            guard let edge = EdgeAddress(item) else {
+            let url = String("\(item)/".split(separator: "/ui/").first?.withoutTrailingSlash ?? "")
+            // In settings, `host:port` means HTTP, which would expose the password here.
+            let isName = typed != nil && url.first?.isLetter == true && !url.contains("://")
+            guard
+                let edge = (isName ? nil : EdgeAddress(url)) ?? EdgeAddress("https://\(url)")
+            else {
                 throw CommandError.usage(
                     "invalid edge URL '\(item)': expected https://host or http://host:port")
             }
@@ -131,10 +172,12 @@ enum LoginCommand {
         return edges
     }
 
-    /// Prompts for a secret without echoing it. Returns `nil` if there is no input.
-    static func secret(_ prompt: String, _ environment: RealEnvironment) async -> String? {
-        let typed = await environment.blocking(.disk) { Terminal.readSecret(prompt: prompt) }
-        return typed?.split(whereSeparator: \.isNewline).first.map(String.init)
+    /// Prompts for a line. Returns `nil` at the end of the input, or if a secret is empty.
+    static func ask(
+        _ prompt: String, isSecret: Bool = false, _ environment: RealEnvironment
+    ) async -> String? {
+        let typed = await environment.blocking(.disk) { Terminal.ask(prompt, isSecret: isSecret) }
+        return isSecret && typed == "" ? nil : typed
     }
 
     private static func password(
@@ -143,7 +186,7 @@ enum LoginCommand {
         let inFile = try await ClientCommand.firstLine(
             ofFile: "password-file", options, environment)
         if let inFile { return inFile }
-        guard let typed = await Self.secret("password: ", environment) else {
+        guard let typed = await Self.ask("password: ", isSecret: true, environment) else {
             throw CommandError.failed("no password was entered")
         }
         return typed

@@ -123,11 +123,16 @@ public final class HTTPClient: Sendable {
     ) async throws(HTTPClientError) -> any ByteStream {
         let limit = min(deadline, self.loop.now + self.settings.connectTimeout)
         if endpoint.role != nil, self.security == nil { throw .noSecurity }
+        let proxy = try self.settings.proxies.proxy(for: endpoint)
+        let stream: any ByteStream
         do throws(StreamError) {
             let connected = try await self.environment.connect(
-                to: endpoint.address, on: self.loop, deadline: limit)
-            let stream = self.wrap(connected, endpoint)
-            guard let role = endpoint.role, let security = self.security else { return stream }
+                to: proxy?.address ?? endpoint.address, on: self.loop, deadline: limit)
+            stream = self.wrap(connected, endpoint)
+        } catch { throw proxy?.error("\(error)") ?? HTTPClientError(error) }
+        try await proxy?.openTunnel(to: endpoint.address, on: stream, self.settings, by: limit)
+        guard let role = endpoint.role, let security = self.security else { return stream }
+        do throws(StreamError) {
             return try await security.secure(stream, as: role, deadline: limit)
         } catch {
             throw HTTPClientError(error)

@@ -3,9 +3,10 @@ import HTTPSyntax
 import IORuntime
 import Primitives
 
-/// The limits and timeouts of an `HTTPClient`.
+/// The limits, timeouts and proxies of an `HTTPClient`.
 public struct HTTPClientSettings: Equatable, Sendable {
     public var limits = HeadLimits()
+    public var proxies = ProxySettings()
 
     /// The timeout for connecting, including the TLS handshake.
     public var connectTimeout: Duration = .seconds(5)
@@ -85,6 +86,8 @@ public enum HTTPClientError: Error, Equatable, Sendable {
     case tooManyWaiting(limit: Int)
     /// The endpoint requires TLS, but the client has no `ChannelSecurity`.
     case noSecurity
+    /// The forward proxy didn't open a tunnel. If that is final, retrying won't help.
+    case proxy(String, isFinal: Bool)
 
     init(_ error: StreamError) {
         self = error == .deadlineExceeded ? .deadlineExceeded : .connection(error)
@@ -105,6 +108,7 @@ extension HTTPClientError: CustomStringConvertible {
             "the request body has \(given) bytes, but its Content-Length is \(declared)"
         case .tooManyWaiting(let limit): "more than \(limit) requests are waiting for a connection"
         case .noSecurity: "the endpoint requires TLS, which is not configured"
+        case .proxy(let message, _): message
         }
     }
 }

@@ -26,6 +26,10 @@ public protocol FileSystem: AnyObject, Sendable {
     /// - Throws: `FileError.system` if there are more than `limit` bytes.
     func streamedContents(of path: String, limit: Int) throws(FileError) -> [UInt8]?
     func makeExecutable(_ path: String) throws(FileError)
+    /// Like `FolderTree.copyPermissions`. With `isOwnerOnly`, group and others get no access.
+    func copyPermissions(from: String, to: String, isOwnerOnly: Bool) throws(FileError)
+    /// Like `open`, but only its owner can access a file that it creates.
+    func openPrivate(_ path: String, _ mode: FileMode) throws(FileError) -> any File
     /// Sets a file's modification time.
     func setModified(_ path: String, to time: Timestamp) throws(FileError)
     /// Returns the total and available size of the file system that contains `path`.
@@ -61,6 +65,8 @@ public enum FileKind: Sendable, Equatable {
     public var permissions: UInt16 = 0o644
     /// Identifies the file system, until it is unmounted.
     public var device: UInt64 = 0
+    /// See `EntryStatus.isOwnerOnly`.
+    public var isOwnerOnly: Bool = false
 }
 
 /// An open file. Offsets are explicit, so several threads may use it at once.
@@ -107,6 +113,9 @@ public enum FileError: Error, Equatable, Sendable {
     case exists(path: String)
     case full(path: String)
     case system(call: String, path: String, errno: Int32)
+
+    /// Whether a rename has failed because it leads into another subvolume (EXDEV).
+    public var isCrossDevice: Bool { if case .system(_, _, 18) = self { true } else { false } }
 }
 
 extension FileError: CustomStringConvertible {

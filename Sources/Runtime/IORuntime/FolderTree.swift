@@ -12,6 +12,8 @@ public protocol FolderTree: AnyObject, Sendable {
     /// Opens a regular file. Anything else is `.notFound`, or `.exists` for `FileMode.create`.
     /// New files get the permissions that the umask allows.
     func open(_ path: [UInt8], _ mode: FileMode) throws(FileError) -> any File
+    /// Creates an empty file with the group, ACL and mode that it would get in another folder.
+    func create(_ path: [UInt8], asIn folder: [UInt8]) throws(FileError) -> any File
     /// Returns the target of a symbolic link. Anything else is `.notFound`.
     func readLink(_ path: [UInt8]) throws(FileError) -> [UInt8]
     func createLink(_ path: [UInt8], to target: [UInt8]) throws(FileError)
@@ -26,11 +28,17 @@ public protocol FolderTree: AnyObject, Sendable {
     func rename(_ from: [UInt8], to: [UInt8]) throws(FileError)
     /// Swaps two entries atomically. Returns `false` if the file system can't do that.
     func exchange(_ first: [UInt8], _ second: [UInt8]) throws(FileError) -> Bool
+    /// Copies a regular file's content to a new, private file, sharing its blocks if possible.
+    func copyFile(_ from: [UInt8], to: [UInt8]) throws(FileError)
     /// Sets an entry's modification time, in nanoseconds since 1970.
     func setModified(_ path: [UInt8], nanoseconds: Int64) throws(FileError)
     /// Lets everyone who may read a regular file execute it, or no one.
     func setExecutable(_ path: [UInt8], _ isExecutable: Bool) throws(FileError)
-    /// Gives a regular file the permissions of another, including the executable bits.
+    /// Takes all access to a regular file from everyone but its owner, or gives them what they
+    /// would have to a new file.
+    func setOwnerOnly(_ path: [UInt8], _ isOwnerOnly: Bool) throws(FileError)
+    /// Gives a regular file the owner, group, mode, ACL and extended attributes of another, as far
+    /// as the user may. It never copies privileges, such as the setuid bit.
     func copyPermissions(from: [UInt8], to: [UInt8]) throws(FileError)
     /// Denies everyone but its owner access to a folder.
     func makePrivate(_ folder: [UInt8]) throws(FileError)
@@ -92,9 +100,13 @@ public enum FolderEvent: Sendable, Equatable {
     public var changedNanoseconds: Int64
     /// Whether it is a regular file that its owner may execute.
     public var isExecutable: Bool
+    /// Whether it is a regular file to which its group and others have no access.
+    public var isOwnerOnly: Bool = false
     /// Whether it is a file with further names, for which its changes cause no events.
     public var hasHardLinks = false
     public var isMountPoint = false
+    /// Tells subvolumes apart while they are mounted. Nothing can be renamed from one to another.
+    public var device: UInt64 = 0
 }
 
 /// A name in a folder, with its metadata.

@@ -5,7 +5,17 @@ import Primitives
 /// The real file system. New files get the permissions that the umask allows.
 final class PosixFileSystem: FileSystem {
     func open(_ path: String, _ mode: FileMode) throws(FileError) -> any File {
-        let number = holdfast_open(path, mode.flags, 0o666)
+        try self.open(path, mode, permissions: 0o666)
+    }
+
+    func openPrivate(_ path: String, _ mode: FileMode) throws(FileError) -> any File {
+        try self.open(path, mode, permissions: 0o600)
+    }
+
+    private func open(_ path: String, _ mode: FileMode, permissions: mode_t) throws(FileError)
+        -> any File
+    {
+        let number = holdfast_open(path, mode.flags, permissions)
         try Self.check(number, "open", path)
         return PosixFile(adopting: number, path: path)
     }
@@ -113,6 +123,14 @@ final class PosixFileSystem: FileSystem {
         try Self.check(chmod(path, mode) == 0 ? 0 : -errno, "chmod", path)
     }
 
+    func copyPermissions(from: String, to: String, isOwnerOnly: Bool) throws(FileError) {
+        let number = holdfast_open(to, O_RDONLY | O_NOFOLLOW, 0)
+        try Self.check(number, "open", to)
+        defer { Glibc.close(number) }
+        let result = holdfast_copy_permissions(from, number, isOwnerOnly)
+        try Self.check(result, "copying permissions", from)
+    }
+
     func setModified(_ path: String, to time: Timestamp) throws(FileError) {
         let rest = time.milliseconds - time.seconds * 1000
         try Self.check(holdfast_set_modified(path, time.seconds, rest * 1_000_000), "utimens", path)
@@ -135,7 +153,9 @@ final class PosixFileSystem: FileSystem {
         return FileStatus(
             isDirectory: found.is_directory, sizeBytes: found.size_bytes,
             modified: Timestamp(milliseconds: modified), permissions: found.permissions,
-            device: found.device)
+            device: found.device,
+            isOwnerOnly: found.is_regular
+                && holdfast_is_owner_only(AT_FDCWD, path, mode_t(found.permissions)))
     }
 
     /// Returns the parent of a path, or `nil` if that is the root or the working directory.

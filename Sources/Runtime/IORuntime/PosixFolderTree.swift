@@ -12,6 +12,9 @@ final class SharedDescriptor: Sendable {
 
     deinit { Glibc.close(self.number) }
 
+    /// A path that leads to the open file, even if that has no name.
+    var path: String { "/proc/self/fd/\(self.number)" }
+
     /// Keeps the descriptor open during `body`.
     func use<Value>(_ body: (Int32) throws(FileError) -> Value) throws(FileError) -> Value {
         defer { withExtendedLifetime(self) {} }
@@ -58,7 +61,9 @@ final class PosixFolderTree: FolderTree {
         while true {
             errno = 0
             guard let next = readdir(stream) else { break }
-            let name = withUnsafeBytes(of: &next.pointee.d_name) { Array($0.prefix { $0 != 0 }) }
+            let name = withUnsafePointer(to: &next.pointee.d_name.0) {
+                Array(UnsafeRawBufferPointer(start: $0, count: strlen($0)))
+            }
             guard Self.isName(name[...]) else { continue }
             var found = holdfast_entry()
             let result = withUnsafePointer(to: &next.pointee.d_name.0) {
@@ -139,12 +144,13 @@ final class PosixFolderTree: FolderTree {
 
     func rename(_ from: [UInt8], to: [UInt8]) throws(FileError) {
         var result = try self.move(from, to, exchanges: false)
-        if result == -EEXIST, from != to {
-            let source = try self.entry(from)
-            let hasOneName = source.link_count == 1 || source.kind == .directory
-            if hasOneName, try source.isSame(as: self.entry(to)) {
+        let fold = { (path: [UInt8]) in FoldedName.of(String(decoding: path, as: UTF8.self)) }
+        if result == -EEXIST, fold(from) == fold(to) {
+            // Comparing inodes wouldn't do, since FUSE gives each spelling its own.
+            let (prefix, name) = Self.split(to)
+            if try !self.list(Array(prefix.dropLast())).contains(where: { $0.name[...] == name }) {
                 // Both are spellings of one name, and Linux would leave it unchanged.
-                let detour = Self.split(from).prefix + Array(".holdfast-\(source.inode)".utf8)
+                let detour = prefix + Array(".holdfast-\(try self.entry(from).inode)".utf8)
                 try self.check(try self.move(from, detour, exchanges: false), "rename", from)
                 result = try self.move(detour, to, exchanges: false)
                 if result < 0 { _ = try self.move(detour, from, exchanges: false) }
@@ -158,6 +164,12 @@ final class PosixFolderTree: FolderTree {
         if result == -EINVAL { return false }
         try self.check(result, "rename", second)
         return true
+    }
+
+    func copyFile(_ from: [UInt8], to: [UInt8]) throws(FileError) {
+        let source = try self.regularFile(from, O_RDONLY)
+        defer { Glibc.close(source) }
+        try self.check(self.inParent(of: to) { holdfast_copy_file(source, $0, $1) }, "copy", to)
     }
 
     private func move(_ from: [UInt8], _ to: [UInt8], exchanges: Bool) throws(FileError) -> Int32 {
@@ -179,10 +191,50 @@ final class PosixFolderTree: FolderTree {
         try self.changeMode(path) { isExecutable ? $0 | ($0 & 0o444) >> 2 : $0 & ~0o111 }
     }
 
+    func setOwnerOnly(_ path: [UInt8], _ isOwnerOnly: Bool) throws(FileError) {
+        if isOwnerOnly { return try self.changeMode(path) { $0 & 0o700 } }
+        let folder = Array(Self.split(path).prefix.dropLast())
+        var model = try self.entry(folder)
+        model.mode &= 0o644
+        _ = try self.unnamedFile(in: folder)?.use { holdfast_entry_status($0, "", &model) }
+        let allowed = model.mode | (model.mode & 0o044) >> 2
+        // Nobody gets more than the owner has.
+        try self.changeMode(path) { $0 | ($0 >> 6 & 7) * 0o011 & allowed }
+    }
+
+    func create(_ path: [UInt8], asIn folder: [UInt8]) throws(FileError) -> any File {
+        guard let model = try self.unnamedFile(in: folder) else {
+            return try self.open(path, .create)
+        }
+        // Only this very file can have a setgid folder's group if the user isn't a member.
+        let isLinked =
+            try self.inParent(of: path) {
+                linkat(AT_FDCWD, model.path, $0, $1, AT_SYMLINK_FOLLOW)
+            } == 0
+        let file = try self.open(path, isLinked ? .update : .create)
+        if !isLinked { try self.copyPermissions(of: model, to: path) }
+        return file
+    }
+
+    /// Returns a new file in `folder`, or `nil` if the file system can't create one without a name.
+    private func unnamedFile(in folder: [UInt8]) throws(FileError) -> SharedDescriptor? {
+        let number = try self.folder(folder).use { holdfast_create_unnamed($0) }
+        if number == -EOPNOTSUPP { return nil }
+        try self.check(number, "open", folder)
+        return SharedDescriptor(adopting: number)
+    }
+
     func copyPermissions(from: [UInt8], to: [UInt8]) throws(FileError) {
-        let source = try self.entry(from)
-        guard source.kind == .file else { throw .notFound(path: self.shown(from)) }
-        try self.changeMode(to) { _ in source.mode }
+        let source = SharedDescriptor(adopting: try self.regularFile(from, O_RDONLY))
+        try self.copyPermissions(of: source, to: to)
+    }
+
+    private func copyPermissions(of source: SharedDescriptor, to path: [UInt8]) throws(FileError) {
+        defer { withExtendedLifetime(source) {} }
+        let result = try self.withRegularFile(path) {
+            holdfast_copy_permissions(source.path, $0, false)
+        }
+        try self.check(result, "copying permissions", path)
     }
 
     func makePrivate(_ folder: [UInt8]) throws(FileError) {
@@ -360,6 +412,8 @@ extension EntryStatus {
             modifiedNanoseconds: entry.modified, changedNanoseconds: entry.changed,
             isExecutable: kind == .file && entry.mode & S_IXUSR != 0)
         self.hasHardLinks = kind == .file && entry.link_count > 1
+        self.isOwnerOnly = entry.is_owner_only
         self.isMountPoint = entry.is_mount_point
+        self.device = entry.device
     }
 }

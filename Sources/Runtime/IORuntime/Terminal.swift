@@ -46,22 +46,17 @@ public enum Terminal {
         return isBroken ? nil : bytes
     }
 
-    /// Reads a line without echoing it. Returns `nil` at the end of the input.
-    public static func readSecret(prompt: String) -> String? {
+    /// Reads a line, after a prompt if the input is a terminal. A secret is not echoed. Returns
+    /// `nil` at the end of the input.
+    public static func ask(_ prompt: String, isSecret: Bool) -> String? {
         var settings = termios()
-        let isTerminal = tcgetattr(STDIN_FILENO, &settings) == 0
-        if isTerminal {
-            Self.write(prompt, to: .errors)
-            var silent = settings
-            silent.c_lflag &= ~tcflag_t(ECHO)
-            tcsetattr(STDIN_FILENO, TCSAFLUSH, &silent)
-        }
-        defer {
-            if isTerminal {
-                tcsetattr(STDIN_FILENO, TCSAFLUSH, &settings)
-                Self.write("\n", to: .errors)
-            }
-        }
+        guard tcgetattr(STDIN_FILENO, &settings) == 0 else { return readLine() }
+        var silent = settings
+        silent.c_lflag = silent.c_lflag & ~tcflag_t(ECHO) | tcflag_t(ECHONL)
+        // This discards pending input, so it must precede the prompt.
+        if isSecret { tcsetattr(STDIN_FILENO, TCSAFLUSH, &silent) }
+        defer { tcsetattr(STDIN_FILENO, TCSAFLUSH, &settings) }
+        Self.write(prompt, to: .errors)
         return readLine()
     }
 

@@ -26,6 +26,15 @@ extension StoreError {
             self = .device(text)
         }
     }
+
+    /// Whether a store can't be opened because a file is missing, or is not what RocksDB wrote.
+    var isWrongFile: Bool {
+        switch self {
+        case .device(let text): text.contains("No such file") || text.contains(" a directory")
+        case .misuse: true
+        case .corrupt, .full, .aborted: false
+        }
+    }
 }
 
 /// Calls `body` with a non-null pointer to `bytes` and their count.

@@ -178,8 +178,11 @@ public final class RocksStoreFactory: StoreFactory, @unchecked Sendable {
         guard free >= needed else {
             throw .full("opening \(directory) needs \(needed) free bytes, but there are \(free)")
         }
-        let database = try RocksDatabase(
-            directory, options, cache: self.cache, openFiles: self.filesPerStore)
+        let database: RocksDatabase
+        do {
+            database = try RocksDatabase(
+                directory, options, cache: self.cache, openFiles: self.filesPerStore)
+        } catch { throw options.isDisposable && error.isWrongFile ? .corrupt("\(error)") : error }
         try syncParent(of: directory)
         return RocksStore(database)
     }

@@ -249,7 +249,7 @@ extension AccessError {
             switch last {
             case .unreachable, .unavailable, .overloaded: self = .unavailable("\(error)")
             case .broken, .timedOut, .failed: self = .outcomeUnknown("\(error)")
-            case .corrupted, .untrusted: self = .broken("\(error)")
+            case .corrupted, .untrusted, .proxy: self = .broken("\(error)")
             }
         case .refused(let refusal, _):
             switch refusal.code {

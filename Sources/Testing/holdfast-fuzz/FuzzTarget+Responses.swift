@@ -104,9 +104,7 @@ extension FuzzTarget {
 
     private static let accountResponses: [FuzzTarget] = [
         ScriptedEdge.target("sign-in", #"{"token":"t","id":"s","user":{"username":"ada"}}"#) {
-            try await SignIn.session(
-                for: "ada", password: "p", label: "l", at: [ScriptedEdge.address], $0.environment,
-                loop: $0.loop, security: nil)
+            try await SignIn($0.client).session(for: "ada", password: "p", label: "l")
         },
         ScriptedEdge.target("account", Self.account) { try await $0.drives.account() },
         ScriptedEdge.target("teams", Self.teams) { try await $0.drives.teams() },
@@ -206,7 +204,9 @@ extension FuzzTarget {
         },
         ScriptedEdge.target(
             "batch", #"{"results":[{"file":\#(Self.file)},{"problem":\#(Self.problem)}]}"#
-        ) { try await $0.folder.apply([2, 3].map { .setExecutable($0, version: "v", true) }) },
+        ) {
+            try await $0.folder.apply([2, 3].map { .createFolder(.init(parent: $0, name: "a")) })
+        },
         ScriptedEdge.target("fetch", Self.drives, Self.downloadURLs, Self.fetched) {
             // The first response names the cache node.
             _ = try await $0.drives.names()

@@ -25,7 +25,8 @@ extension FuzzTarget {
         "folders":1,"sizeBytes":2,"pendingItems":1,"pendingBytes":1,"transferredBytes":1,\
         "transfers":[{"path":"b","isUpload":true,"doneBytes":1,"sizeBytes":2}],\
         "problems":[{"path":"c","code":"x","message":"y"}],"problemCount":2,"conflicts":["e"],\
-        "conflictCount":1,"heldDeletions":1,"isWatching":true}
+        "conflictCount":1,"heldDeletions":1,"heldPaths":["f"],"notices":[],"ignoredCount":1,\
+        "recent":[{"time":"2026-01-01T00:00:00Z","text":"g"}],"isWatching":true,"device":"h"}
         """
 
     /// The parsers of files.
@@ -81,7 +82,7 @@ extension FuzzTarget {
         Self(
             "disk.synced-folder",
             #"{"path":"/a/b","remotePath":"d","edges":["http://h"],"excludedPaths":["c"],"#
-                + #""maxUploadBytesPerSecond":8192,"isPaused":false}"#
+                + #""maxUploadBytesPerSecond":8192,"isPaused":false,"includesShares":true}"#
         ) { JSONValue($0)?.decode(as: SyncedFolder.self).map { ($0.id, SyncReport($0).text($0)) } },
         Self("disk.sync-report", Self.reportSample) {
             JSONValue($0)?.decode(as: SyncReport.self)?

@@ -26,7 +26,6 @@ final class ScriptedEdge: HTTPResponder, @unchecked Sendable {
         let client: FileClient
         let drives: DriveClient
         let environment: any Environment
-        let loop: any EventLoop
 
         var folder: RemoteFolder {
             RemoteFolder(client: self.client, drive: "d", number: 1, restoreGeneration: "l")
@@ -92,9 +91,7 @@ final class ScriptedEdge: HTTPResponder, @unchecked Sendable {
             defer { client.close() }
             do {
                 _ = try await work(
-                    Client(
-                        client: client, drives: sample(client.drives), environment: user,
-                        loop: loop))
+                    Client(client: client, drives: sample(client.drives), environment: user))
                 isAccepted.withLock { $0 = true }
             } catch {
                 // The description quotes the response.

@@ -85,6 +85,10 @@ final class FakeEdge: HTTPResponder {
             return
         }
         let target = String(decoding: request.head.target, as: UTF8.self)
+        if target == "/healthz" {
+            do { try await exchange.respond(OutgoingResponse(.ok)) } catch { exchange.abort() }
+            return
+        }
         self.store.state.withLock {
             $0.requests.append("\(self.number) \(request.head.method) \(target)")
             $0.atOnce += 1

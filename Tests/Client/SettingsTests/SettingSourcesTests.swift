@@ -176,8 +176,8 @@ import Testing
     }
 
     @Test(arguments: [
-        ([:], "edges is not set: pass --edges or set HOLDFAST_EDGES"),
-        (["HOLDFAST_EDGES": "a:1"], "key is not set: pass --key or set HOLDFAST_KEY"),
+        (["HOLDFAST_KEY": "k"], "edges is not set: pass --edges or set HOLDFAST_EDGES"),
+        (["HOLDFAST_EDGES": "a:1"], "not signed in; run holdfast login URL, or set HOLDFAST_KEY"),
         (
             ["HOLDFAST_EDGES": "a:1", "HOLDFAST_KEY": "k"],
             "secret is not set: set HOLDFAST_SECRET"

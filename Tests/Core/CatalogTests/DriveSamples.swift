@@ -153,7 +153,8 @@ enum DriveSamples {
                     modifiedNanoseconds: -5, precondition: .revision(revision))),
             AnyCommand(
                 SetFileMetadata(
-                    deep, in: drive, by: subject, isExecutable: true,
+                    deep, in: drive, by: subject,
+                    details: FileDetails(modifiedNanoseconds: 5, isOwnerOnly: true),
                     precondition: .at(.root, deep.names[0], and: .version(revision)))),
             AnyCommand(RecordAudit([self.auditEntry(by: ada)], in: drive)),
             AnyCommand(

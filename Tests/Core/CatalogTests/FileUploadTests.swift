@@ -19,12 +19,16 @@ import Wire
         return upload
     }
 
-    private func send(_ chunk: Int, of upload: FileUpload, _ world: DriveWorld) throws {
+    private func send(
+        _ chunk: Int, of upload: FileUpload, _ world: DriveWorld, range: Range<UInt64>? = nil
+    ) throws {
         let number = unwrap(PartNumber(chunk))
-        let size = unwrap(upload.plan.size(of: number))
+        let size = range.map { UInt64($0.count) } ?? unwrap(upload.plan.size(of: number))
         let stored = [
             ChunkReference(
-                name: ChunkName(high: 5, low: upload.id.version.position + UInt64(chunk)),
+                name: ChunkName(
+                    high: 5 + (range?.upperBound ?? 0),
+                    low: upload.id.version.position + UInt64(chunk)),
                 plainLength: UInt32(size), sealedLength: UInt32(size) + 16, holders: [NodeID(1)])
         ]
         let put = PutPart(
@@ -34,7 +38,7 @@ import Wire
                 ObjectContent(
                     .chunks(stored), placedBy: LayoutVersion(1),
                     sealedFor: unwrap(try world.group.view.bucket(world.drive)).version,
-                    oldestSealed: world.group.time)))
+                    oldestSealed: world.group.time)), offset: range?.lowerBound)
         guard case .partStored = try world.send(put) else { throw DriveWorld.Refused() }
     }
 
@@ -66,6 +70,25 @@ import Wire
         // An edge that missed the response retries.
         #expect(try world.change(self.complete(upload)).item == file)
         try world.change(world.put(path("b"), size: 11))
+    }
+
+    @Test func `a range only extends a part, and never completes it`() throws {
+        let world = try DriveWorld()
+        let upload = try self.open(self.plan, path("a"), world)
+        for chunk in [2, 3] { try self.send(chunk, of: upload, world) }
+        for range: Range<UInt64> in [0..<1, 1..<2] {
+            try self.send(1, of: upload, world, range: range)
+        }
+        for (chunk, range): (Int, Range<UInt64>) in [
+            (1, 0..<1), (1, 1..<3), (1, 2..<4), (2, 0..<3),
+        ] {
+            #expect(throws: DriveWorld.Refused.self) {
+                try self.send(chunk, of: upload, world, range: range)
+            }
+        }
+        #expect(try world.send(self.complete(upload, revision: 4)) == .driveRefused(.changed))
+        try self.send(1, of: upload, world)
+        #expect(try world.change(self.complete(upload, revision: 5)).item.bytes == 9)
     }
 
     @Test func `a client finds its upload by the hashes of the chunks`() throws {

@@ -35,7 +35,8 @@ extension DriveWorld {
         let (world, bob) = (try DriveWorld(), user("bob"))
         try world.change(world.put(path("a"), size: 1))
         try world.change(SetGrant(.editor, to: bob, on: path(""), in: world.drive, by: ada))
-        let command = SetFileMetadata(path("a"), in: world.drive, by: bob, isExecutable: true)
+        let command = SetFileMetadata(
+            path("a"), in: world.drive, by: bob, details: FileDetails(isExecutable: true))
         let item = try world.change(command).item
         #expect([item.author, item.updatedBy] == [ada, bob])
     }

@@ -5,17 +5,21 @@ import Testing
 struct ConflictNameTests {
     private func copy(of name: String, isFolder: Bool = false, number: Int = 1) -> String {
         ConflictName.make(
-            name, isFolder: isFolder, user: "bob", time: Timestamp(milliseconds: 1_798_293_720_000),
+            name, isFolder: isFolder, origin: .local(user: "bob", device: "pc"),
+            time: Timestamp(milliseconds: 1_798_293_720_000),
             number: number)
     }
 
     @Test(arguments: [
-        ("plan.odt", "plan (conflict, bob, 2026-12-26 1402).odt"),
-        ("a.tar.gz", "a.tar (conflict, bob, 2026-12-26 1402).gz"),
-        ("Makefile", "Makefile (conflict, bob, 2026-12-26 1402)"),
-        (".profile", ".profile (conflict, bob, 2026-12-26 1402)"),
-        ("a.\u{301}b", "a (conflict, bob, 2026-12-26 1402).\u{301}b"),
-        ("1. A very long sentence", "1. A very long sentence (conflict, bob, 2026-12-26 1402)"),
+        ("plan.odt", "plan (conflict, bob on pc, 2026-12-26 1402).odt"),
+        ("a.tar.gz", "a.tar (conflict, bob on pc, 2026-12-26 1402).gz"),
+        ("Makefile", "Makefile (conflict, bob on pc, 2026-12-26 1402)"),
+        (".profile", ".profile (conflict, bob on pc, 2026-12-26 1402)"),
+        ("a.\u{301}b", "a (conflict, bob on pc, 2026-12-26 1402).\u{301}b"),
+        (
+            "1. A very long sentence",
+            "1. A very long sentence (conflict, bob on pc, 2026-12-26 1402)"
+        ),
     ])
     func `a copy keeps the extension and leads back to the original`(name: String, copy: String) {
         #expect(self.copy(of: name) == copy)
@@ -24,14 +28,21 @@ struct ConflictNameTests {
 
     @Test func `a folder has no extension, and later copies are numbered`() {
         let copy = self.copy(of: "v1.2", isFolder: true, number: 2)
-        #expect(copy == "v1.2 (conflict, bob, 2026-12-26 1402, 2)")
+        #expect(copy == "v1.2 (conflict, bob on pc, 2026-12-26 1402, 2)")
         #expect(ConflictName.original(of: self.copy(of: copy, isFolder: true)) == copy)
+    }
+
+    @Test(arguments: [
+        ("pc.example.org", "", "pc"), ("(none)", "", "none"), ("a/b-1", "3f", "ab-1-3f"),
+    ])
+    func `a device is named after its host`(hostName: String, tag: String, name: String) {
+        #expect(ConflictName.device(hostName: hostName, cloneTag: tag) == name)
     }
 
     @Test func `a long name is shortened between characters`() {
         let copy = self.copy(of: String(repeating: "ü", count: 125) + ".txt")
         #expect(SyncRules.isValid(name: copy))
-        #expect(copy.hasSuffix("ü (conflict, bob, 2026-12-26 1402).txt"))
+        #expect(copy.hasSuffix("ü (conflict, bob on pc, 2026-12-26 1402).txt"))
     }
 
     @Test(arguments: ["plan.odt", "plan (1).odt", "a (conflict, resolved)", "a (conflict, bob, 1"])

@@ -66,7 +66,7 @@ final class ModelDevice {
             let id = entry?.id ?? self.trees.create(isFolder: item.isFolder)
             let content = item.value.map { Content($0, isHashed: isHashed) }
             ids[inode] = id
-            found[id] = (TreeNode(place, content: content, isExecutable: item.isExecutable), stamp)
+            found[id] = (TreeNode(place, content: content, attributes: item.attributes), stamp)
         }
         self.trees.walk(.root, on: .local) { entry in
             if found[entry.id]?.node != entry.local {
@@ -100,7 +100,8 @@ final class ModelDevice {
                 RemoteNode(
                     parent: item.parent, name: item.name,
                     content: item.value.map { Content($0, isHashed: item.isHashed) },
-                    isExecutable: item.isExecutable, stamp: RemoteStamp(number, item)))
+                    isExecutable: item.isExecutable, isOwnerOnly: item.isOwnerOnly,
+                    stamp: RemoteStamp(number, item)))
         }
         for (number, item) in old.items where !isComplete && server.items[number] == nil {
             // The feed doesn't report the contents of a deleted folder.

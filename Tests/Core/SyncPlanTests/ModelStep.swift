@@ -14,7 +14,8 @@ struct ModelStep {
         (self.step, self.entry) = (step, entry)
         self.conflictName = { [user = device.name] in
             ConflictName.make(
-                entry.local?.place.name ?? "", isFolder: false, user: user, time: now, number: $0)
+                entry.local?.place.name ?? "", isFolder: false,
+                origin: .local(user: user, device: "pc"), time: now, number: $0)
         }
         for place in [entry.local?.place, entry.remote?.place, self.target].compactMap(\.self) {
             self.folders[place.parent] = device.trees[place.parent]
@@ -32,7 +33,7 @@ struct ModelStep {
     var changedSide: Side? {
         switch self.step.operation {
         case .createFolder(let side), .move(let side, _), .delete(let side),
-            .setExecutable(let side):
+            .setAttributes(let side, _):
             side
         case .renameAside, .download: .local
         case .upload, .copyRemote: .remote
@@ -54,7 +55,11 @@ struct ModelStep {
             else { return nil }
             guard self.entry.remote != nil else { return self.create(item, on: .remote, &server) }
             guard let number = self.sameVersion(on: server) else { return nil }
-            server.update(number) { $0.overwrite(with: item) }
+            server.update(number) {
+                let staysPrivate = $0.isOwnerOnly && item.value ?? 0 > 0
+                $0.overwrite(with: item)
+                if staysPrivate { $0.isOwnerOnly = true }
+            }
             return number
         case .copyRemote:
             guard let item = self.sameVersion(on: server).flatMap({ server.items[$0] }) else {
@@ -84,15 +89,15 @@ struct ModelStep {
                 return
             }
             let node = TreeNode(
-                place, content: item.value.map { Content($0) }, isExecutable: item.isExecutable)
+                place, content: item.value.map { Content($0) }, attributes: item.attributes)
             trees.didWriteLocal(id, node, stamp: device.stamp(number))
             trees.didHashRemote(id, version: version, hash: node.content?.hash)
         case .move(.local, let place): trees.didMoveLocal(id, to: place, isAside: false)
         case .renameAside(let place): trees.didMoveLocal(id, to: place, isAside: true)
-        case .setExecutable(.local): trees.didSetExecutable(id, item?.isExecutable == true)
+        case .setAttributes(.local, let new): trees.didSetAttributes(id, new)
         case .delete(.local): if item == nil { trees.untrack(id) } else { trees.didKeepFolder(id) }
         case .delete(.remote): trees.didDeleteRemote(id)
-        case .createFolder, .move, .setExecutable, .upload, .copyRemote: break
+        case .createFolder, .move, .setAttributes, .upload, .copyRemote: break
         }
         if self.changedSide == .local {
             trees.update(id) { if $0.local != nil { $0.localStamp = device.stamp(number) } }
@@ -107,8 +112,7 @@ struct ModelStep {
         }
         guard let number = self.unchanged(on: side, in: tree) else { return nil }
         switch self.step.operation {
-        case .setExecutable:
-            tree.update(number) { $0.isExecutable = self.entry[side.other]?.isExecutable == true }
+        case .setAttributes(_, let new): tree.update(number) { $0.attributes = new }
         case .delete where side == .local:
             if tree.children(of: number).isEmpty { tree.delete(number) }
         case .delete:
@@ -179,7 +183,7 @@ struct ModelStep {
 extension ModelTree.Item {
     fileprivate mutating func overwrite(with source: Self) {
         self.versions += source.versions.suffix(1)
-        (self.isExecutable, self.modified) = (source.isExecutable, source.modified)
+        self.attributes = source.attributes
         self.isHashed = true
     }
 }

@@ -11,11 +11,26 @@ struct ModelTree {
         /// The contents that a file has had, oldest first. A folder has none.
         var versions: [Int] = []
         var isExecutable = false
+        var isOwnerOnly = false
         var modified = Timestamp(milliseconds: 0)
         /// Advances when the item or anything below it changes.
         var change: UInt64 = 0
         /// Whether the server reports the hash, which it doesn't for some uploads.
         var isHashed = true
+
+        var attributes: NodeAttributes {
+            get {
+                NodeAttributes(
+                    isExecutable: self.isExecutable, isOwnerOnly: self.isOwnerOnly,
+                    modified: self.modified.nanoseconds)
+            }
+            set {
+                (self.isExecutable, self.isOwnerOnly) = (
+                    newValue.isExecutable, newValue.isOwnerOnly
+                )
+                self.modified = Timestamp(milliseconds: newValue.modified / 1_000_000)
+            }
+        }
 
         var value: Int? { self.versions.last }
         var isFolder: Bool { self.versions.isEmpty }
@@ -53,13 +68,14 @@ struct ModelTree {
         return item.parent == Self.root ? item.name : "\(self.path(of: item.parent))/\(item.name)"
     }
 
-    /// Returns sorted lines such as `folder/`, `folder/file=7` and `executable=8*`.
+    /// Returns sorted lines such as `folder/`, `folder/file=7`, `executable=8*` and `private=9!`.
     func listing(skipping skips: (UInt64) -> Bool = { _ in false }) -> [String] {
         self.below(skipping: skips).map { number in
             guard let item = self.items[number], let value = item.value else {
                 return self.path(of: number) + "/"
             }
             return "\(self.path(of: number))=\(value)\(item.isExecutable ? "*" : "")"
+                + (item.isOwnerOnly ? "!" : "")
         }.sorted()
     }
 
@@ -131,7 +147,7 @@ extension ModelTree {
     /// Runs commands that are separated by semicolons, and skips those that are impossible.
     ///
     /// They are `write PATH VALUE`, `mkdir PATH`, `rm PATH`, `mv PATH PATH`, `chmod PATH`, which
-    /// flips the executable bit, and `restore`.
+    /// flips the executable bit, `hide PATH`, which flips owner-only, `touch PATH` and `restore`.
     mutating func run(_ script: String, at now: Timestamp, isHashed: Bool = true) {
         for command in script.split(separator: ";") {
             let words = command.split(separator: " ").map(String.init)
@@ -154,7 +170,7 @@ extension ModelTree {
                 self.update(number) {
                     $0.versions.append(value)
                     ($0.modified, $0.isHashed) = (now, isHashed)
-                    if value < 0 { $0.isExecutable = false }
+                    if value < 0 { ($0.isExecutable, $0.isOwnerOnly) = (false, false) }
                 }
             case ("rm", let number?): self.delete(number)
             case ("mv", let number?):
@@ -163,6 +179,10 @@ extension ModelTree {
                 }
             case ("chmod", let number?) where self.items[number]?.value ?? 0 > 0:
                 self.update(number) { $0.isExecutable.toggle() }
+            case ("hide", let number?) where self.items[number]?.value ?? 0 > 0:
+                self.update(number) { $0.isOwnerOnly.toggle() }
+            case ("touch", let number?) where !self.isFolder(number):
+                self.update(number) { $0.modified = now }
             default: break
             }
         }
@@ -204,6 +224,7 @@ extension ModelTree {
             "mv \(item) \(new); write \(item) \(value)", "rm \(item); mkdir \(item)",
             "rm \(item); write \(item) \(value)", "mv \(item) swap; rm \(other); mv swap \(other)",
             "mv \(item) swap; mkdir \(item); mv swap \(item)/\(name)", "restore",
+            "hide \(file)", "touch \(file)",
         ].randomElement(using: &random) ?? ""
     }
 }

@@ -15,6 +15,8 @@ final class ModelWorld {
     var performed: [ModelStep] = []
     /// Whether a device may be interrupted: it restarts, loses responses, or skips work.
     var hasFaults = false
+    /// Whether the server knows the hash of each new version.
+    var hashesAll = false
     /// What happens between a plan and its steps, if faults are on.
     var interference: () -> Void = {}
     private var now = Timestamp(milliseconds: 0)
@@ -50,7 +52,7 @@ final class ModelWorld {
         if let device {
             device.disk.run(script, at: self.now)
         } else {
-            self.server.run(script, at: self.now, isHashed: self.chance(70))
+            self.server.run(script, at: self.now, isHashed: self.chance(70) || self.hashesAll)
         }
         let after = (device?.disk ?? self.server).items
         self.mustSurvive.subtract(
@@ -96,8 +98,12 @@ final class ModelWorld {
             for (id, change, stamp) in device.responses { trees.didSend(id, change, stamp: stamp) }
             device.responses = []
         }
+        if !device.hasScanned {
+            device.scan()
+            Planner.recordAgreements(in: trees)
+        }
         try device.follow(self.server, isComplete: self.fault(5))
-        let isFresh = !device.hasScanned || !self.fault(15)
+        let isFresh = !self.fault(15)
         if isFresh { device.scan() }
         for id in trees.openIDs where trees[id]?.awaitsApproval == true && !self.fault(20) {
             trees.approveDeletion(id)
@@ -115,7 +121,10 @@ final class ModelWorld {
         }
         self.trace.append("\(device.name) plans\(isFresh ? "" : " without a scan")")
         if isFresh { try self.checkOrder(of: steps, on: device) }
-        let changes = steps.map { trees.willSend($0.step) }
+        let changes = steps.map { $0.changedSide == .local ? nil : trees.willSend($0.step) }
+        for step in plan.steps {
+            if case .download = step.operation { trees.willDownload(step.id) }
+        }
         try trees.commit()
         for (step, change) in zip(steps, changes) where !self.fault(10) {
             if self.fault(10) { self.interference() }

@@ -11,12 +11,13 @@ struct PlannerPropertyTests {
     /// - Parameter hasHiddenItems: Whether the server may have items that the devices ignore, which
     ///   bring a deleted folder back.
     private func forRandomTrees(
-        _ seeds: Int, devices: Int = 2, hasHiddenItems: Bool = true,
+        _ seeds: Int, devices: Int = 2, hasHiddenItems: Bool = true, hashesAll: Bool = false,
         _ body: (ModelWorld) throws -> Void,
         finally check: (ModelWorld) throws -> Void = { _ in }
     ) throws {
         for seed in 0..<Tier.pick(seeds, long: 50 * seeds) {
             let world = try ModelWorld(seed: seed, devices: devices)
+            world.hashesAll = hashesAll
             try world.explaining {
                 world.edit(nil, "mkdir a; mkdir b; write a/c 1")
                 for _ in 0..<seed % 10 { world.editRandomly(nil) }
@@ -86,6 +87,16 @@ struct PlannerPropertyTests {
         } finally: { world in
             if let step = world.performed.first(where: { $0.changedSide == .local }) {
                 throw Violation("the agent ran \(step.step)")
+            }
+        }
+    }
+
+    @Test func `a device that only receives sends nothing, however often it restarts`() throws {
+        try self.forRandomTrees(20, devices: 1, hashesAll: true) { world in
+            try self.race(world, editors: [nil])
+        } finally: { world in
+            guard world.performed.allSatisfy({ $0.changedSide != .remote }) else {
+                throw Violation("the agent changed the server")
             }
         }
     }

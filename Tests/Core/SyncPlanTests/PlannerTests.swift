@@ -25,6 +25,12 @@ struct PlannerTests {
             "an edit, a move and a mode change merge", ann: "write f 3", bob: "mv f b/g; chmod b/g",
             gives: "a/ a/x=2 b/ b/g=3*"),
         Example(
+            "changes of different attributes merge", ann: "hide f; touch f",
+            bob: "chmod f; touch f",
+            gives: "a/ a/x=2 b/ f=1*!"),
+        Example(
+            "a new time is no edit", ann: "write f 3", bob: "touch f", gives: "a/ a/x=2 b/ f=3"),
+        Example(
             "an edit beats an earlier deletion", ann: "rm f", bob: "write f 3",
             gives: "a/ a/x=2 b/ f=3"),
         Example(
@@ -96,6 +102,18 @@ struct PlannerTests {
         #expect(world.devices.map(\.trees.conflictCopies.count) == [1, 1])
     }
 
+    @Test func `a private file is opened only once it has the new content`() throws {
+        let world = try self.world()
+        world.edit(nil, "hide f")
+        try world.settle()
+        world.edit(world.devices[0], "write f 3; hide f")
+        for device in repeatElement(world.devices, count: 6).joined() {
+            try world.turn(device)
+            #expect(!(device.disk.listing() + world.server.listing()).contains("f=1"))
+        }
+        #expect(try self.result(world) == "a/ a/x=2 b/ f=3")
+    }
+
     @Test func `a fast clock doesn't make an edit the later one`() throws {
         let world = try self.world()
         world.edit(world.devices[0], "write f 4")
@@ -103,15 +121,14 @@ struct PlannerTests {
         #expect(try self.result(world) == "a/ a/x=2 b/ f(conflict)=3 f=4")
     }
 
-    @Test func `content that equals a newer version is an edit, also after a crash`() throws {
+    @Test(arguments: [true, false])
+    func `content that equals a newer version is no conflict`(isWritable: Bool) throws {
         let world = try self.world()
-        world.edit(nil, "write f 3")
-        try world.turn(world.devices[0])
-        try world.devices[0].restart()
-        world.edit(nil, "write f 4")
-        // A download that wasn't recorded looks the same as a file that the user moved here.
-        _ = try self.result(world)
-        #expect(world.server.items.values.count { $0.value == 3 || $0.value == 4 } == 2)
+        world.devices[0].isWritable = isWritable
+        world.edit(nil, "write f 3; write f 4")
+        world.edit(world.devices[0], "write f 3")
+        #expect(try self.result(world) == "a/ a/x=2 b/ f=4")
+        #expect(world.devices[0].trees.conflictCopies == [])
     }
 
     @Test func `an upload that a crash kept from being recorded is not repeated`() throws {
@@ -158,12 +175,12 @@ struct PlannerTests {
         #expect(copies() == 2)
     }
 
-    @Test func `a new file is an edit even if it equals an old version`() throws {
+    @Test func `a new file that equals an old version is no conflict`() throws {
         let world = try self.world()
         world.edit(nil, "write g 3")
         world.edit(nil, "write g 4")
         world.devices[0].disk.run("write g 3", at: Timestamp(milliseconds: 0))
-        #expect(try self.result(world) == "a/ a/x=2 b/ f=1 g(conflict)=3 g=4")
+        #expect(try self.result(world) == "a/ a/x=2 b/ f=1 g=4")
     }
 
     @Test func `a deleted folder comes back for the ignored files that the server has`() throws {

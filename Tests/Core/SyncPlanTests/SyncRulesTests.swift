@@ -9,6 +9,25 @@ struct SyncRulesTests {
         #expect(paths.map { negated.ignores($0, isFolder: false) } == [true, false, false])
     }
 
+    @Test(arguments: [
+        ".DS_Store", "._a.jpg", "Thumbs.db", "desktop.ini", ".directory", "~WRL0001.tmp",
+        "a.iso.part", "Unconfirmed 1.crdownload", ".fuse_hidden0002824000000003",
+        ".nfs000000000189806400000085", ".Trash-1000", "lost+found", "$RECYCLE.BIN",
+        "System Volume Information", ".git/index.lock",
+    ])
+    func `temporary and system files are ignored`(name: String) {
+        #expect(SyncRules().ignores("a/\(name)", isFolder: true))
+    }
+
+    @Test(arguments: [
+        "bracket.part", "a.part1.rar", "notes.tmp", "a.bak", "Cargo.lock", ".htaccess", "~notes",
+        ".nfsmount.conf", "Trash", ".Trash-notes", "#ideas#", "a.download", ".a.swf", ".git",
+        "model.v2.part", "archive.001.part",
+    ])
+    func `names that a user may choose are not ignored`(name: String) {
+        #expect([true, false].allSatisfy { !SyncRules().ignores(name, isFolder: $0) })
+    }
+
     @Test(arguments: [".holdfast", ".HoldFast", "a/.holdfast", ".holdfa\u{17F}t"])
     func `the state folder is never synced`(path: String) {
         #expect(SyncRules(patterns: Array("!*".utf8)).ignores(path, isFolder: true))

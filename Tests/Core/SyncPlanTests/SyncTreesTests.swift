@@ -43,7 +43,9 @@ struct SyncTreesTests {
         let file = trees.create(isFolder: false)
         for (inode, id) in zip(UInt64(7)..., trees.openIDs) {
             let stamp = LocalStamp(inode: inode, created: 1, modified: 2, changed: 3)
-            let new = TreeNode(Place(.root, "g"), content: Content(2), isExecutable: true)
+            let new = TreeNode(
+                Place(.root, "g"), content: Content(2),
+                attributes: NodeAttributes(isExecutable: true, isOwnerOnly: true, modified: 2))
             if let node = trees[id]?.remote { trees.didWriteLocal(id, node, stamp: stamp) }
             if id == file { trees.update(id) { ($0.local, $0.localStamp) = (new, stamp) } }
         }
@@ -107,9 +109,24 @@ struct SyncTreesTests {
             file.isExecutable = bit
             file.stamp.change = ChangeNumber(rawValue: file.stamp.change.rawValue + 1)
             #expect(self.apply([file], to: trees))
-            #expect(self.steps(of: id, in: trees).map(\.operation) == [.setExecutable(.local)])
-            trees.didSetExecutable(id, bit)
+            let new = NodeAttributes(isExecutable: bit, modified: 5)
+            #expect(
+                self.steps(of: id, in: trees).map(\.operation) == [.setAttributes(.local, to: new)])
+            trees.didSetAttributes(id, new)
         }
+    }
+
+    @Test func `what a file system drops from a download is not sent back after a crash`() throws {
+        let trees = try self.committedTrees()
+        let id = try #require(trees.entry(withNumber: 3)?.id)
+        var file = self.item(3, in: 2, "f", value: 7)
+        (file.isOwnerOnly, file.stamp.modified) = (true, 11)
+        #expect(self.apply([file], to: trees))
+        trees.willDownload(id)
+        trees.update(id) { $0.local?.content = Content(7) }
+        trees.update(id) { $0.local?.attributes.modified = 10 }
+        let new = NodeAttributes(isOwnerOnly: true, modified: 11)
+        #expect(self.steps(of: id, in: trees).map(\.operation) == [.setAttributes(.local, to: new)])
     }
 
     @Test func `a new folder is not deleted because another entry was given its item`() throws {
@@ -177,7 +194,7 @@ struct SyncTreesTests {
     @Test func `the stored format doesn't change`() throws {
         _ = try self.committedTrees()
         let bytes = try self.rows().flatMap { $0.key + $0.value }
-        #expect(bytes.reduce(UInt64(0)) { $0 &* 1_000_003 &+ UInt64($1) } == 0x1fb293483240e39c)
+        #expect(bytes.reduce(UInt64(0)) { $0 &* 1_000_003 &+ UInt64($1) } == 0x28edc4503d4aa1cd)
     }
 
     @Test func `a truncated row is an error rather than a missing entry`() throws {

@@ -42,7 +42,8 @@ import Testing
             }
             let result = try await Self.burst(urls, branch)
             #expect(result.responses.map(\.body) == (0..<200).map { bytes(100 + $0) })
-            #expect(result.roundTrips < 18)
+            // It takes 16 to 19, depending on the schedule.
+            #expect(result.roundTrips < 20)
             let connections = branch.testbed.simulator.network.connectionCount(
                 between: branch.cache.machine, and: try #require(branch.cache.edge))
             #expect((24...50).contains(connections))

@@ -94,10 +94,19 @@ extension RemoteItem {
                         first.number, version: first.version, to: .new(Self.place("c")), Self.plain)
                 )
                 expectEqual(copy.file?.contentHash, first.file?.contentHash)
+                let flagged = FileAttributes(
+                    modifiedNanoseconds: 7, isExecutable: true, isOwnerOnly: true)
                 let marked = try await root.item(
-                    .setExecutable(second.number, version: second.version, true))
+                    .setAttributes(
+                        second.number, version: second.version, from: Self.plain, to: flagged))
                 expectEqual(marked.version, second.version)
-                expectEqual(marked.file?.attributes.isExecutable, true)
+                expectEqual(marked.file?.attributes, flagged)
+                // A version keeps the flags that it doesn't state, also when it is sent twice.
+                for _ in 0..<2 {
+                    let third = try await root.item(
+                        .put(second.next, bytes: [4], FileAttributes(modifiedNanoseconds: 7)))
+                    expectEqual(third.file?.attributes, flagged)
+                }
             }
         }
     }

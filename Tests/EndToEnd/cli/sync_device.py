@@ -39,7 +39,8 @@ class Device(Shell):
         with open(self.home / "log", "ab") as log:
             self.agent = subprocess.Popen([*prefix, PROGRAM, "sync", "folder", self.remote, *options], env=self.env,
                                           cwd=self.home, stdin=subprocess.DEVNULL, stdout=log, stderr=stderr or log)
-        self.wait_for_status(state=state)
+        if state:
+            self.wait_for_status(state=state)
         return self
 
     def kill(self):
@@ -88,7 +89,7 @@ class Device(Shell):
         found = {}
         for parent, folders, names in os.walk(self.folder):
             folders[:] = [name for name in folders if name != ".holdfast"]
-            for path in (self.folder / parent / name for name in names):
+            for path in (self.folder / parent / name for name in names if name != ".holdfast-share"):
                 with contextlib.suppress(FileNotFoundError):
                     if not path.is_symlink() and path.is_file():
                         found[str(path.relative_to(self.folder))] = path.read_text()

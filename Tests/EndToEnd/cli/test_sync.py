@@ -79,7 +79,7 @@ def test_a_folder_has_its_own_session_for_files_only(ada, new_device):
     laptop = new_device(ada)
     laptop.login(ada.cluster.url())
     laptop.sync()
-    assert "stay signed in" in laptop.stderr(0, "logout")
+    assert "stays signed in" in laptop.stderr(0, "logout")
     laptop.save({"plan": "first"})
     laptop.run("sync", "folder", laptop.remote.split("/")[1], "--once")
     assert ada.run("cat", f"{laptop.remote}/plan") == "first"
@@ -151,7 +151,8 @@ def test_mistaken_arguments_change_nothing(laptop):
 def test_the_later_edit_keeps_the_name_and_resolve_keeps_either(laptop, desktop):
     edit_on_both(laptop, desktop, ["a.txt", "b.txt"])
     copies = sorted(desktop.status["conflicts"])
-    assert [re.fullmatch(rf"(.) \(conflict, {laptop}, [-\d]+ \d+\)\.txt", copy)[1] for copy in copies] == ["a", "b"]
+    pattern = rf"(.) \(conflict, {laptop}( on|, kept by) {desktop.status['device']}, [-\d]+ \d+\)\.txt"
+    assert [re.fullmatch(pattern, copy)[1] for copy in copies] == ["a", "b"]
     assert laptop.files == desktop.files == {"a.txt": "later", "b.txt": "later"} | dict.fromkeys(copies, "earlier")
 
     original = remote_file(laptop, "a.txt")["id"]

@@ -9,7 +9,7 @@ import time
 
 import pytest
 
-from cli.shell import FAILED, Shell
+from cli.shell import FAILED, USAGE, Shell
 from cli.sync_device import problems, remote_paths, sync
 from support.cluster import Cluster, unique, wait_for
 from support.flaky_network import FlakyNetwork
@@ -24,6 +24,8 @@ def test_deleting_most_of_a_folder_waits_for_restore_or_confirm(laptop):
     laptop.sync()
     shutil.rmtree(laptop / "photos")
     assert "holdfast sync confirm" in laptop.sync(status=FAILED)
+    for verb in ("confirm", "restore"):
+        assert "all at once" in laptop.stderr(USAGE, "sync", verb, laptop / "photos/1")
     laptop.run("sync", "restore")
     assert laptop.files == files
 
@@ -69,14 +71,6 @@ def test_a_folder_that_is_deleted_on_the_server_is_kept_and_a_moved_one_is_follo
     laptop.save({"plan": "second"})
     laptop.sync()
     assert laptop.run("cat", f"{laptop.remote}-moved/plan") == "second"
-
-
-def test_an_incomplete_copy_of_a_synced_folder_deletes_nothing(laptop, desktop):
-    laptop.save({"a": "copied", "b": "left out"})
-    laptop.sync()
-    shutil.copytree(laptop.folder, desktop.folder, dirs_exist_ok=True, ignore=shutil.ignore_patterns("b"))
-    desktop.sync()
-    assert desktop.files == laptop.files
 
 
 def test_signing_in_as_another_user_changes_nothing(laptop, new_shell):

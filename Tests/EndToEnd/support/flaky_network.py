@@ -18,6 +18,9 @@ class FlakyNetwork:
         self.left_bytes = limit_bytes
         self.is_cut = False
         self.sockets = []
+        self.lost = set()
+        self.connection_bytes = lambda: math.inf  # Returns what a new connection carries each way until it is cut.
+        self.forwarded_bytes = 0
         self.hooks = {}  # The beginning of a request -> what to run before it is forwarded.
         self.replacements = {}  # Bytes that a client sends -> those that the server gets.
         self.listener = socket.create_server(("127.0.0.1", 0))
@@ -49,6 +52,10 @@ class FlakyNetwork:
             self.left_bytes = limit_bytes
             self.state.notify_all()
 
+    def lose_connections(self):
+        """Drops everything on the open connections without closing them, as a change of network does."""
+        self.lost.update(self.sockets)
+
     def before(self, prefix, action):
         """Holds back the next request that begins with the bytes `prefix` until `action` has run."""
         self.hooks[prefix] = action
@@ -64,7 +71,7 @@ class FlakyNetwork:
                     server = socket.create_connection(self.server.split(":"))
                     self.sockets += [client, server]
                 for arguments in (client, server, self.intercept), (server, client, bytes):
-                    threading.Thread(target=forward, args=arguments, daemon=True).start()
+                    threading.Thread(target=self.forward, args=arguments, daemon=True).start()
 
     def intercept(self, data):
         """Applies hooks, the limit and replacements to bytes from a client."""
@@ -77,13 +84,17 @@ class FlakyNetwork:
             data = data.replace(old, new)
         return data
 
-
-def forward(source, target, transform):
-    with contextlib.suppress(OSError):
-        while data := source.recv(1 << 16):
-            target.sendall(transform(data))
-    close(source)
-    close(target)
+    def forward(self, source, target, transform):
+        left = self.connection_bytes()
+        with contextlib.suppress(OSError):
+            while left > 0 and (data := source.recv(min(left, 1 << 16))):
+                left -= len(data)
+                self.forwarded_bytes += len(data)
+                if source not in self.lost:
+                    target.sendall(transform(data))
+        if source not in self.lost:
+            close(source)
+            close(target)
 
 
 def close(connection):

@@ -115,10 +115,15 @@ struct FolderTreeContractTests {
             let now = try tree.touch(path("b"))
             try tree.setModified(path("a"), nanoseconds: 5_000_000)
             try tree.setExecutable(path("a"), true)
+            try tree.setOwnerOnly(path("a"), true)
             try tree.copyPermissions(from: path("a"), to: path("b"))
             let found = try tree.list([]).map(\.status)
             #expect(found.map(\.modifiedNanoseconds) == [5_000_000, now])
             #expect(found.allSatisfy { $0.isExecutable && $0.changedNanoseconds >= now })
+            try tree.setOwnerOnly(path("a"), false)
+            try tree.create(path("c"), asIn: []).close()
+            let isPrivate = try tree.list([]).map(\.status.isOwnerOnly)
+            #expect(isPrivate[1] && isPrivate[0] == isPrivate[2])
             #expect(try tree.freeBytes() > 0)
         }
     }

@@ -3,9 +3,12 @@ import Catalog
 import FileClient
 import Formats
 import IORuntime
+import MetaNode
+import ObjectAccess
 import Primitives
 import SimulatedRuntime
 import Simulation
+import StoreNode
 import SyncAgent
 import Telemetry
 import Testing
@@ -17,13 +20,20 @@ import Workloads
 final class SyncStory: @unchecked Sendable {
     let laptop: SimulatedNode
     var options = SyncOptions(folder: "/synced", remotePath: "ada")
-    private let ada: APIClient
+    let ada: APIClient
 
-    static func run(_ body: @escaping @Sendable (SyncStory) async throws -> Void) throws {
+    static func run(
+        allowsSlowUploads: Bool = false,
+        _ body: @escaping @Sendable (SyncStory) async throws -> Void
+    ) throws {
         let simulator = Simulator(seed: 1)
         defer { simulator.discard() }
         var settings = SimulatedClusterSettings()
         settings.nodeCount = 1
+        if allowsSlowUploads {
+            // The simulator's defaults expire an upload within seconds.
+            (settings.access, settings.sweep, settings.maintenance) = (.init(), .init(), .init())
+        }
         settings.buckets = try ["ada", "ben"].map { try #require(BucketName($0)) }
         let cluster = try SimulatedCluster(simulator, settings)
         cluster.start()
@@ -36,9 +46,18 @@ final class SyncStory: @unchecked Sendable {
         #expect(simulator.run(for: .seconds(3_600), steps: 5_000_000).ending == .finished)
     }
 
-    private init(_ ada: APIClient) throws {
+    /// Returns a second laptop, which boots from an image of this one's disk.
+    func clone() throws -> SyncStory {
+        let clone = try SyncStory(self.ada, name: "clone", host: "10.0.2.2")
+        clone.options = self.options
+        clone.laptop.restoreDisk(self.laptop.snapshotDisk())
+        clone.laptop.restart()
+        return clone
+    }
+
+    private init(_ ada: APIClient, name: String = "laptop", host: String = "10.0.2.1") throws {
         self.ada = ada
-        self.laptop = ada.cluster.simulator.makeNode("laptop", host: "10.0.2.1", loops: 1)
+        self.laptop = ada.cluster.simulator.makeNode(name, host: host, loops: 1)
         let root = try self.laptop.openFolder("/")
         for path in ["synced", "synced/.holdfast"] { try root.createFolder(Array(path.utf8)) }
     }

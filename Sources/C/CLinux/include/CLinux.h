@@ -131,14 +131,24 @@ typedef struct {
     int64_t modified;
     int64_t changed;
     bool is_mount_point;
+    bool is_owner_only;
 } holdfast_entry;
 
 /// Describes an entry without following a link, or the descriptor itself if `name` is empty.
 int holdfast_entry_status(int folder, const char *_Nonnull name, holdfast_entry *_Nonnull entry);
+
+/// Copies a file to a new, private one, sharing its blocks if that is possible.
+int holdfast_copy_file(int source, int folder, const char *_Nonnull name);
 /// Swaps two entries if `exchanges` is set, and otherwise renames one without replacing another.
 int holdfast_rename(
     int source, const char *_Nonnull from, int target, const char *_Nonnull to, bool exchanges);
 int holdfast_set_entry_modified(int folder, const char *_Nonnull name, int64_t nanoseconds);
+/// Returns whether a regular file denies its group and others all access, whomever its ACL names.
+bool holdfast_is_owner_only(int folder, const char *_Nonnull name, mode_t mode);
+/// Copies owner, group, mode, ACL and extended attributes, as far as the user may.
+int holdfast_copy_permissions(const char *_Nonnull source, int target, bool is_owner_only);
+/// Opens a new file without a name (O_TMPFILE), which inherits from `folder` like any other.
+int holdfast_create_unnamed(int folder);
 /// Returns whether a read lease shows that the file is open for writing in any process.
 bool holdfast_has_writers(int descriptor);
 /// Calls syncfs(2).

@@ -22,11 +22,14 @@ import Primitives
 
     /// Reads and hashes a file. If it changes meanwhile, the result may match none of its states.
     ///
+    /// - Parameter maxBytes: Limits the result to the beginning of the file.
     /// - Throws: `.file` or `.cancelled`.
     package static func of(
-        _ file: any File, _ environment: any Environment
+        _ file: any File, _ environment: any Environment, maxBytes: UInt64 = .max
     ) async throws(FileClientError) -> BlockHashes {
-        let size = try await environment.onDisk { () throws(FileError) in try file.sizeBytes() }
+        let size = try await environment.onDisk { () throws(FileError) in
+            min(try file.sizeBytes(), maxBytes)
+        }
         let plan = PartPlan(sizeBytes: size, partBytes: Self.blockBytes)
         var blocks = [[UInt8]](repeating: [], count: plan.partCount)
         let failure = await withTaskGroup(of: (Int, Result<[UInt8], FileError>).self) {

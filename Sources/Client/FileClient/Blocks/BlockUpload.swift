@@ -14,8 +14,10 @@ import Primitives
 struct BlockUpload: Sendable {
     /// The API's limit on the number of hashes in `blocks`.
     private static let maxAnnouncedBlocks = 1 << 16
-    /// A patch is built in memory. Only files above 300 GiB have larger chunks.
-    private static let maxPatchedBytes = 32 << 20
+    /// Patches and ranges are built in memory. Only files above 300 GiB have larger chunks.
+    private static let maxBufferedBytes = 32 << 20
+    /// A busy edge may be unable to append a longer range.
+    private static let maxRangeBytes = 512 << 10
 
     let client: FileClient
     let file: any File
@@ -69,7 +71,8 @@ struct BlockUpload: Sendable {
                 "file_id": .text(base.file), "version_id": .text(base.version),
             ]
             members.append(.init("base", version))
-            if count <= Self.maxAnnouncedBlocks {
+            // Base64 takes 43 bytes for a hash. Patches copy the blocks that aren't announced.
+            if count <= min(Self.maxAnnouncedBlocks, self.client.edges.maxBodyBytes / 43) {
                 members.append(
                     .init("blocks", .text(Base64.encode(self.hashes.blocks.flatMap { $0 }))))
             }
@@ -121,7 +124,7 @@ struct BlockUpload: Sendable {
 
     /// Returns the parts of the missing chunks that the base has.
     private func copies(for upload: Opened) async throws(FileClientError) -> CopyList {
-        guard let base, upload.chunks.partBytes <= Self.maxPatchedBytes else { return CopyList() }
+        guard let base, upload.chunks.partBytes <= Self.maxBufferedBytes else { return CopyList() }
         let blocks = upload.missing.flatMap { BlockHashes.blocks(in: upload.chunks.range($0)) }
         do throws(FileClientError) {
             let search = DeltaSearch(
@@ -160,6 +163,7 @@ struct BlockUpload: Sendable {
         var request = EdgeRequest(
             .put, filesAPI: ["uploads", upload.id, "chunks", "\(chunk + 1)"], subject: self.subject)
         request.compressesBody = true
+        request.isDivisible = range.count <= Self.maxBufferedBytes
         // The edge can verify a single block. The hash of a longer chunk isn't known, so its
         // blocks are verified as they are read.
         var check = ContentCheck.none
@@ -171,7 +175,7 @@ struct BlockUpload: Sendable {
         }
         if copies.segments(of: range, maxCopies: 1).contains(where: { $0.source != nil }) {
             do throws(FileClientError) {
-                return try await self.send(request, patching: range, copies, check)
+                return try await self.send(request, inRanges: range, copies, check)
             } catch .refused(let refusal, _)
                 where ["base-gone", "wrong-digest"].contains(refusal.code)
             {
@@ -180,9 +184,14 @@ struct BlockUpload: Sendable {
         }
         let slice = FileSlice(self.file, range, self.client.environment, self.tally.progress, check)
         do throws(FileClientError) {
-            let file = try await self.send(request, bodyBytes: slice.sizeBytes) { slice.body() }
+            guard
+                let stored = try await self.send(request, bodyBytes: range.count, body: slice.body)
+            else {
+                slice.rollBack()
+                return try await self.send(request, inRanges: range, nil, check)
+            }
             self.tally.finished(movedBytes: slice.sizeBytes, countedBytes: slice.countedBytes)
-            return file
+            return stored.file
         } catch {
             slice.rollBack()
             if let failure = slice.error { throw .file(failure) }
@@ -193,33 +202,62 @@ struct BlockUpload: Sendable {
         }
     }
 
+    /// Sends a chunk from memory, in as few ranges as the connection allows: as patches if there
+    /// are `copies`.
     private func send(
-        _ request: EdgeRequest, patching range: Range<UInt64>, _ copies: CopyList,
+        _ request: EdgeRequest, inRanges chunk: Range<UInt64>, _ copies: CopyList?,
         _ check: ContentCheck
     ) async throws(FileClientError) -> FileDocument? {
-        let patch = try await self.client.environment.onDisk { () throws(FileError) -> [UInt8]? in
-            let bytes = try self.file.read(range.count, at: range.lowerBound)
-            guard bytes.count == range.count, check.updated(with: bytes).mismatch == nil else {
-                return nil
-            }
-            return Patch(building: bytes, at: range.lowerBound, from: copies).encoded
+        let bytes = try await self.client.environment.onDisk { () throws(FileError) -> [UInt8]? in
+            let bytes = try self.file.read(chunk.count, at: chunk.lowerBound)
+            return check.updated(with: bytes).mismatch == nil ? bytes : nil
         }
-        guard let patch else { throw .changedWhileSent(path: self.subject) }
-        var request = request
-        request.headers = [("content-type", Patch.mediaType)]
-        let file = try await self.send(request, bodyBytes: UInt64(patch.count)) { .bytes(patch) }
-        let moved = UInt64(min(patch.count, range.count))
-        self.tally.finished(movedBytes: moved, keptBytes: UInt64(range.count) - moved)
-        return file
+        guard let bytes, bytes.count == chunk.count else {
+            throw .changedWhileSent(path: self.subject)
+        }
+        var (range, movedBytes) = (bytes.indices, UInt64(0))
+        defer { self.tally.progress.rolledBack(movedBytes) }
+        while true {
+            var (request, body) = (request, Array(bytes[range]))
+            request.query += [("offset", "\(range.lowerBound)"), ("length", "\(range.count)")]
+            if let copies {
+                let start = chunk.lowerBound + UInt64(range.lowerBound)
+                body = Patch(building: body, at: start, from: copies).encoded
+                request.headers = [("content-type", Patch.mediaType)]
+            }
+            let stored = try await self.send(request, bodyBytes: body.count) { .bytes(body) }
+            guard let stored else {
+                // A patch can be a little larger than its range.
+                let limit = min(self.client.edges.maxBodyBytes, Self.maxRangeBytes)
+                range = range.prefix(min(range.count * 7 / 8, limit))
+                continue
+            }
+            // After a lost response or an earlier run, the edge has more than was sent.
+            guard stored.offset > range.lowerBound, stored.offset <= bytes.count else {
+                throw .malformedResponse(subject: self.subject)
+            }
+            let count = min(body.count, Int(stored.offset) - range.lowerBound)
+            self.tally.progress.moved(count)
+            movedBytes += UInt64(count)
+            range = Int(stored.offset)..<bytes.count
+            guard range.isEmpty else { continue }
+            self.tally.finished(movedBytes: movedBytes, keptBytes: stored.offset - movedBytes)
+            return stored.file
+        }
     }
 
+    /// Returns `nil` if the body is too large for the connection, or turns out to be.
     private func send(
-        _ request: EdgeRequest, bodyBytes: UInt64, body: () -> RequestBody
-    ) async throws(FileClientError) -> FileDocument? {
+        _ request: EdgeRequest, bodyBytes: Int, body: () -> RequestBody
+    ) async throws(FileClientError) -> StoredChunkDocument? {
+        var isTooLarge: Bool { request.isDivisible && bodyBytes > self.client.edges.maxBodyBytes }
+        if isTooLarge { return nil }
         do throws(FileClientError) {
             let response = try await self.client.edges.fetch(
-                request, bodyBytes: bodyBytes, body: body)
-            return try response.decode(StoredChunkDocument.self).file
+                request, bodyBytes: UInt64(bodyBytes), body: body)
+            return try response.decode(StoredChunkDocument.self)
+        } catch .retriesExhausted where isTooLarge {
+            return nil
         } catch .refused(let refusal, _) where refusal.status == Status.unauthorized.rawValue {
             throw .sessionExpired
         }

@@ -35,7 +35,7 @@ final class CacheNodeClient: Sendable {
         _ environment: any Environment, network: MeteredNetwork, options: FileClientOptions,
         security: (any ChannelSecurity)?
     ) {
-        var settings = HTTPClientSettings()
+        var settings = options.http
         settings.connectTimeout = Self.connectTimeout
         settings.minBytesPerSecond = Self.minBytesPerSecond
         settings.rateWindow = Self.stallTimeout

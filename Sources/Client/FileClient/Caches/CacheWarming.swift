@@ -28,6 +28,7 @@ package struct CacheWarming: Sendable {
     ) async throws(FileClientError) {
         var options = FileClientOptions(edges: [self.node], .none)
         options.onRetry = self.client.options.onRetry
+        options.http = self.client.options.http
         let node = EdgeClient(
             self.client.environment, loop: self.client.edges.loop, options: options,
             signer: RequestSigner(options), security: self.client.edges.security)

@@ -32,7 +32,7 @@ struct BatchRequest: Sendable {
         request.headers = [("content-type", "application/octet-stream")]
         request.compressesBody = true
         request.acceptsCompression = true
-        return try await edges.inBatches(self.changes, of: request) {
+        return try await edges.inBatches(self.changes, of: request, sizeBytes: \.content.count) {
             (changes, request) async throws(FileClientError) in
             let document: JSONValue = [
                 "restore_generation": restoreGeneration.json,

@@ -15,7 +15,7 @@ extension DriveClient {
         let limit = isDeep ? Self.treePageEntries : TransferBounds.pageKeys
         let fields =
             "id,parent_id,path,kind,name,size,files,folders,updated_at,modified_at,content_hash,"
-            + "version_id,executable"
+            + "version_id,executable,owner_only"
         let query = [("limit", "\(limit)"), ("fields", fields)] + place
         let (files, next): ([FileDocument]?, String?)
         if isDeep {

@@ -86,7 +86,7 @@ package struct ListingPage: Equatable, Sendable {
 }
 
 /// A bucket in the response to `ListBuckets`.
-package struct ListedBucket: Hashable, Sendable {
+@Memberwise package struct ListedBucket: Hashable, Sendable {
     package let name: String
     package let created: String
 }

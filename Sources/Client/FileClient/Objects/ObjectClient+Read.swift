@@ -151,7 +151,7 @@ extension ObjectClient {
         case .ok:
             partial.restart(
                 etag: head.headers.text("etag"), check: ContentCheck(announcedBy: head.headers))
-            partial.isExecutable = ObjectMetadata.isExecutable(head.headers)
+            partial.flags = ObjectMetadata.flags(head.headers)
         case .partialContent:
             guard let range = head.headers.first("content-range").flatMap(ContentRange.init),
                 case .bytes(let bytes, _) = range, bytes.lowerBound == partial.offset

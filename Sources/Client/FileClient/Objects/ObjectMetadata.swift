@@ -14,8 +14,8 @@ package struct ObjectMetadata: Sendable {
     /// upload time.
     let modified: Timestamp?
     var stamp: SizeAndTime?
-    /// Whether the file is executable. Only drives record this.
-    let isExecutable: Bool
+    /// Only drives record these.
+    let flags: FileFlags
     package let etag: String
     package let contentType: String?
     /// The hexadecimal SHA-256 of the content, or `nil` for a multipart object.
@@ -43,7 +43,7 @@ package struct ObjectMetadata: Sendable {
                 Timestamp(milliseconds: $0 / 1_000_000)
             } ?? stored
         self.stamp = SizeAndTime(sizeBytes: size, modified: self.modified, stored: stored)
-        self.isExecutable = Self.isExecutable(headers)
+        self.flags = Self.flags(headers)
         self.etag = headers.text("etag") ?? ""
         self.contentType = headers.text("content-type")
         self.sha256 = headers.text("x-holdfast-sha256")
@@ -68,8 +68,10 @@ package struct ObjectMetadata: Sendable {
     /// The header that rclone uses for the modification time.
     private static let mtimeHeader = "x-amz-meta-mtime"
 
-    static func isExecutable(_ headers: Headers) -> Bool {
-        headers.text("x-amz-meta-executable") == "true"
+    static func flags(_ headers: Headers) -> FileFlags {
+        FileFlags(
+            isExecutable: headers.text("x-amz-meta-executable") == "true",
+            isOwnerOnly: headers.text("x-amz-meta-owner-only") == "true")
     }
 
     /// Returns the header that stores a file's modification time with its object.

@@ -65,11 +65,11 @@ package struct EdgeAttempts: Sendable {
         self.hasFailedInRound[self.edge] = true
         switch failure {
         case .overloaded(let rest): return self.backOff(atLeast: rest, now: now, jitter: jitter)
-        case .untrusted: self.isExcluded[self.edge] = true
+        case .untrusted, .proxy(_, isFinal: true): self.isExcluded[self.edge] = true
         case .unavailable(let rest?):
             let rest = min(max(rest, .zero), self.limits.maxRetryAfter)
             self.retryAfter = min(rest, self.retryAfter ?? rest)
-        case .unreachable, .broken, .timedOut, .unavailable(nil), .failed, .corrupted: break
+        case .unreachable, .broken, .timedOut, .unavailable(nil), .failed, .corrupted, .proxy: break
         }
         if let next = self.next(where: { !self.hasFailedInRound[$0] && !self.isExcluded[$0] }) {
             self.edge = next

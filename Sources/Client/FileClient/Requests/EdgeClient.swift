@@ -50,6 +50,7 @@ final class EdgeClient: Sendable {
     let loop: any EventLoop
     let security: (any ChannelSecurity)?
     private let http: HTTPClient
+    private let httpSettings: HTTPClientSettings
     private let monitor: EdgeMonitor
     private let turns: Mutex<EdgeRotation>
     /// The source of retry jitter. It is not cryptographically secure.
@@ -58,6 +59,7 @@ final class EdgeClient: Sendable {
     let sizes = Mutex(LoadScale())
     /// Scales the number of concurrent transfers.
     let concurrency = Mutex(LoadScale())
+    private let bodyLimit = Mutex(Int(UInt32.max))
     /// Until when new requests wait, because another was refused for overload.
     private let pausedUntil = Mutex(Instant(nanoseconds: 0))
 
@@ -70,7 +72,7 @@ final class EdgeClient: Sendable {
     /// Creates a client. `security` is required for `https://` edges.
     init(
         _ environment: any Environment, loop: any EventLoop, options: FileClientOptions,
-        signer: RequestSigner, security: (any ChannelSecurity)?
+        signer: RequestSigner, security: (any ChannelSecurity)?, sibling: EdgeClient? = nil
     ) {
         invariant(!options.edges.isEmpty, "a client has at least one edge")
         self.edges = options.edges
@@ -81,15 +83,18 @@ final class EdgeClient: Sendable {
         self.environment = environment
         self.loop = loop
         self.security = security
-        self.network = MeteredNetwork(environment, loop: loop, options: options)
+        self.network = sibling?.network ?? MeteredNetwork(environment, loop: loop, options: options)
         self.cache = CacheNodeClient(
             environment, network: self.network, options: options, security: security)
-        var settings = HTTPClientSettings()
+        self.httpSettings = options.http
+        var settings = options.http
         settings.minBytesPerSecond = TransferBounds.minBytesPerSecond
         if options.edges.count > 1 {
             settings.connectTimeout = TransferBounds.failoverConnectTimeout
         }
-        let monitor = EdgeMonitor(environment, loop: loop, options: options, security: security)
+        let monitor =
+            sibling?.monitor
+            ?? EdgeMonitor(environment, loop: loop, options: options, security: security)
         self.monitor = monitor
         self.http = HTTPClient(environment, loop: loop, security: security, settings: settings) {
             monitor.watch($0, to: $1)
@@ -108,6 +113,10 @@ final class EdgeClient: Sendable {
         self.monitor.close()
         self.cache.close()
     }
+
+    /// The size of a body that the connection is likely to carry: half of the last one that was
+    /// interrupted, and an eighth of what has arrived since.
+    var maxBodyBytes: Int { self.bodyLimit.withLock { $0 } }
 
     /// Whether all edges use TLS.
     var isSecure: Bool { self.edges.allSatisfy(\.isSecure) }
@@ -166,14 +175,19 @@ final class EdgeClient: Sendable {
     /// - Parameter send: Fetches the request with some entries, and returns a result for each.
     /// - Throws: The error of any batch. Earlier batches stay applied.
     func inBatches<Entry, Value>(
-        _ entries: [Entry], of request: EdgeRequest,
+        _ entries: [Entry], of request: EdgeRequest, sizeBytes: (Entry) -> Int = { _ in 0 },
         send: ([Entry], EdgeRequest) async throws(FileClientError) -> [Result<Value, EdgeRefusal>]
     ) async throws(FileClientError) -> [Result<Value, EdgeRefusal>] {
         var results = [Result<Value, EdgeRefusal>?](repeating: nil, count: entries.count)
         var (request, attempts) = (request, self.attempts())
         request.isBatch = true
         while case let left = results.indices.filter({ results[$0] == nil }), !left.isEmpty {
+            var freeBytes = self.maxBodyBytes
             let batch = left.prefix(self.sizes.withLock { $0.scaled(BatchRequest.maxChanges) })
+                .prefix {
+                    freeBytes -= sizeBytes(entries[$0])
+                    return freeBytes >= 0 || $0 == left.first
+                }
             var once = request
             once.onlyEdge = attempts.edge
             var failure: (kind: EdgeFailure, reason: EdgeRefusal?)?
@@ -263,12 +277,18 @@ final class EdgeClient: Sendable {
                 let position = attempts.edge
                 self.turns.withLock { $0.answered(position) }
                 self.concurrency.withLock { $0.succeeded() }
+                self.bodyLimit.withLock { $0 += Int(bodyBytes / 8) }
                 if page != nil || request.isBatch { self.sizes.withLock { $0.succeeded() } }
                 if response.head.status.isSuccess, request.rawPath.starts(with: "/v1/".utf8) {
                     self.cache.edgeAnswered(response.head)
                 }
                 return try await Self.checkStatus(response, request)
             case .failed(let failure, let reason):
+                if failure.isInterruption, bodyBytes > TransferBounds.minBodyBytes {
+                    let half = max(Int(bodyBytes / 2), TransferBounds.minBodyBytes)
+                    self.bodyLimit.withLock { $0 = min($0, half) }
+                    if request.isDivisible { request.onlyEdge = attempts.edge }
+                }
                 try await self.prepareNext(&attempts, after: failure, reason, of: request)
             }
         }
@@ -293,6 +313,12 @@ final class EdgeClient: Sendable {
         guard !Task.isCancelled else { throw .cancelled }
         let (edge, count) = (attempts.edge, attempts.attemptCount)
         let now = self.loop.now
+        // The idle connections have probably met the same fate.
+        if failure == .timedOut { self.http.closeUnused() }
+        // An edge that returned one corrupt object may still serve others correctly.
+        if failure != .corrupted, !failure.isOverload {
+            self.turns.withLock { $0.failed(edge, at: now, hasTimedOut: failure == .timedOut) }
+        }
         guard request.onlyEdge == nil else {
             throw .retriesExhausted(
                 subject: request.subject, edge: self.edges[edge], last: failure, reason: reason,
@@ -300,10 +326,6 @@ final class EdgeClient: Sendable {
         }
         if failure.suggestsSmallerRequests, request.isBatch || request.pageSizeIndex != nil {
             self.sizes.withLock { $0.failed(at: now) }
-        }
-        // An edge that returned one corrupt object may still serve others correctly.
-        if failure != .corrupted, !failure.isOverload {
-            self.turns.withLock { $0.failed(edge, at: now, hasTimedOut: failure == .timedOut) }
         }
         let attempt = FailedAttempt(edge: self.edges[edge], failure: failure, reason: reason)
         if reason != nil { attempts.lastExplained = attempt }
@@ -336,19 +358,13 @@ final class EdgeClient: Sendable {
         _ work: (HTTPClient, OutgoingRequest) async throws -> Void
     ) async throws {
         let outgoing = try self.signer.sign(request, for: edge, at: self.environment.wallClock)
-        let opened = Mutex<(any ByteStream)?>(nil)
-        let http = HTTPClient(self.environment, loop: self.loop, security: self.security) {
-            stream, _ in
-            opened.withLock { $0 = stream }
-            if Task.isCancelled { stream.close() }
-            return stream
+        let http = HTTPClient(
+            self.environment, loop: self.loop, security: self.security, settings: self.httpSettings
+        ) { stream, _ in
+            self.monitor.watch(stream, to: nil)
         }
         defer { http.closeUnused() }
-        try await withTaskCancellationHandler {
-            try await work(http, outgoing)
-        } onCancel: {
-            opened.withLock { $0 }?.close()
-        }
+        try await work(http, outgoing)
     }
 
     /// Sleeps between polls.

@@ -20,6 +20,8 @@ package enum EdgeFailure: Error, Equatable, Sendable {
     case corrupted
     /// The edge's certificate is not trusted. Retrying won't help.
     case untrusted(reason: String)
+    /// See `HTTPClientError.proxy`.
+    case proxy(String, isFinal: Bool)
 }
 
 /// A failed attempt at an edge, with the error that the edge returned, if any.
@@ -35,9 +37,15 @@ extension EdgeFailure {
     /// Whether a smaller request might have succeeded. An edge reports its own timeouts as 503.
     var suggestsSmallerRequests: Bool {
         switch self {
-        case .timedOut, .unavailable, .overloaded, .failed: true
-        case .unreachable, .broken, .corrupted, .untrusted: false
+        case .broken, .timedOut, .unavailable, .overloaded, .failed: true
+        case .unreachable, .corrupted, .untrusted, .proxy: false
         }
+    }
+
+    /// Whether the connection or a proxy may have cut the request off.
+    var isInterruption: Bool {
+        [.broken, .timedOut, .failed(status: 408), .failed(status: 502), .failed(status: 504)]
+            .contains(self)
     }
 
     /// Classifies a response. Returns `nil` if it is a success or a final refusal.
@@ -69,6 +77,7 @@ extension EdgeFailure {
             .connection(.system), .responseTruncated,
             .tooManyWaiting, .abandoned:
             self = .broken
+        case .proxy(let message, let isFinal): self = .proxy(message, isFinal: isFinal)
         case .responseRefused: throw .malformedResponse(subject: subject)
         case .responseTooLarge(let limit):
             throw .responseTooLarge(subject: subject, limitBytes: limit)

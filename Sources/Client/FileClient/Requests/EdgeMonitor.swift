@@ -35,6 +35,7 @@ final class EdgeMonitor: Sendable {
     private let onWait: @Sendable (EdgeAddress) -> Void
     private let loop: any EventLoop
     private let http: HTTPClient
+    private let watchdog: ConnectionWatchdog
     private let state = Mutex(State())
 
     init(
@@ -44,18 +45,26 @@ final class EdgeMonitor: Sendable {
         self.edges = options.edges
         self.onWait = options.onWait
         self.loop = loop
-        self.http = HTTPClient(environment, loop: loop, security: security)
+        self.watchdog = ConnectionWatchdog(
+            environment, loop: loop, options: options, security: security)
+        self.http = HTTPClient(environment, loop: loop, security: security, settings: options.http)
     }
 
     /// Closes idle connections.
-    func close() { self.http.closeUnused() }
+    func close() {
+        self.http.closeUnused()
+        self.watchdog.close()
+    }
 
-    /// Returns a stream whose waits throw `.unresponsive` once its edge has failed.
-    func watch(_ stream: any ByteStream, to endpoint: HTTPEndpoint) -> any ByteStream {
-        guard let edge = self.edges.firstIndex(where: { $0.endpoint == endpoint }) else {
-            return stream
+    /// Returns a stream that throws `.unresponsive` once it is lost or its edge has failed.
+    ///
+    /// - Parameter endpoint: The edge to probe, or `nil` if silence is normal.
+    func watch(_ stream: any ByteStream, to endpoint: HTTPEndpoint?) -> any ByteStream {
+        let (edge, opened) = (self.edges.firstIndex { $0.endpoint == endpoint }, self.loop.now)
+        return WatchedStream(stream) { silence in
+            self.watchdog.isLost(opened: opened, silence: silence)
+                || edge.map { self.hasFailed($0, afterSilenceOf: silence) } == true
         }
-        return WatchedStream(stream) { self.hasFailed(edge, afterSilenceOf: $0) }
     }
 
     /// Returns the result of a recent probe, and starts one if there is none.

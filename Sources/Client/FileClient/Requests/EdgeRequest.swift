@@ -25,6 +25,8 @@ struct EdgeRequest: Sendable {
     var onlyEdge: Int?
     /// Whether the request has entries, of which its sender includes fewer after a failure.
     var isBatch = false
+    /// Whether retries end once the body exceeds `EdgeClient.maxBodyBytes`, so that it is divided.
+    var isDivisible = false
 
     /// The position of the page size in `query`. The preview of a rewind has no further pages.
     var pageSizeIndex: Int? {

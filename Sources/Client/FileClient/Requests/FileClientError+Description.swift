@@ -122,15 +122,16 @@ extension EdgeFailure: CustomStringConvertible {
         case .failed(let status): "request failed with status \(status)"
         case .corrupted: "checksum mismatch"
         case .untrusted(let reason): "certificate not trusted: \(reason)"
+        case .proxy(let message, _): message
         }
     }
 
     /// A hint for the user, or `nil` if all they can do is wait.
     fileprivate var advice: String? {
         switch self {
-        case .unreachable: "check HOLDFAST_EDGES, and that the nodes are running"
-        case .untrusted: "check HOLDFAST_CA and the host name"
-        case .broken, .timedOut, .unavailable, .overloaded, .failed, .corrupted: nil
+        case .unreachable: "check the URL, and that the server is running"
+        case .untrusted: "check --ca or HOLDFAST_CA, and the host name"
+        case .broken, .timedOut, .unavailable, .overloaded, .failed, .corrupted, .proxy: nil
         }
     }
 }

@@ -7,6 +7,8 @@ final class WriteFence: Sendable {
         var hasUnknownOutcome = false
         /// The last token that the drive has refused.
         var refused: String??
+        /// The last token that the client itself has asked to replace.
+        var retired: String??
     }
 
     private let state = Mutex(State())
@@ -28,6 +30,14 @@ final class WriteFence: Sendable {
     var isDue: Bool {
         self.state.withLock { $0.hasUnknownOutcome || $0.refused == .some($0.token) }
     }
+
+    /// Whether the drive refuses the token because another client has fenced the same writer.
+    var isTakenOver: Bool {
+        self.state.withLock { $0.refused == .some($0.token) && $0.retired != $0.refused }
+    }
+
+    /// Notes that the client is about to ask for a new token.
+    func retire() { self.state.withLock { $0.retired = .some($0.token) } }
 
     /// Notes the refusal of a change that was sent with `token`.
     func note(_ refusal: EdgeRefusal, of token: String?) {

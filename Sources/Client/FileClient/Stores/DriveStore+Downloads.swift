@@ -127,7 +127,7 @@ extension DriveStore {
             file.name, in: file.directory, self.client.environment, transfer.progress,
             self.client.partialFiles)
         partial.restart(etag: nil, check: check)
-        partial.isExecutable = item.isExecutable
+        partial.flags = item.flags
         if transfer.options.keepsTimes { partial.modified = item.modified }
         guard try await partial.finish(whole: content, sync: transfer.options.syncs) else {
             return false
@@ -142,7 +142,7 @@ extension DriveStore {
     ) async throws(FileClientError) {
         let (file, remote) = try await self.current(wanted.remote)
         let partial = try await ResumableFile(
-            wanted.name, in: wanted.directory, self.client.environment)
+            wanted.name, in: wanted.directory, file.flags, self.client.environment)
         defer { partial.file.close() }
         let files = self.client.environment.files
         let base = await self.client.environment.blocking(.disk) { () -> (any File)? in
@@ -162,9 +162,7 @@ extension DriveStore {
             if !error.isFatal { try await partial.remove() }
             throw error
         }
-        try await partial.finish(
-            sizeBytes: hashes.sizeBytes, isExecutable: file.isExecutable,
-            sync: transfer.options.syncs)
+        try await partial.finish(sizeBytes: hashes.sizeBytes, sync: transfer.options.syncs)
         if transfer.options.keepsTimes {
             try await self.client.environment.setModified(wanted.path, to: file.modified)
         }

@@ -102,10 +102,8 @@ extension DriveStore {
             client: self.client, file: file, hashes: hashes,
             base: replaced.flatMap { DriveVersion($0, self.client) }, subject: path,
             tally: PartTally(progress))
-        _ = try await upload.run(to: [
-            .init("path", .text(object.description)), .init("parents", true),
-            .init("executable", .bool(attributes.isExecutable)),
-            .init("modified_at", attributes.modified.map { .text(ISOTime.text($0)) } ?? .null),
-        ])
+        _ = try await upload.run(
+            to: [.init("path", .text(object.description)), .init("parents", true)]
+                + attributes.members)
     }
 }

@@ -14,7 +14,8 @@ package enum RemoteChange: Equatable, Sendable {
     case deleteFile(UInt64, at: RemotePlace, version: String)
     /// Deletes a folder unless it or anything below it has changed since `change`.
     case deleteFolder(UInt64, at: RemotePlace, change: ChangeNumber)
-    case setExecutable(UInt64, version: String, Bool)
+    /// Changes the attributes that differ, so that a concurrent change of another one stands.
+    case setAttributes(UInt64, version: String, from: FileAttributes, to: FileAttributes)
 
     /// The position of the change's action in a request. An edge runs only consecutive changes with
     /// the same action together.
@@ -23,7 +24,7 @@ package enum RemoteChange: Equatable, Sendable {
         case .createFolder: 0
         case .copy: 1
         case .move: 2
-        case .setExecutable: 3
+        case .setAttributes: 3
         case .put: 4
         case .deleteFile, .deleteFolder: 5
         }
@@ -32,7 +33,7 @@ package enum RemoteChange: Equatable, Sendable {
     fileprivate var isDeletion: Bool {
         switch self {
         case .deleteFile, .deleteFolder: true
-        case .createFolder, .put, .copy, .move, .setExecutable: false
+        case .createFolder, .put, .copy, .move, .setAttributes: false
         }
     }
 }
@@ -91,11 +92,9 @@ extension RemoteFolder {
         case .deleteFolder(let number, let place, let change):
             request.add(
                 "delete", item(number, at: place) + [.init("if_change", .text("\(change)"))])
-        case .setExecutable(let number, let version, let isExecutable):
-            let members: Members = [
-                .init("if_version", .text(version)), .init("executable", .bool(isExecutable)),
-            ]
-            request.add("set-executable", item(number) + members)
+        case .setAttributes(let number, let version, let old, let new):
+            let target: Members = item(number) + [.init("if_version", .text(version))]
+            request.add("set-attributes", target + Self.members(new, differingFrom: old))
         }
     }
 
@@ -111,11 +110,21 @@ extension RemoteFolder {
         }
     }
 
-    static func members(_ attributes: FileAttributes) -> Members {
-        let modified = ISOTime.text(nanoseconds: attributes.modifiedNanoseconds)
-        var members: Members = [.init("modified_at", .text(modified))]
-        if attributes.isExecutable { members.append(.init("executable", true)) }
-        if attributes.isSymbolicLink { members.append(.init("symlink", true)) }
+    /// Returns the attributes that differ from `old`, or else the time and the flags that are set.
+    /// A new version keeps the flags that it doesn't state.
+    static func members(_ new: FileAttributes, differingFrom old: FileAttributes? = nil) -> Members
+    {
+        var members: Members = []
+        if new.modifiedNanoseconds != old?.modifiedNanoseconds {
+            let modified = ISOTime.text(nanoseconds: new.modifiedNanoseconds)
+            members.append(.init("modified_at", .text(modified)))
+        }
+        let flags: KeyValuePairs<String, (FileAttributes) -> Bool> = [
+            "executable": \.isExecutable, "owner_only": \.isOwnerOnly, "symlink": \.isSymbolicLink,
+        ]
+        for (name, flag) in flags where flag(new) != old.map(flag) ?? false {
+            members.append(.init(name, .bool(flag(new))))
+        }
         return members
     }
 }

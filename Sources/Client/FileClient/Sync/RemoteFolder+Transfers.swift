@@ -5,9 +5,6 @@ import IORuntime
 import Primitives
 
 extension RemoteFolder {
-    /// How many versions without a stored hash `has` asks the server to read.
-    private static let maxHashedVersions = 3
-
     /// Stores a file of any size. It sends nothing that the replaced version has, nothing if the
     /// drive has the file, and only the rest after an interrupted call.
     ///
@@ -68,12 +65,8 @@ extension RemoteFolder {
             do throws(FileClientError) {
                 let current: FileDocument = try await self.get(["files", self.id(file)])
                 if current.contentHash == Hex.encode(hash) { return true }
-                let versions = try await self.contentHashes(ofVersionsOf: file)
-                if versions.contains(where: { $0.hash == hash }) { return true }
-                for old in versions.filter({ $0.hash == nil }).prefix(Self.maxHashedVersions)
-                where try await self.hashes(of: file, version: old.version).contentHash == hash {
-                    return true
-                }
+                return try await self.contentHashes(ofVersionsOf: file, wanted: hash)
+                    .contains { $0.hash == hash }
             } catch .refused {}
             return false
         }

@@ -8,6 +8,9 @@ import Primitives
 ///
 /// All methods fail over between edges and can be cancelled.
 package struct RemoteFolder: Sendable {
+    /// How many versions without a stored hash the server is asked to read.
+    private static let maxHashedVersions = 3
+
     package let client: FileClient
     /// The drive's name as it appears in item IDs.
     package let drive: String
@@ -76,6 +79,18 @@ package struct RemoteFolder: Sendable {
         return ([id] + words.dropFirst()).joined(separator: "/")
     }
 
+    /// Returns the names of the user's accepted shares and team drives by ID, and the IDs of the
+    /// shares that were revoked.
+    package static func shares(
+        of client: FileClient
+    ) async throws(FileClientError) -> (names: [String: String], revoked: [String]) {
+        let list: MountsDocument = try await DriveClient(edges: client.edges).get(
+            ["mounts"], about: "shared folders")
+        return (
+            Dictionary(list.mounts.map { ($0.id, $0.name) }) { first, _ in first }, list.revoked
+        )
+    }
+
     /// Returns whether the user has lost the folder because a share was revoked. If it may be
     /// missing for another reason, such as a deleted team or a restore, the result is `false`.
     package func isRevoked() async throws(FileClientError) -> Bool {
@@ -103,6 +118,10 @@ package struct RemoteFolder: Sendable {
     /// Whether a change may still be on its way to the drive although its request has ended.
     package var needsFence: Bool { self.client.edges.fence.isDue }
 
+    /// Whether another client uses the same writer number, as a clone of this machine does. Its
+    /// fence has cancelled all changes that this client has sent.
+    package var isWriterShared: Bool { self.client.edges.fence.isTakenOver }
+
     /// Makes the drive refuse all changes that `writer` has sent so far and that it hasn't applied
     /// yet, including those of earlier processes. The change feed then has the outcome of each.
     ///
@@ -113,6 +132,7 @@ package struct RemoteFolder: Sendable {
         let (fence, id) = (self.client.edges.fence, self.id(self.number))
         // A request that fails from now on may have been sent too late for this fence.
         fence.hasUnknownOutcome = false
+        fence.retire()
         do throws(FileClientError) {
             let path = ["files", id, "fences", "\(writer)"]
             let response = try await self.api.send(.post, path, about: id)
@@ -124,9 +144,9 @@ package struct RemoteFolder: Sendable {
     }
 
     /// Returns a file's current version and up to 1,000 older ones, newest first, each with its
-    /// content hash if the server has it.
+    /// content hash if the server has it. It computes a few missing ones in search of `wanted`.
     package func contentHashes(
-        ofVersionsOf file: UInt64
+        ofVersionsOf file: UInt64, wanted: [UInt8]? = nil
     ) async throws(FileClientError) -> [(version: String, hash: [UInt8]?)] {
         let id = self.id(file)
         let current: FileDocument = try await self.get(["files", id])
@@ -136,7 +156,17 @@ package struct RemoteFolder: Sendable {
         if let version = current.version, !versions.contains(where: { $0.id == version }) {
             versions.insert((version, current.contentHash), at: 0)
         }
-        return versions.map { ($0.id, $0.hash.flatMap { Hex.decode($0) }) }
+        var hashes = versions.map { (version: $0.id, hash: $0.hash.flatMap { Hex.decode($0) }) }
+        let unhashed = hashes.indices.filter { hashes[$0].hash == nil }
+        for index in unhashed.prefix(Self.maxHashedVersions)
+        where !hashes[..<index].contains(where: { $0.hash == wanted }) && wanted != nil {
+            // A damaged or expired version must not keep the caller from seeing the others.
+            do throws(FileClientError) {
+                let blocks = try await self.hashes(of: file, version: versions[index].id)
+                hashes[index].hash = blocks.contentHash
+            } catch { if Task.isCancelled { throw error } }
+        }
+        return hashes
     }
 
     /// Requests a JSON document. The listing and the change feed check the restore generation that

@@ -14,6 +14,7 @@ import Primitives
     /// The modification time, since the Unix epoch.
     package var modifiedNanoseconds: Int64
     package var isExecutable: Bool = false
+    package var isOwnerOnly: Bool = false
     /// Whether the file is a symbolic link, in which case its content is the link's target.
     package var isSymbolicLink: Bool = false
 }
@@ -61,7 +62,7 @@ extension RemoteItem {
     /// The members of a file document that an item needs.
     static let fields =
         "id,kind,name,parent_id,size,change,updated_at,uploaded_by,version_id,content_hash,"
-        + "modified_at,executable"
+        + "modified_at,executable,owner_only"
 
     /// Decodes the API's file document. Returns `nil` if a required member is missing.
     ///
@@ -83,7 +84,7 @@ extension RemoteItem {
             contentHash: item.contentHash.flatMap { Hex.decode($0) },
             attributes: FileAttributes(
                 modifiedNanoseconds: modified, isExecutable: item.isExecutable,
-                isSymbolicLink: item[.kind] == "link"))
+                isOwnerOnly: item.isOwnerOnly, isSymbolicLink: item[.kind] == "link"))
     }
 
     /// Returns the item number in an ID such as `ada:1k9x`.

@@ -27,6 +27,7 @@ package final class RemoteWatcher: Sendable {
         var listener: (task: SpawnedTask, isSocket: Bool)?
         var lastSocketOpened: Instant?
         var mayHaveChanged = false
+        var announced: ChangeNumber?
         var waiter: UnsafeContinuation<Void, Never>?
     }
 
@@ -61,6 +62,10 @@ package final class RemoteWatcher: Sendable {
         if !Task.isCancelled { self.state.withLock { $0.mayHaveChanged = false } }
     }
 
+    /// Returns the change that caused the last notification, once. A caller who has that change,
+    /// usually its own, need not read the feed.
+    package func takeAnnounced() -> ChangeNumber? { self.state.withLock { $0.announced.take() } }
+
     /// Closes the connection. A later wait opens a new one.
     package func close() { self.state.withLock { $0.listener.take() }?.task.cancel() }
 
@@ -84,9 +89,9 @@ package final class RemoteWatcher: Sendable {
         }
     }
 
-    private func notify() {
+    private func notify(of change: ChangeNumber? = nil) {
         let waiter = self.state.withLock { state in
-            state.mayHaveChanged = true
+            (state.mayHaveChanged, state.announced) = (true, change)
             return state.waiter.take()
         }
         waiter?.resume()
@@ -105,9 +110,16 @@ package final class RemoteWatcher: Sendable {
                 defer { socket.close() }
                 // A WebSocket reports only what happens after it was opened.
                 self.notify()
+                var last: FolderChangesDocument.Folder?
                 while let text = try await self.nextText(from: socket) {
-                    let id = JSONValue(Array(text.utf8))?["id"]?.text ?? ""
-                    if DrivePath(id).drive == self.folder.drive { self.notify() }
+                    guard let json = JSONValue(Array(text.utf8)),
+                        let new = FolderChangesDocument.Folder(json: json),
+                        DrivePath(new.id).drive == self.folder.drive
+                    else { continue }
+                    // With the same number, it is the user's access that has changed.
+                    let isEdit = new.id == last?.id && new.change != last?.change
+                    self.notify(of: isEdit ? ChangeNumber(new.change) : nil)
+                    last = new
                 }
             }
         } catch {

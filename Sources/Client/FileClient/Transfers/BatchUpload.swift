@@ -57,14 +57,8 @@ struct BatchUpload: Sendable {
                 return nil
             }
             let attributes = UploadAttributes(status, keepsTime: self.keepsTimes)
-            let modified = attributes.modified.map { JSONValue.text(ISOTime.text($0)) }
-            request.put(
-                content,
-                [
-                    .init("path", .text(self.drive.with(key: upload.key).description)),
-                    .init("modified_at", modified ?? .null),
-                    .init("executable", .bool(attributes.isExecutable)),
-                ])
+            let path = self.drive.with(key: upload.key).description
+            request.put(content, [.init("path", .text(path))] + attributes.members)
             return Hex.encode(BlockHashes(bytes: content).contentHash)
         } catch { return nil }
     }

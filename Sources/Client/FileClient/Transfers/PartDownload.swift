@@ -13,7 +13,8 @@ struct PartDownload: Sendable {
     func run(as name: String, in directory: String, sync: Bool) async throws(FileClientError) {
         let (environment, size) = (self.client.environment, self.object.sizeBytes)
         for round in 1... {
-            let partial = try await ResumableFile(name, in: directory, environment)
+            let partial = try await ResumableFile(
+                name, in: directory, self.object.flags, environment)
             defer { partial.file.close() }
             do throws(FileClientError) { try await self.fetchParts(into: partial.file) } catch {
                 self.tally.end(isWhole: false, isResumable: !error.endsDownload)
@@ -23,8 +24,7 @@ struct PartDownload: Sendable {
             let mismatch = try await self.object.check.mismatch(
                 in: partial.file, sizeBytes: size, environment)
             guard let mismatch else {
-                try await partial.finish(
-                    sizeBytes: size, isExecutable: self.object.isExecutable, sync: sync)
+                try await partial.finish(sizeBytes: size, sync: sync)
                 return self.tally.end(isWhole: true, isResumable: false)
             }
             self.tally.end(isWhole: false, isResumable: false)

@@ -9,7 +9,7 @@ final class PartialDownload {
     private(set) var offset: UInt64 = 0
     /// The ETag of the version being downloaded.
     private(set) var etag: String?
-    var isExecutable = false
+    var flags = FileFlags()
     /// The modification time to set, or `nil` to leave the time of the download.
     var modified: Timestamp?
 
@@ -95,7 +95,7 @@ final class PartialDownload {
     private var finalizer: Finalizer {
         Finalizer(
             files: self.environment.files, temporary: self.temporary, path: self.path,
-            isExecutable: self.isExecutable, modified: self.modified)
+            flags: self.flags, modified: self.modified)
     }
 
     /// The blocking calls that turn the temporary file into the final one.
@@ -103,12 +103,19 @@ final class PartialDownload {
         let files: any FileSystem
         let temporary: String
         let path: String
-        let isExecutable: Bool
+        let flags: FileFlags
         let modified: Timestamp?
+
+        /// Opens the temporary file, which is private if the final one may be.
+        func open(_ mode: FileMode) throws(FileError) -> any File {
+            try self.files.kind(self.path) == .file || self.flags.isOwnerOnly
+                ? self.files.openPrivate(self.temporary, mode)
+                : self.files.open(self.temporary, mode)
+        }
 
         func write(_ bytes: [UInt8], sync: Bool) throws(FileClientError) {
             let file = try PartialDownload.calling { () throws(FileError) in
-                try self.files.open(self.temporary, .create)
+                try self.open(.create)
             }
             defer { file.close() }
             do throws(FileClientError) {
@@ -122,10 +129,16 @@ final class PartialDownload {
 
         func finish(_ file: any File, sizeBytes: UInt64, sync: Bool) throws(FileClientError) {
             let isBlocked = try PartialDownload.calling { () throws(FileError) -> Bool in
-                if try self.files.kind(self.path) == .directory { return true }
+                let replaced = try self.files.kind(self.path)
+                if replaced == .directory { return true }
                 // An earlier version of the object may have been longer.
                 if try file.sizeBytes() != sizeBytes { try file.truncate(to: sizeBytes) }
-                if self.isExecutable { try self.files.makeExecutable(self.temporary) }
+                if replaced == .file || self.flags.isOwnerOnly {
+                    try self.files.copyPermissions(
+                        from: replaced == .file ? self.path : self.temporary, to: self.temporary,
+                        isOwnerOnly: self.flags.isOwnerOnly)
+                }
+                if self.flags.isExecutable { try self.files.makeExecutable(self.temporary) }
                 if let modified { try self.files.setModified(self.temporary, to: modified) }
                 if sync { try file.sync() }
                 try self.files.rename(self.temporary, to: self.path)
@@ -158,12 +171,12 @@ final class PartialDownload {
 
     private func opened() async throws(FileClientError) -> any File {
         if let file = self.file { return file }
-        let (files, temporary) = (self.environment.files, self.temporary)
+        let finalizer = self.finalizer
         try await Self.createFolders(
             Self.folders(of: self.name), in: self.directory, self.environment)
-        self.files.add(temporary)
+        self.files.add(self.temporary)
         let file = try await self.environment.onDisk { () throws(FileError) -> any File in
-            try files.open(temporary, .create)
+            try finalizer.open(.create)
         }
         self.file = file
         return file

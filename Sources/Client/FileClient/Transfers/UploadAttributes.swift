@@ -1,18 +1,31 @@
+import APIDocuments
 import Formats
 import IORuntime
 import Primitives
+
+/// The permissions that travel with a file.
+struct FileFlags: Equatable, Sendable {
+    var isExecutable = false
+    var isOwnerOnly = false
+}
+
+extension FileDocument {
+    var flags: FileFlags { .init(isExecutable: self.isExecutable, isOwnerOnly: self.isOwnerOnly) }
+}
 
 /// The file attributes that are uploaded with the content.
 @Memberwise struct UploadAttributes: Equatable, Sendable {
     /// The modification time, or `nil` to omit it.
     var modified: Timestamp?
-    /// Whether the file is executable. Only drives store this.
-    var isExecutable = false
+    /// Only drives store these.
+    var flags: FileFlags = FileFlags()
 
     init(_ status: FileStatus, keepsTime: Bool) {
         self.init(
             modified: keepsTime ? status.modified : nil,
-            isExecutable: status.permissions & Self.executableBit != 0)
+            flags: FileFlags(
+                isExecutable: status.permissions & Self.executableBit != 0,
+                isOwnerOnly: status.isOwnerOnly))
     }
 
     /// The owner's execute permission.
@@ -27,7 +40,17 @@ import Primitives
     var query: [(name: String, value: String)] {
         var query = [(name: "parents", value: "true")]
         if let modified { query.append(("modified_at", ISOTime.text(modified))) }
-        if self.isExecutable { query.append(("executable", "true")) }
+        query.append(("executable", "\(self.flags.isExecutable)"))
+        query.append(("owner_only", "\(self.flags.isOwnerOnly)"))
         return query
+    }
+
+    /// The attributes as members of a files API request.
+    var members: [JSONValue.Member] {
+        [
+            .init("modified_at", self.modified.map { .text(ISOTime.text($0)) } ?? .null),
+            .init("executable", .bool(self.flags.isExecutable)),
+            .init("owner_only", .bool(self.flags.isOwnerOnly)),
+        ]
     }
 }

@@ -33,6 +33,8 @@ import Wire
         let head = file.head.copied(as: entry.version, at: entry.now, self.attributes)
         var details = self.details ?? file.details
         details.contentHash = file.details.contentHash
+        // A private file stays so when a version from before that is restored.
+        if self.details == nil, details.isOwnerOnly == false { details.isOwnerOnly = nil }
         // A restored version keeps its author. A copy is credited to the user who copies.
         details.author = target.item?.number == source.item.number ? file.details.author : nil
         // Editors that save by copying don't supply details.

@@ -231,7 +231,10 @@ extension UInt64 {
 @Wire public struct FileDetails: WireMessage, Equatable {
     /// The file's modification time on the client, in nanoseconds since 1970.
     public var modifiedNanoseconds: Int64?
-    public var isExecutable = false
+    /// `nil` if no writer has declared it, which most protocols can't.
+    public var isExecutable: Bool?
+    /// Whether only the file's owner on a device may access it. It has no effect on sharing.
+    public var isOwnerOnly: Bool?
     /// Whether the file is a symbolic link. Its content is then the link's target.
     public var isSymbolicLink = false
     /// The SHA-256 of the SHA-256s of each 4 MiB block (Dropbox, "Content hash"), as an edge
@@ -245,4 +248,11 @@ extension UInt64 {
     public var author: UserName?
 
     public static let maxSenderBytes = 100
+
+    /// Takes the flags that aren't declared from the file that this one replaces.
+    public mutating func inheritFlags(from old: FileDetails?) {
+        guard let old, !self.isSymbolicLink else { return }
+        self.isExecutable = self.isExecutable ?? old.isExecutable
+        self.isOwnerOnly = self.isOwnerOnly ?? old.isOwnerOnly
+    }
 }

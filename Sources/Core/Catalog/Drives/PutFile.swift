@@ -189,6 +189,7 @@ extension DriveTree {
     ) throws(StoreError) -> DriveOutcome {
         var file = file
         file.details.author = file.details.author ?? subject.user
+        file.details.inheritFlags(from: found.item?.file?.details)
         if let before = found.item {
             try self.keepVersion(of: before, sharedBytes: sharedBytes)
             self.watch.noteOverwrite(of: before, with: file, in: found.folders)

@@ -57,12 +57,17 @@ import Wire
         /// The file's folder, or `.none` if the subject can't see it.
         public let folder: ItemNumber
         public let time: Timestamp
+        /// The flags may come from the replaced version.
+        public let isExecutable: Bool
+        public let isOwnerOnly: Bool
 
         /// Takes these from a file whose last change created its current version.
         public init(_ located: LocatedItem) {
             let item = located.item
             self.number = item.number
             self.name = item.name
+            self.isExecutable = item.file?.details.isExecutable == true
+            self.isOwnerOnly = item.file?.details.isOwnerOnly == true
             self.change = item.change
             self.folder = located.top == item.number ? .none : item.folder
             self.time = item.updated

@@ -2,7 +2,7 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// Replaces a file's attributes and modification time, or its executable bit, without creating a
+/// Replaces a file's attributes and modification time, or some of its details, without creating a
 /// new version.
 @Wire public struct SetFileMetadata: ItemCommand {
     public static let rules = CommandRules(
@@ -15,8 +15,8 @@ import Wire
     /// See `FileDetails.modifiedNanoseconds`.
     public let modifiedNanoseconds: Int64?
     public let precondition: ItemPrecondition
-    /// If set, only the executable bit changes.
-    public private(set) var isExecutable: Bool?
+    /// If set, only the time and the flags that it states change.
+    public private(set) var details: FileDetails?
 
     public init(
         _ path: ItemPath, in drive: BucketName, by subject: some SubjectConvertible,
@@ -33,20 +33,23 @@ import Wire
 
     public init(
         _ path: ItemPath, in drive: BucketName, by subject: some SubjectConvertible,
-        isExecutable: Bool, precondition: ItemPrecondition = .none
+        details: FileDetails, precondition: ItemPrecondition = .none
     ) {
         self.init(
             path, in: drive, by: subject, attributes: ObjectAttributes(), modifiedNanoseconds: nil,
             precondition: precondition)
-        self.isExecutable = isExecutable
+        self.details = details
     }
 
     public func apply(to tree: DriveTree) throws -> DriveOutcome {
         let target = try tree.view.require(self.path, for: self.subject, as: .editor)
         guard let file = target.item.file else { throw DriveRefusal.wrongKind }
         var (head, details) = (file.head, file.details)
-        if let isExecutable {
-            details.isExecutable = isExecutable
+        if let declared = self.details {
+            details.isExecutable = declared.isExecutable ?? details.isExecutable
+            details.isOwnerOnly = declared.isOwnerOnly ?? details.isOwnerOnly
+            details.modifiedNanoseconds =
+                declared.modifiedNanoseconds ?? details.modifiedNanoseconds
         } else {
             details.modifiedNanoseconds = self.modifiedNanoseconds
             head = head.copied(as: head.version, at: head.modified, self.attributes)

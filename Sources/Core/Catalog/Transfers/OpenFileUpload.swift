@@ -168,9 +168,12 @@ import Wire
         else { return }
         let place = try upload.place(at: nil, for: self.subject, in: tree)
         let sharedBytes = place.item?.file?.head.manifest == known.head.manifest ? size : 0
-        let held = try entry.view.heldBytes(of: UploadName(bucket: self.drive, id: upload.id))
+        let progress = try entry.view.progress(of: UploadName(bucket: self.drive, id: upload.id))
+        let held = progress?.heldBytes ?? 0
         try tree.requireSpace(for: size, at: place, reserved: held, sharedBytes: sharedBytes)
-        entry.manifests.queueForSweep(upload.received, of: upload.id.manifest, in: self.drive)
+        if progress?.revision ?? 0 > 0 {
+            entry.manifests.queueForSweep(.all, of: upload.id.manifest, in: self.drive)
+        }
         try entry.manifests.retain(known.head.manifest, in: self.drive)
         let head = known.head.copied(as: entry.version, at: entry.now, self.plan.attributes)
         _ = try entry.uploads.finish(

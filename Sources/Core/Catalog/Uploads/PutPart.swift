@@ -19,6 +19,9 @@ import Wire
     public var label: UInt64?
     /// What the drive's uploads may hold together even if that exceeds its quota.
     public var creditBytes: UInt64 = 0
+    /// If set, the data is the range at this offset of a `FileUpload`'s chunk, and doesn't complete
+    /// it. It either extends the stored part, or begins at 0 and replaces a shorter one.
+    public var offset: UInt64?
 
     @Wire public enum Outcome: CommandOutcome {
         @Tag(42) case partStored(revision: UInt64, at: Timestamp)
@@ -34,7 +37,7 @@ import Wire
         /// See `PutObject.Outcome.chunkMarkedForDeletion`.
         @Tag(128) case chunkMarkedForDeletion(ChunkName)
         /// The upload is itself implicit, so it can't contain another, or plans another size.
-        /// Or the part would replace the data of one with another label.
+        /// Or the part would replace the data of one with another label, or not extend it.
         @Tag(1) case malformed
     }
 
@@ -45,15 +48,11 @@ import Wire
         guard let open = try entry.anyBucket(bucket) else { return .noSuchBucket }
         guard var progress = try entry.view.progress(of: self.upload) else { return .noSuchUpload }
         let file = try entry.view.fileUpload(self.upload)
-        if let plan = file?.plan, !plan.isOpenEnded, plan.size(of: self.number) != self.size {
-            return .malformed
-        }
-        let key = Tables.parts[bucket, self.upload.id.manifest, self.number.rawValue]
-        if let label, let old = try entry.view.get(key), old.size > 0, old.label != label {
-            return .malformed
-        }
+        let old = try entry.view.get(
+            Tables.parts[bucket, self.upload.id.manifest, self.number.rawValue])
+        guard self.fits(file?.plan, after: old) else { return .malformed }
         let held = progress.heldBytes
-        let willHold = try self.heldBytes(after: held, of: file, entry.view)
+        let willHold = try self.heldBytes(after: held, of: file, replacing: old, entry.view)
         let growth = Int64(clamping: willHold) - Int64(clamping: held)
         let replaced = file?.isNewItem == false ? file?.item : nil
         if try !entry.quotas.hasQuota(for: growth, in: open, replacing: replaced),
@@ -68,7 +67,10 @@ import Wire
             if let chunk = try entry.chunks.markedChunk(in: new, of: bucket.slot) {
                 return .chunkMarkedForDeletion(chunk)
             }
-            guard let chunks = new.manifest.chunks else { return .malformed }
+            let kept = old.map { self.appends ? ManifestRow.part($0).chunks : [] } ?? []
+            guard let chunks = new.manifest.chunks.map({ kept + $0 }),
+                chunks.count <= CatalogLimits.chunksPerRow
+            else { return .malformed }
             // Retain before releasing the replaced part, since a retry may reference the same
             // chunks.
             try entry.chunks.retain(new, in: bucket.slot)
@@ -82,15 +84,30 @@ import Wire
             entry.put(Tables.manifests[bucket, id.manifest], Manifest.parts(parts))
             content = .manifest(id.manifest)
         }
-        try self.write(content, to: entry)
+        try self.write(content, replacing: old, to: entry)
 
         try entry.quotas.addUsage(growth, to: bucket)
         progress.heldBytes = willHold
         progress.revision += 1
         entry.uploads.touch(self.upload, &progress)
         entry.uploads.setProgress(of: self.upload, progress)
-        if open.isDrive { try entry.uploads.received(self.number, of: self.upload) }
+        if open.isDrive, self.offset == nil {
+            try entry.uploads.received(self.number, of: self.upload)
+        }
         return .partStored(revision: progress.revision, at: entry.now)
+    }
+
+    private var appends: Bool { self.offset ?? 0 > 0 }
+    /// The size of the part after the command.
+    private var end: UInt64 { self.size.adding(Int64(clamping: self.offset ?? 0)) }
+
+    private func fits(_ plan: FileUpload.Plan?, after old: ManifestPart?) -> Bool {
+        if let label, let old, old.size > 0, old.label != label { return false }
+        let planned = plan?.size(of: self.number)
+        guard let offset else { return plan?.isOpenEnded != false || planned == self.size }
+        guard old?.size ?? 0 < self.end, self.end < planned ?? 0 else { return false }
+        guard case .chunks = old?.content, case .content = self.source else { return offset == 0 }
+        return offset == 0 || offset == old?.size
     }
 
     private func hasCredit(for growth: Int64, _ entry: OpenEntry) throws(StoreError) -> Bool {
@@ -103,26 +120,29 @@ import Wire
     }
 
     /// Returns the bytes that the upload will count against the quota with this part.
-    private func heldBytes(after held: UInt64, of file: FileUpload?, _ view: CatalogView)
+    private func heldBytes(
+        after held: UInt64, of file: FileUpload?, replacing replaced: ManifestPart?,
+        _ view: CatalogView
+    )
         throws(StoreError) -> UInt64
     {
         // An implicit upload is completed by its own request, and its quota is checked then.
         guard try view.upload(self.upload)?.isImplicit == false else { return held }
-        let key = Tables.parts[self.upload.bucket, self.upload.id.manifest, self.number.rawValue]
-        let replaced = try view.get(key)
         let sum = held.adding(-Int64(clamping: replaced?.size ?? 0))
-            .adding(Int64(clamping: self.size))
+            .adding(Int64(clamping: self.end))
         guard let file, !file.plan.isOpenEnded else { return sum }
         return min(max(sum, held), file.plan.sizeBytes)
     }
 
-    private func write(_ content: PartContent, to entry: OpenEntry) throws(StoreError) {
+    private func write(
+        _ content: PartContent, replacing replaced: ManifestPart?, to entry: OpenEntry
+    ) throws(StoreError) {
         let bucket = self.upload.bucket
         let key = Tables.parts[bucket, self.upload.id.manifest, self.number.rawValue]
-        let replaced = try entry.view.get(key)
         let payer = try entry.view.upload(self.upload)?.payer
         let part = ManifestPart(
-            number: self.number, size: self.size, etag: self.etag, sha256: self.sha256,
+            number: self.number, size: self.end, etag: self.etag,
+            sha256: self.offset == nil ? self.sha256 : nil,
             checksums: self.checksums, modified: entry.now, content: content, label: self.label,
             payer: payer)
         // A file's short last part is never refused.
@@ -135,7 +155,7 @@ import Wire
             0, items: part.weight - (replaced?.weight ?? 0), paidBy: payer, to: bucket,
             mayExceed: isTail)
         entry.put(key, part)
-        if let replaced { try entry.manifests.release(replaced.content, in: bucket) }
+        if let replaced, !self.appends { try entry.manifests.release(replaced.content, in: bucket) }
     }
 
     /// Returns the reason why `inner` can't become a part of this upload, if any.

@@ -12,7 +12,7 @@ package struct FileUploads: Sendable {
     /// The maximum size of a file, and of a chunk.
     package static let maxBytes: UInt64 = 40 << 40
 
-    private let drives: DriveAccess
+    let drives: DriveAccess
 
     package init(_ drives: DriveAccess) { self.drives = drives }
 
@@ -124,8 +124,7 @@ package struct FileUploads: Sendable {
     }
 
     /// Stops the request if the subject loses the permission to continue an upload.
-    private func requirePermission(for name: UploadName, label: String? = nil, of subject: Subject)
-    {
+    func requirePermission(for name: UploadName, label: String? = nil, of subject: Subject) {
         guard name.bucket != subject.user.drive else { return }
         self.drives.require(.writePermission, of: subject) { drives, subject, deadline in
             _ = try await FileUploads(drives).upload(
@@ -152,7 +151,7 @@ package struct FileUploads: Sendable {
     }
 
     /// Hashes a body, and stops reading once it is longer than `maxBytes`.
-    private static func sha256(
+    static func sha256(
         of source: any BodySource, maxBytes: UInt64
     ) async throws -> [UInt8] {
         var digest = SHA256Digest()

@@ -9,7 +9,7 @@ struct BatchChange: Sendable {
     enum Verb: String, CaseIterable, Sendable {
         case put
         case createFolder = "create-folder"
-        case setExecutable = "set-executable"
+        case setAttributes = "set-attributes"
         case move
         /// Copies a file. Folders are copied by jobs instead, since that takes long.
         case copy
@@ -44,15 +44,15 @@ struct BatchChange: Sendable {
             switch verb {
             case .put: try Self.destination(in: document, orID: "id")
             case .createFolder: try FileReference(target: document)
-            case .setExecutable, .move, .copy, .delete, .restore, .purge:
+            case .setAttributes, .move, .copy, .delete, .restore, .purge:
                 try FileReference(id: try document.requiredText("id"), field: "id")
             }
         (self.verb, self.drive, self.path) = (verb, file.drive, file.path)
         self.details = try Self.details(in: document)
         self.replaces = try document.flag("replace")
         self.precondition = try self.precondition(in: document)
-        if verb == .setExecutable, try document.choice("executable") == nil {
-            throw Refusal.invalid("executable", "executable is missing")
+        if verb == .setAttributes, self.details == nil {
+            throw Refusal.invalid("changes", "Specify modified_at, executable or owner_only")
         }
         guard verb == .move || verb == .copy else { return }
         let target = try Self.destination(in: document, orID: "target_id")
@@ -72,12 +72,14 @@ struct BatchChange: Sendable {
     }
 
     private static func details(in document: JSONBody) throws -> FileDetails? {
-        guard ["modified_at", "executable", "symlink"].contains(where: document.has) else {
+        guard ["modified_at", "executable", "owner_only", "symlink"].contains(where: document.has)
+        else {
             return nil
         }
         var details = FileDetails()
         details.modifiedNanoseconds = try document.time("modified_at")
-        details.isExecutable = try document.flag("executable")
+        details.isExecutable = try document.choice("executable")
+        details.isOwnerOnly = try document.choice("owner_only")
         details.isSymbolicLink = try document.flag("symlink")
         return details
     }

@@ -183,9 +183,9 @@ struct BatchOperations: Sendable {
         switch change.verb {
         case .put, .restore: brokenInvariant("puts and restores must run as a group")
         case .createFolder: return try await drive.createFolder(path)
-        case .setExecutable:
-            return try await drive.setExecutable(
-                change.details?.isExecutable ?? false, of: path, precondition: precondition)
+        case .setAttributes:
+            return try await drive.setDetails(
+                change.details ?? FileDetails(), of: path, precondition: precondition)
         case .move:
             return try await drive.move(
                 path, to: change.target, replaces: change.replaces, precondition: precondition)

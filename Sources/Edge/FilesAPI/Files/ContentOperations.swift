@@ -54,7 +54,8 @@ enum ContentOperations {
             upload.attributes.contentType = options.attributes.contentType
         }
         upload.createsParents = try request.flag("parents")
-        upload.details.isExecutable = try request.flag("executable")
+        upload.details.isExecutable = try request.choice("executable")
+        upload.details.isOwnerOnly = try request.choice("owner_only")
         if let time = request.parameter("modified_at") {
             guard let nanoseconds = ISOTime.nanoseconds(of: time) else {
                 throw Refusal.invalid(

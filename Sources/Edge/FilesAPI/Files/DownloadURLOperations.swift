@@ -142,7 +142,7 @@ enum DownloadURLOperations {
             content: .init(
                 id: FileDocument.id(found.item.number, in: drive),
                 versionID: head.version.description, size: head.size,
-                executable: details.isExecutable, contentHash: hash(details.contentHash),
+                executable: details.isExecutable == true, contentHash: hash(details.contentHash),
                 sha256: hash(head.sha256)))
     }
 

@@ -69,7 +69,8 @@ extension FileDocument {
             .parentID: parent, .size: file.size.json, .uploadedBy: .text(user.text),
             .updatedAt: .text(time), .change: .text(String(stored.change.rawValue)),
             .contentHash: hash, .versionID: .text(stored.change.description),
-            .modifiedAt: .text(modified), .executable: .bool(details.isExecutable),
+            .modifiedAt: .text(modified), .executable: .bool(stored.isExecutable),
+            .ownerOnly: .bool(stored.isOwnerOnly),
         ])
     }
 
@@ -127,7 +128,8 @@ extension FileDocument {
                 .text(
                     details.modifiedNanoseconds.map { ISOTime.text(nanoseconds: $0) }
                         ?? ISOTime.text(head.modified)))
-            document.add(.executable, .bool(details.isExecutable))
+            document.add(.executable, .bool(details.isExecutable == true))
+            document.add(.ownerOnly, .bool(details.isOwnerOnly == true))
             if let sender = details.sender { document.add(.sentBy, .text(sender)) }
         } else if let sums = item.sums {
             document.add(.files, sums.files.json)

@@ -14,6 +14,8 @@ import Signing
 enum UploadOperations {
     /// Enough for `FileBlocks.maxBlocks` hashes in Base64, and the other members.
     private static let documentLimitBytes = 3 << 20
+    /// The shortest range of a chunk except its last, and the largest chunk that may have ranges.
+    private static let rangeBytes = 16 << 10...32 << 20
 
     // MARK: Starting
 
@@ -151,9 +153,11 @@ enum UploadOperations {
         }
         _ = try request.precondition()
         let upload = try await self.upload(name, request)
-        guard let size = upload.plan.size(of: number) else {
+        guard let chunkBytes = upload.plan.size(of: number) else {
             throw Refusal.invalid("chunk", "The upload has no chunk \(number)")
         }
+        let range = try self.range(ofChunk: Int(chunkBytes), request)
+        let size = UInt64(range.count)
         let head = request.exchange.head
         let isPatch = head.headers.text("content-type") == Patch.mediaType
         // The headers of a patch describe the patch, not the chunk.
@@ -175,6 +179,15 @@ enum UploadOperations {
             let base = try await self.base(of: upload, name, request)
             patched = PatchedBody(body, of: request.exchange, base: base, outputBytes: size)
         }
+        if size < chunkBytes {
+            let (offset, file) = try await FileUploads(request.drives).append(
+                range, to: number, of: upload, name, patched ?? body, sha256: declared.sha256,
+                by: subject, on: request.exchange.loop, deadline: request.deadline)
+            let response = StoredChunkDocument(
+                status: offset < chunkBytes ? "uploading" : "uploaded", offset: offset,
+                file: file.map { .make($0, in: name.bucket) })
+            return await request.respond(.ok, response)
+        }
         let stored = try await FileUploads(request.drives).store(
             number, of: upload, name, patched ?? body, declared: declared, by: subject,
             on: request.exchange.loop, deadline: request.deadline)
@@ -186,8 +199,18 @@ enum UploadOperations {
             )
         }
         let file = stored.file.map { FileDocument.make($0, in: name.bucket) }
-        let response = StoredChunkDocument(status: "uploaded", file: file)
+        let response = StoredChunkDocument(status: "uploaded", offset: size, file: file)
         await request.respond(.ok, response) { $0.add(etag: stored.etag) }
+    }
+
+    /// Returns the range of a chunk that a request sends.
+    private static func range(ofChunk size: Int, _ request: FilesRequest) throws -> Range<UInt64> {
+        let isDivisible = request.signedURL == nil && Self.rangeBytes.contains(size)
+        let offset = try request.number("offset", in: 0...(isDivisible ? size - 1 : 0), default: 0)
+        let rest = size - offset
+        let minLength = isDivisible ? min(Self.rangeBytes.lowerBound, rest) : rest
+        let length = try request.number("length", in: minLength...rest, default: rest)
+        return UInt64(offset)..<UInt64(offset + length)
     }
 
     /// Opens the file that a patch copies from.

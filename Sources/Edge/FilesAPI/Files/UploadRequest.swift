@@ -79,7 +79,8 @@ struct UploadRequest {
             throw Refusal.invalid("chunks", "A file of this size has \(plan.chunkCount) chunks")
         }
         plan.attributes.contentType = try document.mediaType("mime_type")
-        plan.details.isExecutable = try document.flag("executable")
+        plan.details.isExecutable = try document.choice("executable")
+        plan.details.isOwnerOnly = try document.choice("owner_only")
         plan.details.modifiedNanoseconds = try document.time("modified_at")
         plan.keepsBoth = try document.flag("keep_both")
         return plan

@@ -82,7 +82,8 @@ struct LoginApp {
     /// the last entry matches everything.
     private static let products = [
         ("owncloud", "ownCloud app"), ("nextcloud", "Nextcloud app"),
-        ("desktop client", "Desktop sync app"), ("mirall", "Desktop sync app"), ("", "Unknown app"),
+        ("desktop client", "Desktop sync app"), ("mirall", "Desktop sync app"),
+        ("holdfast", "Holdfast command line"), ("", "Unknown app"),
     ]
     private static let systems = [
         ("android", " on Android"), ("(ios", " on iOS"), ("iphone", " on iOS"), ("ipad", " on iOS"),

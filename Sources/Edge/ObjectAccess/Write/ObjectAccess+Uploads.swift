@@ -93,13 +93,14 @@ extension ObjectAccess {
     ///   - freeBytes: The free quota, if it is known. A body that can't fit is cut off.
     ///   - creditBytes: See `PutPart.creditBytes`.
     ///   - label: See `ManifestPart.label`. A conflict throws `.preconditionFailed`.
+    ///   - offset: See `PutPart.offset`.
     ///   - didRead: Receives the body's SHA-256 once the source is used up, before the commit.
     /// - Throws: `.noSuchUpload` if the upload isn't open, or the errors of `put`.
     package func putPart(
         _ number: PartNumber, of id: UploadID, of key: ObjectKey, in bucket: BucketName,
         _ source: any BodySource, declared: DeclaredBody, chunks: [DeclaredChunk] = [],
         freeBytes: UInt64? = nil, creditBytes: UInt64 = 0, label: UInt64? = nil,
-        on loop: any EventLoop, deadline: Instant,
+        offset: UInt64? = nil, on loop: any EventLoop, deadline: Instant,
         didRead: ([UInt8]?) -> Void = { _ in }
     ) async throws -> StoredPart {
         try self.bodies.checkSize(declared)
@@ -124,10 +125,14 @@ extension ObjectAccess {
             PutPart(
                 upload: UploadName(bucket: bucket, id: id), number: number, size: body.sizeBytes,
                 etag: body.etag, sha256: body.sha256, checksums: body.checksums,
-                source: source, label: label, creditBytes: creditBytes)
+                source: source, label: label, creditBytes: creditBytes, offset: offset)
         }
         func time(of outcome: PutPart.Outcome) throws -> Timestamp {
             if case .malformed = outcome, label != nil { throw AccessError.preconditionFailed }
+            if case .malformed = outcome, offset != nil {
+                self.bodies.discard(body.sizeBytes, sentTo: open.bucket.owner)
+                throw AccessError.unavailable("another request has extended the chunk")
+            }
             return try self.partTime(of: outcome, in: open)
         }
         let modified: Timestamp

@@ -59,11 +59,17 @@ struct ConflictCopy: Sendable {
     ) throws(FileError) -> String? {
         let kinds = [try files.kind(self.path), try files.kind(self.original)]
         guard !kinds.contains(.directory) else { return "rename or delete a folder by hand" }
+        let isFromGit =
+            kinds[1] == nil
+            && self.original.splitBytes(separator: "+").dropLast().contains {
+                $0.hasByteSuffix(".git")
+            }
         switch choice {
         case .current:
-            guard kinds[1] != nil else { return "the original no longer exists" }
+            guard kinds[1] != nil || isFromGit else { return "the original no longer exists" }
             try files.remove(self.path)
         case .copy:
+            guard !isFromGit else { return "it belongs to a repository; merge it with git" }
             guard isOnlyCopy else { return "the file has several copies; name the one to keep" }
             guard kinds[1] != nil || !ConflictName.mayBeShortened(self.name) else {
                 return "the original's name isn't known; rename the copy by hand"
@@ -82,8 +88,7 @@ struct ConflictCopy: Sendable {
     ) throws(FileError) -> Bool {
         let ignoreFile = "\(folder.path)/\(SyncRules.ignoreFile)"
         let patterns = try files.kind(ignoreFile) == .file ? files.contents(of: ignoreFile) : []
-        let path = self.original.utf8.dropFirst(folder.path.utf8.count + 1)
-        return SyncRules(patterns: patterns)
-            .ignores(String(decoding: path, as: UTF8.self), isFolder: false)
+        return SyncRules(patterns: patterns).ignores(
+            folder.relativePath(self.original), isFolder: false)
     }
 }

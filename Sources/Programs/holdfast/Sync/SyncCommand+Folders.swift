@@ -41,7 +41,8 @@ extension SyncCommand {
         guard var folder = known ?? remote.map({ SyncedFolder(path: path, remotePath: $0) }) else {
             throw CommandError.usage(
                 "'\(self.operands[0])' is neither a command nor a synced folder; the commands are "
-                    + Self.verbs.names.joined(separator: ", ") + ", and a new folder needs a PATH")
+                    + Self.verbs.names.joined(separator: ", ")
+                    + ", and a new folder needs a PATH, such as . for your whole drive")
         }
         guard remote ?? folder.remotePath == folder.remotePath else {
             throw CommandError.usage(
@@ -50,7 +51,7 @@ extension SyncCommand {
         if !mayBeRunning, try await SyncControl(folder, self.registry).send(.status) != nil {
             throw CommandError.alreadySyncing(folder)
         }
-        folder = try self.applyingSettings(to: folder)
+        folder = try await self.applyingSettings(to: folder)
         let hasSession = known == nil ? false : try await self.registry.session(of: folder) != nil
         if remote != nil || !hasSession, let login = try await self.login(isOptional: hasSession) {
             defer { login.client.close() }
@@ -150,12 +151,29 @@ extension SyncCommand {
         }
     }
 
-    func applyingSettings(to saved: SyncedFolder) throws -> SyncedFolder {
+    func applyingSettings(to saved: SyncedFolder) async throws -> SyncedFolder {
         var folder = saved
+        if let word = self.options.value("shares") {
+            guard word == "on" || word == "off" else {
+                throw CommandError.usage("invalid --shares '\(word)': expected on or off")
+            }
+            folder.includesShares = word == "on"
+        }
         for (name, path) in self.options.repeated {
+            let before = folder
             try folder.setExcluded(name == "exclude", path)
+            var isRemovedShare = false
+            if name == "include", saved.includesShares,
+                let last = path.splitBytes(separator: "/").last
+            {
+                isRemovedShare = try await self.withTree(at: saved.path) {
+                    try ShareFolders($0).include(String(last))
+                }
+            }
             if path.containsByte("*") {
                 ErrorLine.note("--\(name) takes a path; patterns belong in .holdfastignore")
+            } else if name == "include", folder == before, !isRemovedShare {
+                ErrorLine.note("'\(path)' wasn't excluded; see holdfast sync status")
             }
         }
         for (name, limit) in [

@@ -34,18 +34,19 @@ struct SyncCommand {
         },
         Verb(
             "install", "FOLDER [PATH]", also: Self.settings,
-            help: "sync in the background, as a systemd user service; takes the same FOLDER, "
-                + "PATH and SETTINGS"
+            help: "FOLDER [PATH] [SETTINGS]: sync as a systemd user service"
         ) { try await Self($0).install() },
-        Verb("status", "[FOLDER] [--json]", help: "show the state of each folder (accepts --json)")
-        { try await Self($0).showStatus(asTable: false) },
+        Verb(
+            "status", "[PATH] [--json]",
+            help: "show the state of each folder, or of a file (accepts --json)"
+        ) { try await Self($0).showStatus(asTable: false) },
         Verb("list", "[FOLDER] [--json]", help: "the same, with one line per folder") {
             try await Self($0).showStatus(asTable: true)
         },
         Verb(
             "set", "[FOLDER]", also: Self.settings,
             help: "change SETTINGS: --exclude PATH, --include PATH, --upload-limit RATE, "
-                + "--download-limit RATE"
+                + "--download-limit RATE, --shares on|off"
         ) { try await Self($0).set() },
         Verb("pause", "[FOLDER]", help: "suspend syncing, until sync resume") {
             try await Self($0).setPaused(true)
@@ -56,15 +57,17 @@ struct SyncCommand {
             help: "let held changes through; with --upload PATH, upload formerly ignored files "
                 + "at or below PATH"
         ) { try await Self($0).confirm() },
-        Verb("restore", "[FOLDER] [--quiet]", help: "undo held deletions") { call in
-            let command = try Self(call)
-            try await command.pass(.restore, command.holdingFolder())
+        Verb("restore", "[FOLDER] [--quiet]", help: "undo held deletions") {
+            try await Self($0).decide(SyncControl.Request.restore)
+        },
+        Verb("undo", "ID", help: "ID: undo a mass deletion or rewrite from the server") {
+            try await Self($0).undo()
         },
         Verb(
             "trash [list]", "[PATH] [--json]",
             help: "list or restore what sync has deleted or replaced here"
         ) { try await Self($0).runTrash(.list) },
-        Verb("trash restore", "PATH|ID") { try await Self($0).runTrash(.restore) },
+        Verb("trash restore", "PATH|ID [--to FOLDER]") { try await Self($0).runTrash(.restore) },
         Verb("trash empty", "[PATH] [--yes]") { try await Self($0).runTrash(.empty) },
         Verb(
             "resolve", "PATH --keep current|copy",
@@ -78,22 +81,22 @@ struct SyncCommand {
     static let topic = """
         Settings of sync, sync install and sync set are saved, and apply at once:
           --exclude PATH         keep PATH, relative to FOLDER, only on the server. The
-                                 local copy is deleted once it has been uploaded
+                                 local copy goes once uploaded; a whole share stays
           --include PATH         sync an excluded path again
           --upload-limit RATE, --download-limit RATE   bytes per second (500K), or off
-
+          --shares on|off        sync shared folders and team drives at the top, too
         FOLDER/.holdfastignore lists files that are never synced, in gitignore syntax.
 
         If two devices edit a file, the later edit keeps the name, and the other becomes
-        a copy such as "plan (conflict, bob, 2026-12-26 1402).odt". sync resolve deletes
-        the copy (--keep current), or renames it over the file (--keep copy).
+        a copy such as "plan (conflict, bob on pc, 2026-12-26 1402).odt". sync resolve
+        deletes the copy (--keep current), or renames it over the file (--keep copy).
 
         Deleting more than 1,000 items, or more than half of the folder, is held until
         you run sync confirm or sync restore.
 
         What sync deletes or replaces on this device is kept for 7 days:
           sync trash [list] [PATH] [--json]  list time (UTC), size, ID and path
-          sync trash restore PATH|ID         put files back, without overwriting any
+          sync trash restore PATH|ID         put files back, or --to another FOLDER
           sync trash empty [PATH] --yes      delete them permanently
 
         sync status --json prints one line per folder: {"folder", "remote", "state",
@@ -104,7 +107,8 @@ struct SyncCommand {
         """
 
     private static let settings =
-        "[--exclude PATH]… [--include PATH]… [--upload-limit RATE] [--download-limit RATE]"
+        "[--exclude PATH]… [--include PATH]… [--upload-limit RATE] [--download-limit RATE] "
+        + "[--shares on|off]"
     private static let statusTimeout: Duration = .seconds(5)
 
     let options: ParsedOptions
@@ -139,7 +143,7 @@ struct SyncCommand {
         else {
             throw CommandError.usage("sync set requires a setting; see holdfast help syncing")
         }
-        try await self.save(self.applyingSettings(to: try await self.selectedFolder()))
+        try await self.save(self.applyingSettings(to: self.selectedFolder()))
     }
 
     private func setPaused(_ isPaused: Bool) async throws {
@@ -158,15 +162,35 @@ struct SyncCommand {
 
     private func confirm() async throws {
         guard self.options.flag("upload") else {
-            return try await self.pass(.confirm, self.holdingFolder())
+            return try await self.decide(SyncControl.Request.confirm)
         }
         guard !self.operands.isEmpty else {
             throw CommandError.usage("sync confirm requires a path")
         }
-        let folder = try await self.selectedFolder()
-        let names = await self.registry.resolve(self.operands[0]).splitBytes(separator: "/")
-        let inner = names.dropFirst(folder.path.splitBytes(separator: "/").count)
-        try await self.pass(.upload(inner.joined(separator: "/")), folder)
+        try await self.decide(SyncControl.Request.upload, isPerFile: true)
+    }
+
+    /// Makes a pass with a request about the operand, or else about the whole folder.
+    private func decide(_ request: (String) -> SyncControl.Request, isPerFile: Bool = false)
+        async throws
+    {
+        let folder = try await self.holdingFolder()
+        let path = await self.registry.resolve(self.operands.first ?? folder.path)
+        let inner = folder.relativePath(path)
+        if !inner.isEmpty, !isPerFile {
+            let shares = try await self.withTree(at: folder.path) {
+                try ShareFolders($0).markedNames()
+            }
+            let share = shares.first {
+                folder.includesShares && SyncedFolder.isPath(inner, within: $0)
+            }
+            guard share == inner else {
+                let whole = share.map { "\(folder.path)/\($0)" } ?? folder.path
+                throw CommandError.usage(
+                    "held changes are decided all at once; name \(TransferText.printable(whole))")
+            }
+        }
+        try await self.pass(request(inner), folder)
     }
 
     /// Has the folder's process carry out a request, and waits until it is idle. If there is no
@@ -194,6 +218,7 @@ struct SyncCommand {
     }
 
     private func showStatus(asTable: Bool) async throws {
+        if !asTable, try await self.showFileState() { return }
         var all: [(folder: SyncedFolder, report: SyncReport)] = []
         for folder in try await self.selectedFolders() {
             all.append((folder, try await self.report(of: folder)))
@@ -212,12 +237,38 @@ struct SyncCommand {
         try ExitStatus.check(status)
     }
 
-    private func report(of folder: SyncedFolder) async throws -> SyncReport {
+    /// Shows the state of the operand. Returns `false` unless it is inside a synced folder.
+    private func showFileState() async throws -> Bool {
+        guard let operand = self.operands.first else { return false }
+        let folders = try await self.registry.folders()
+        var path = await self.registry.resolve(operand)
+        // A symbolic link in a synced folder is synced itself, wherever it points.
+        var names = InitCommand.absolute(operand).splitBytes(separator: "/")
+        if let name = names.popLast(), name != ".", name != ".." {
+            let parent = await self.registry.resolve("/" + names.joined(separator: "/"))
+            if folders.contains(where: { $0.contains(parent) }) { path = "\(parent)/\(name)" }
+        }
+        guard let folder = folders.first(where: { $0.contains(path) }), folder.path != path else {
+            return false
+        }
+        let report = try await self.report(of: folder, .state(folder.relativePath(path)))
+        let file = report.file ?? FileState(.unknown, reason: report.headline)
+        guard file.state != .missing else { throw FileClientError.noSuchFile(path: path) }
+        let status = ListedRows.write([file], self.options, json: \.self) {
+            ["\(path): \($0.state.rawValue)" + ($0.reason.map { ": " + $0 } ?? "")]
+        }
+        try ExitStatus.check(status)
+        return true
+    }
+
+    private func report(of folder: SyncedFolder, _ request: SyncControl.Request = .status)
+        async throws -> SyncReport
+    {
         var last = (try await self.registry.lastReport(of: folder) ?? SyncReport(folder))
             .withoutAgent(isPaused: folder.isPaused)
         do {
             let control = SyncControl(folder, self.registry)
-            return try await control.send(.status, timeout: Self.statusTimeout) ?? last
+            return try await control.send(request, timeout: Self.statusTimeout) ?? last
         } catch {
             (last.state, last.error) = (.error, "\(error)")
             return last
@@ -279,12 +330,17 @@ struct SyncCommand {
         try await self.registry.removeSettings(of: folder)
         _ = try await SyncControl(folder, self.registry).send(.reload)
         await self.registry.signOut(folder, self.options)
-        let hasTrash = try await self.registry.withFiles { [registry] files in
+        let isPresent = try await self.registry.withFiles { [registry] files in
             try files.removeTree(registry.directory(of: folder))
-            return try folder.removeState(files)
+            return try files.status(folder.path) != nil
         }
-        if hasTrash {
-            ErrorLine.note("the local trash stays in \(folder.statePath); you may delete it")
+        let shares =
+            isPresent
+            ? try await self.withTree(at: folder.path) { try ShareFolders($0).markedNames() } : []
+        for path in shares.map({ "\(folder.path)/\($0)" }) + [folder.path] {
+            let part = SyncedFolder(path: path, remotePath: folder.remotePath)
+            guard try await self.registry.withFiles({ try part.removeState($0) }) else { continue }
+            ErrorLine.note("the local trash stays in \(part.statePath); you may delete it")
         }
         OutputLine.write("stopped syncing \(TransferText.printable(folder.path)); files are kept")
     }

@@ -6,33 +6,17 @@ import SyncAgent
 /// The control socket of the process that syncs a folder. Each connection carries one request, and
 /// one `SyncReport` in response.
 struct SyncControl: Sendable {
-    enum Request: Equatable {
+    enum Request: Codable, Equatable {
         case status
         /// Restart the agent with the saved settings, or exit if there are none.
         case reload
-        case verify, confirm, restore
+        case verify
+        /// Decide for the drive that a relative path is in, or for all if that is empty.
+        case confirm(String), restore(String)
         /// Upload the formerly ignored files at or below a path relative to the folder.
         case upload(String)
-
-        fileprivate init?(_ text: String) {
-            // The final NUL keeps a truncated request from naming a parent folder.
-            let path = String(
-                decoding: text.utf8.dropFirst("upload ".utf8.count).dropLast(), as: UTF8.self)
-            let all: [Request] = [.status, .reload, .verify, .confirm, .restore, .upload(path)]
-            guard let request = all.first(where: { $0.text == text }) else { return nil }
-            self = request
-        }
-
-        fileprivate var text: String {
-            switch self {
-            case .status: "status"
-            case .reload: "reload"
-            case .verify: "verify"
-            case .confirm: "confirm"
-            case .restore: "restore"
-            case .upload(let path): "upload \(path)\0"
-            }
-        }
+        /// Add the state of a relative path to the report.
+        case state(String)
     }
 
     private let socket: UnixSocket
@@ -56,7 +40,7 @@ struct SyncControl: Sendable {
         do throws(StreamError) {
             let stream = try await self.socket.connect()
             defer { stream.close() }
-            try await stream.write(Array(request.text.utf8), by: deadline)
+            try await stream.write(Array(JSONLine.text(request).utf8), by: deadline)
             stream.finishWriting()
             return JSONValue(try await Self.read(stream, by: deadline))?.decode(as: SyncReport.self)
         } catch .deadlineExceeded {
@@ -97,7 +81,7 @@ struct SyncControl: Sendable {
     private func request(from stream: any ByteStream) async -> Request? {
         do throws(StreamError) {
             let bytes = try await Self.read(stream, by: self.environment.now + Self.requestTimeout)
-            return Request(String(decoding: bytes, as: UTF8.self))
+            return JSONValue(bytes)?.decode(as: Request.self)
         } catch { return nil }
     }
 

@@ -1,4 +1,5 @@
 import FileClient
+import Formats
 import IORuntime
 import Primitives
 import RocksStore
@@ -25,7 +26,7 @@ final class SyncProcess: Sendable {
         /// The running agent, or `nil` while the folder is paused.
         var agent: SyncAgent?
         var task: SpawnedTask?
-        /// The report of the previous agent.
+        /// The report of the previous agent, with the recent changes of all.
         var lastReport: SyncReport
         /// The result of the single pass, once it is complete.
         var result: SyncReport?
@@ -33,6 +34,7 @@ final class SyncProcess: Sendable {
 
     /// How long an agent may take to stop after a signal. Exiting without it loses nothing.
     private static let stopTimeout: Duration = .seconds(5)
+    private static let maxRecentChanges = 10
 
     init(
         _ folder: SyncedFolder, pass: SyncControl.Request?, _ options: ParsedOptions,
@@ -57,8 +59,14 @@ final class SyncProcess: Sendable {
         let listener = try await self.control.listen()
         let signals = try await self.closeOnSignal(listener)
         let monitor = self.environment.loops[0].spawn { await self.monitor() }
+        let notifier = self.environment.loops[0].spawn {
+            guard self.pass == nil else { return }
+            await DesktopNotifier(folder: folder, registry: self.registry, display: self.display)
+                .run { self.state.withLock { $0.agent }?.status }
+        }
         defer {
             monitor.cancel()
+            notifier.cancel()
             self.display.end()
             signals.close()
         }
@@ -70,7 +78,11 @@ final class SyncProcess: Sendable {
             } else {
                 self.state.withLock { $0.agent }?.submit(request)
             }
-            return self.report
+            var report = self.report
+            if case .state(let path) = request, let agent = self.state.withLock({ $0.agent }) {
+                report.file = await agent.state(of: path, on: self.environment.loops[0])
+            }
+            return report
         }
         monitor.cancel()
         await self.stopAgent()
@@ -85,6 +97,8 @@ final class SyncProcess: Sendable {
             }
             var report = SyncReport(state.folder, agent.status)
             report.verified = report.verified ?? state.lastReport.verified
+            state.lastReport.verified = report.verified
+            report.recent = state.lastReport.recent
             return report
         }
     }
@@ -100,11 +114,17 @@ final class SyncProcess: Sendable {
 
         let loop = self.environment.loops[1]
         let client = try await self.registry.client(for: folder, self.options, loop: loop)
+        var options = SyncOptions(
+            folder: folder.path, remotePath: folder.remotePath,
+            excludedPaths: folder.excludedPaths, hostName: ProgramEnvironment.hostName,
+            log: self.log)
+        options.moveExclusions = { (moves) throws(FileError) in
+            try self.registry.moveExclusions(moves, of: folder)
+        }
+        options.includesShares = folder.includesShares
         let agent = SyncAgent(
             self.environment, loop: loop, client: client, stores: RocksStoreFactory(),
-            options: SyncOptions(
-                folder: folder.path, remotePath: folder.remotePath,
-                excludedPaths: folder.excludedPaths, log: self.display.log))
+            options: options)
         self.state.withLock { $0.agent = agent }
         let task = loop.spawn {
             defer { client.close() }
@@ -130,6 +150,17 @@ final class SyncProcess: Sendable {
         }
         do { try await self.registry.save(report, of: folder) } catch {
             self.display.log(.notice("cannot save the status: \(error)"))
+        }
+    }
+
+    private func log(_ event: SyncEvent) {
+        self.display.log(event)
+        if case .notice = event { return }
+        let change = SyncReport.Change(
+            time: ISOTime.textInSeconds(self.environment.wallClock), text: "\(event)")
+        self.state.withLock { state in
+            let others = state.lastReport.recent.filter { $0.text != change.text }
+            state.lastReport.recent = [change] + others.prefix(Self.maxRecentChanges - 1)
         }
     }
 
@@ -164,11 +195,11 @@ final class SyncProcess: Sendable {
 extension SyncAgent {
     fileprivate func submit(_ request: SyncControl.Request) {
         switch request {
-        case .status, .reload: break
+        case .status, .state, .reload: break
         case .verify: self.verify()
-        case .confirm: self.confirm()
+        case .confirm(let path): self.confirm(at: path)
         case .upload(let path): self.confirmUpload(path)
-        case .restore: self.restoreDeletions()
+        case .restore(let path): self.restoreDeletions(at: path)
         }
     }
 }

@@ -45,11 +45,8 @@ struct SyncRegistry: Sendable {
 
     func save(_ folder: SyncedFolder) async throws {
         let directory = self.directory(of: folder)
-        try await self.withFiles { files in
-            try files.makeDirectoryDurably(directory)
-            try files.replace(
-                directory + Self.settingsFile, with: Array(JSONLine.text(folder).utf8))
-        }
+        try await self.withFiles { try $0.makeDirectoryDurably(directory) }
+        try await self.write(folder, directory + Self.settingsFile)
     }
 
     /// Takes a folder off the list. Its process exits when it next reads the settings.
@@ -59,16 +56,25 @@ struct SyncRegistry: Sendable {
         }
     }
 
-    /// Returns what the folder's agent reported when it last stopped.
+    /// Returns what the folder's agent reported when it last stopped, unless that is damaged.
     func lastReport(of folder: SyncedFolder) async throws -> SyncReport? {
-        try await self.read(SyncReport.self, self.directory(of: folder) + Self.reportFile)
+        let path = self.directory(of: folder) + Self.reportFile
+        do { return try await self.read(SyncReport.self, path) } catch is CommandError {
+            return nil
+        }
     }
 
     func save(_ report: SyncReport, of folder: SyncedFolder) async throws {
-        let path = self.directory(of: folder) + Self.reportFile
-        try await self.withFiles { files in
-            try files.replace(path, with: Array(JSONLine.text(report).utf8))
-        }
+        try await self.write(report, self.directory(of: folder) + Self.reportFile)
+    }
+
+    /// Replaces excluded paths, given by old path, in a folder's saved settings. Blocks.
+    func moveExclusions(_ moves: [String: String], of folder: SyncedFolder) throws(FileError) {
+        let (files, path) = (self.environment.files, self.directory(of: folder) + Self.settingsFile)
+        guard var saved = JSONValue(try files.contents(of: path))?.decode(as: SyncedFolder.self)
+        else { return }
+        saved.excludedPaths = saved.excludedPaths.map { moves[$0] ?? $0 }.sorted()
+        try files.replace(path, with: Array(JSONLine.text(saved).utf8))
     }
 
     /// Takes the right to sync a folder, until the returned file is closed or the process exits.
@@ -105,6 +111,11 @@ struct SyncRegistry: Sendable {
         return try await self.environment.blocking(.disk) {
             try work(files)
         }
+    }
+
+    func write(_ value: some Encodable, _ path: String) async throws {
+        let bytes = Array(JSONLine.text(value).utf8)
+        try await self.withFiles { try $0.replace(path, with: bytes) }
     }
 
     func read<Value: Decodable>(_ type: Value.Type, _ path: String) async throws -> Value? {

@@ -89,6 +89,17 @@ extension SyncRegistry {
         }
     }
 
+    /// Says what `holdfast logout` means for each folder.
+    func reportLogout() async throws {
+        for folder in try await self.folders() {
+            let effect =
+                try await self.session(of: folder)?.token == nil
+                ? "stops syncing until holdfast login"
+                : "stays signed in until holdfast sync remove"
+            ErrorLine.note("\(folder.path) \(effect)")
+        }
+    }
+
     /// Revokes a folder's session, or says that it can't.
     func signOut(_ folder: SyncedFolder, _ options: ParsedOptions) async {
         do {

@@ -1,3 +1,4 @@
+import HTTPTransport
 import IORuntime
 import Primitives
 import Settings
@@ -23,18 +24,27 @@ struct SyncUnit {
 
     var path: String { self.directory + "/" + self.name }
 
+    /// Has the proxy variables. They may contain a password, and a unit file is public.
+    private var environmentFile: String { self.registry.directory(of: self.folder) + "/proxy.env" }
+
     /// Writes the unit file, and starts the service now and at every login.
     func install(_ options: ParsedOptions) async throws {
         guard let program = ProgramEnvironment.executablePath else {
             throw CommandError.failed("cannot find the path of this program")
         }
         let text = self.text(program: program, options)
+        let proxies = ProxySettings(ProgramEnvironment.variables).variables.map { name, value in
+            "\(name)=\(Self.quoted(value).replacing("%%", with: "%"))\n"
+        }
         try await self.registry.withFiles { files in
             try files.makeDirectory(self.directory)
             try files.replace(self.path, with: Array(text.utf8))
+            ProgramEnvironment.keepNewFilesPrivate()
+            try files.replace(self.environmentFile, with: Array(proxies.sorted().joined().utf8))
         }
         OutputLine.write("wrote \(self.path)")
         try await self.systemctl("daemon-reload")
+        try await self.systemctl("try-restart", self.name)
         try await self.systemctl("enable", "--now", self.name)
         OutputLine.write("started \(self.name); see holdfast sync status")
     }
@@ -72,6 +82,7 @@ struct SyncUnit {
 
             [Service]
             ExecStart=\(command.joined(separator: " "))
+            EnvironmentFile=\(self.environmentFile.replacing("%", with: "%%"))
             \(settings.map { "Environment=\(Self.quoted($0))\n" }.joined())Restart=on-failure
             RestartSec=30
             NoNewPrivileges=yes

@@ -15,6 +15,11 @@ class DiskInode {
 
     init(at now: Int64) { (self.created, self.modified, self.changed) = (now, now, now) }
 
+    /// Returns whether it is the directory with this number, or below that.
+    func isWithin(_ number: UInt64) -> Bool {
+        self.number == number || self.parent?.isWithin(number) == true
+    }
+
     /// Tells the watchers of its directory that it has changed.
     func notifyWatchers() {
         guard let parent, parent.names[self.name]?.inode === self else { return }
@@ -27,6 +32,7 @@ final class DiskFile: DiskInode {
     var content = PagedContent()
     var linkTarget: [UInt8]?
     var isExecutable = false
+    var isOwnerOnly = false
     /// The open file that holds the lock, if any.
     var lockHolder: ObjectIdentifier?
     /// The number of visible names. The space is freed when this and `openCount` are both zero.
@@ -341,6 +347,7 @@ extension DiskTree {
                 let file = DiskFile(at: old.created)
                 (file.content, file.linkTarget) = (old.content, old.linkTarget)
                 (file.isExecutable, file.linkCount) = (old.isExecutable, 1)
+                file.isOwnerOnly = old.isOwnerOnly
                 copied = .file(file)
             }
             let (new, old) = (copied.inode, entry.inode)

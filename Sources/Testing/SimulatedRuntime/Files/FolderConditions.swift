@@ -5,6 +5,11 @@ package struct FolderConditions: Sendable, Equatable {
     package var hasBirthTimes = true
     /// Whether a new file gets the inode number that was freed last.
     package var reusesInodes = true
+    /// What is added to the inode numbers that programs see. Changing it gives files the former
+    /// numbers of others, as a remount or a cache eviction does under FUSE.
+    package var inodeOffset: UInt64 = 0
+    /// The inode number of a folder that is a subvolume, as on btrfs.
+    package var subvolume: UInt64?
     /// Whether names that differ only in case or Unicode spelling are the same name.
     package var foldsCase = false
     /// Whether `FolderTree.exchange` works.

@@ -192,6 +192,15 @@ package final class SimulatedFileSystem: FileSystem, @unchecked Sendable {
         file.isExecutable = true
     }
 
+    /// A simulated machine has only one user.
+    package func copyPermissions(from: String, to: String, isOwnerOnly: Bool) throws(FileError) {
+        if self.disk.tree.file(from)?.isExecutable == true { try self.makeExecutable(to) }
+    }
+
+    package func openPrivate(_ path: String, _ mode: FileMode) throws(FileError) -> any File {
+        try self.open(path, mode)
+    }
+
     package func setModified(_ path: String, to time: Timestamp) throws(FileError) {
         let disk = try self.begin(.metadata, "utimens", path)
         guard let file = disk.tree.file(path) else { throw .notFound(path: path) }

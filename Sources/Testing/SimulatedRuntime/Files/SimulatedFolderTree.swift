@@ -52,12 +52,19 @@ package final class SimulatedFolderTree: FolderTree, @unchecked Sendable {
         let inode = entry.inode
         let file = inode as? DiskFile
         let created = self.conditions.hasBirthTimes ? inode.created : 0
-        return EntryStatus(
+        let number = inode.number + (self.fileSystem.isExternal ? 0 : self.conditions.inodeOffset)
+        var status = EntryStatus(
             kind: file == nil ? .directory : file?.linkTarget == nil ? .file : .symbolicLink,
-            identity: FileIdentity(inode: inode.number, createdNanoseconds: created),
+            identity: FileIdentity(inode: number, createdNanoseconds: created),
             sizeBytes: file?.linkTarget.map { UInt64($0.count) } ?? file?.content.sizeBytes ?? 0,
             modifiedNanoseconds: inode.modified, changedNanoseconds: inode.changed,
-            isExecutable: file?.isExecutable == true)
+            isExecutable: file?.isExecutable == true, isOwnerOnly: file?.isOwnerOnly == true)
+        status.device = self.device(of: inode)
+        return status
+    }
+
+    private func device(of inode: DiskInode) -> UInt64 {
+        self.conditions.subvolume.map(inode.isWithin) == true ? 1 : 0
     }
 
     package func open(_ path: [UInt8], _ mode: FileMode) throws(FileError) -> any File {
@@ -69,6 +76,11 @@ package final class SimulatedFolderTree: FolderTree, @unchecked Sendable {
         return SimulatedFile(
             self.fileSystem, self.disk, try self.regularFile(path), path: self.shown(path),
             isReadOnly: mode == .read)
+    }
+
+    package func create(_ path: [UInt8], asIn folder: [UInt8]) throws(FileError) -> any File {
+        _ = try self.directory(folder)
+        return try self.open(path, .create)
     }
 
     package func readLink(_ path: [UInt8]) throws(FileError) -> [UInt8] {
@@ -167,6 +179,9 @@ package final class SimulatedFolderTree: FolderTree, @unchecked Sendable {
         let source = try self.place(from)
         var target = try self.place(to)
         guard let entry = source.entry else { throw .notFound(path: self.shown(from)) }
+        guard self.device(of: source.directory) == self.device(of: target.directory) else {
+            throw .system(call: "rename", path: self.shown(to), errno: 18)  // EXDEV
+        }
         if target.entry?.inode === entry.inode, from != to {
             target = Place(directory: target.directory, name: Self.names(to).last ?? "")
         } else if let replaced = target.entry {
@@ -195,6 +210,12 @@ package final class SimulatedFolderTree: FolderTree, @unchecked Sendable {
         return true
     }
 
+    package func copyFile(_ from: [UInt8], to: [UInt8]) throws(FileError) {
+        let (source, target) = (try self.open(from, .read), try self.open(to, .create))
+        defer { for file in [source, target] { file.close() } }
+        try target.write(source.read(Int(source.sizeBytes()), at: 0), at: 0)
+    }
+
     /// Updates the times of entries whose names have changed, and of their directories.
     private func stamp(_ places: [Place]) {
         let now = self.fileSystem.now
@@ -216,8 +237,14 @@ package final class SimulatedFolderTree: FolderTree, @unchecked Sendable {
         self.change(try self.regularFile(path)) { $0.isExecutable = isExecutable }
     }
 
+    package func setOwnerOnly(_ path: [UInt8], _ isOwnerOnly: Bool) throws(FileError) {
+        try self.begin(.metadata, "chmod", path)
+        self.change(try self.regularFile(path)) { $0.isOwnerOnly = isOwnerOnly }
+    }
+
     package func copyPermissions(from: [UInt8], to: [UInt8]) throws(FileError) {
         try self.setExecutable(to, try self.regularFile(from).isExecutable)
+        try self.setOwnerOnly(to, try self.regularFile(from).isOwnerOnly)
     }
 
     package func touch(_ path: [UInt8]) throws(FileError) -> Int64 {

@@ -29,6 +29,24 @@ final class SimulatedConnection {
         return (from === a && to === b) || (from === b && to === a)
     }
 
+    /// Silently drops everything from now on.
+    func sever() {
+        for pipe in [self.clientToServer, self.serverToClient] { pipe.deliver = { _ in } }
+    }
+
+    /// Resets the connection once it has carried this many bytes in both directions together.
+    func cut(afterBytes limit: Int) {
+        var left = limit
+        for pipe in [self.clientToServer, self.serverToClient] {
+            pipe.deliver = { [weak self, deliver = pipe.deliver] segment in
+                guard case .bytes(let bytes) = segment else { return deliver(segment) }
+                deliver(.bytes(Array(bytes.prefix(left))))
+                left -= min(bytes.count, left)
+                if left == 0 { for end in self?.ends ?? [] { end.resetArrived() } }
+            }
+        }
+    }
+
     func pathsChanged() {
         self.clientToServer.pathsChanged()
         self.serverToClient.pathsChanged()

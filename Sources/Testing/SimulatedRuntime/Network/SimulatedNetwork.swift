@@ -31,6 +31,8 @@ package final class SimulatedNetwork: @unchecked Sendable {
     /// The one-way delay of each machine, and the bytes that were sent to it.
     private var delays: [Int: Duration] = [:]
     private var received: [Int: Int] = [:]
+    /// How many bytes the connections that each machine opens carry before they are reset.
+    private var cuts: [Int: Range<Int>] = [:]
     private var busyUntil: [NetworkPath: Instant] = [:]
     private var machines: [String: SimulatedNode] = [:]
     private var listeners: [ListeningPoint: [ListeningSocket]] = [:]
@@ -154,6 +156,19 @@ extension SimulatedNetwork {
         }
     }
 
+    /// Resets each new connection from a machine after a random number of bytes. `heal` keeps this.
+    package func cutConnections(from node: SimulatedNode, afterBytes range: Range<Int>) {
+        self.cuts[node.index] = range
+    }
+
+    /// Silently loses the connections from a machine, as a new address does. New ones work.
+    package func changeNetwork(of node: SimulatedNode) {
+        self.simulator.note("network", "\(node.name) has changed its network")
+        for connection in self.connections where connection.client.process.node === node {
+            connection.sever()
+        }
+    }
+
     /// Adds a one-way delay to all paths from and to a machine.
     package func setDelay(_ delay: Duration, at node: SimulatedNode) {
         self.delays[node.index] = delay
@@ -239,6 +254,9 @@ extension SimulatedNetwork {
             self.pruneAtCount = max(64, 2 * self.connections.count)
         }
         self.connections.append(connection)
+        if let range = self.cuts[connection.client.process.node.index] {
+            connection.cut(afterBytes: range.lowerBound + self.generator.below(range.count))
+        }
     }
 
     private func prune() { self.connections.removeAll { $0.isOver } }

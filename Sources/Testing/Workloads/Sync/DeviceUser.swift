@@ -14,7 +14,7 @@ final class DeviceUser {
         case save
         /// Opens a file now, and writes to it at the next action.
         case open
-        case move, swap, delete, toggleExecutable
+        case move, swap, delete, toggleExecutable, toggleOwnerOnly, touch
     }
 
     typealias Entry = (path: [UInt8], status: EntryStatus)
@@ -25,13 +25,15 @@ final class DeviceUser {
 
     /// Where the files are, which changes while they are unmounted.
     var folder = SimulatedDevice.folder
+    /// The edits that this user has written or moved in the share.
+    var sharedEdits: Set<Int> = []
 
     private let machine: SimulatedNode
     private let simulator: Simulator
     private let scenario: SyncScenario
-    private let model: EditModel
+    let model: EditModel
     private let isOnlyWriter: Bool
-    private var random: SeededGenerator
+    var random: SeededGenerator
     private var openFile: (file: any File, entry: Entry)?
     private var overwritten: (path: [UInt8], content: [UInt8])?
     /// The writes that a power cut may lose or tear.
@@ -72,6 +74,12 @@ final class DeviceUser {
     /// Writes and closes the file that is open, if any.
     func finish() { self.change { _ throws(FileError) in try self.closeFile() } }
 
+    /// Takes over what another user has done, whose disk is about to be cloned.
+    func continueWork(of other: DeviceUser) {
+        (self.unsynced, self.formerNames) = (other.unsynced, other.formerNames)
+        self.sharedEdits = other.sharedEdits
+    }
+
     /// Removes every reason for the folder to differ from the drive: the ignore file, ignored
     /// names, and names that collide. It renames files rather than deleting them, so that the model
     /// can look for their edits.
@@ -101,8 +109,14 @@ final class DeviceUser {
                     case .symbolicLink: .link
                     case .file, .special: entry.status.isExecutable ? .executable : .file
                     }
+                var path = Self.text(entry.path)
+                if SyncItem.isShared(path) {
+                    path =
+                        SyncWorkload.sharedFolder
+                        + Self.text(Array(entry.path.drop { $0 != Self.slash }))
+                }
                 return SyncItem(
-                    path: Self.text(entry.path), kind: kind, edit: try self.edit(entry, in: tree))
+                    path: path, kind: kind, edit: try self.edit(entry, in: tree))
             }.sorted { $0.path < $1.path }
         } catch {
             self.model.fail("\(self.machine.name) can't list its folder: \(error)")
@@ -121,8 +135,9 @@ final class DeviceUser {
             where self.unsynced.contains(where: { $0.inode == entry.status.identity.inode }) {
                 guard let content = try self.content(of: entry, in: tree) else { continue }
                 let edit = self.model.record(content)
+                self.model.reveal(edit, isShared: SyncItem.isShared(Self.text(entry.path)))
                 self.note("finds edit \(edit) in \(Self.text(entry.path))")
-                if !entry.path.starts(with: Self.stateFolder + [Self.slash]) {
+                if !entry.path.split(separator: Self.slash).contains(Self.stateFolder[...]) {
                     survivors.insert(edit)
                 }
             }
@@ -133,13 +148,16 @@ final class DeviceUser {
     }
 
     /// Runs an action, which may fail as a user's do: the name is taken, or the folder is gone.
-    private func change(_ body: (SimulatedFolderTree) throws(FileError) -> Void) {
+    func change(_ body: (SimulatedFolderTree) throws(FileError) -> Void) {
         guard self.machine.hasPower else { return }
         if let expected, case let found = self.items(), found != expected {
             self.model.fail(
                 "the only writer's folder changed: \(SyncItem.difference(found, from: expected))")
             self.note("sees a change: \(SyncItem.difference(found, from: expected))")
         }
+        let before = self.scenario.hasShareInside ? self.items() : nil
+        self.model.checkPlaces(before ?? [])
+        defer { if let before { self.reviewPlaces(since: before) } }
         // Only the agent runs out of space.
         let capacity = self.machine.disk.capacityBytes
         self.machine.disk.capacityBytes = .max
@@ -155,8 +173,9 @@ extension DeviceUser {
     private func perform(_ action: Action, isRacing: Bool, in tree: SimulatedFolderTree)
         throws(FileError)
     {
-        let entries = try self.entries(in: tree).filter { $0.path != Self.ignoreFile }
+        var entries = try self.entries(in: tree).filter { $0.path != Self.ignoreFile }
         let folders = entries.filter { $0.status.kind == .directory }.map { $0.path + [Self.slash] }
+        entries.removeAll(where: Self.isShare)
         let name = self.random.pick(self.scenario.names) ?? ""
         let place = (self.random.pick(folders + [[]]) ?? []) + name.utf8
         let file = self.random.pick(entries.filter { $0.status.kind == .file })
@@ -199,6 +218,9 @@ extension DeviceUser {
         case (.toggleExecutable, let file?, _):
             try tree.setExecutable(file.path, !file.status.isExecutable)
             self.note("sets executable of \(Self.text(file.path)) to \(!file.status.isExecutable)")
+        case (.toggleOwnerOnly, let file?, _):
+            try tree.setOwnerOnly(file.path, !file.status.isOwnerOnly)
+        case (.touch, let file?, _): _ = try tree.touch(file.path)
         case (.create, _, _), (_, nil, _), (_, _, nil):
             let size = self.random.pick(self.scenario.sizes) ?? 0
             let header = self.model.nextHeader
@@ -307,7 +329,7 @@ extension DeviceUser {
 
 extension DeviceUser {
     /// Returns everything in the folder, parents first.
-    private func entries(
+    func entries(
         in tree: SimulatedFolderTree, withState: Bool = false
     ) throws(FileError) -> [Entry] {
         var entries: [Entry] = try tree.list([])
@@ -317,7 +339,9 @@ extension DeviceUser {
             let (path, status) = entries[index]
             index += 1
             guard status.kind == .directory else { continue }
-            entries += try tree.list(path).map { (path + [Self.slash] + $0.name, $0.status) }
+            entries += try tree.list(path)
+                .filter { withState || ![Self.stateFolder, Self.shareMarker].contains($0.name) }
+                .map { (path + [Self.slash] + $0.name, $0.status) }
         }
         return entries
     }
@@ -342,18 +366,18 @@ extension DeviceUser {
         return nil
     }
 
-    private func uniqueName() -> [UInt8] {
+    func uniqueName() -> [UInt8] {
         self.lastUniqueName += 1
         return Array("\(self.machine.name)-\(self.lastUniqueName)".utf8)
     }
 
-    private func note(_ text: String) { self.simulator.note(self.machine.name, "user \(text)") }
+    func note(_ text: String) { self.simulator.note(self.machine.name, "user \(text)") }
 
     /// Splits a path after its last slash.
-    private static func split(_ path: [UInt8]) -> (parent: [UInt8], name: [UInt8]) {
+    static func split(_ path: [UInt8]) -> (parent: [UInt8], name: [UInt8]) {
         let start = path.lastIndex(of: Self.slash).map { $0 + 1 } ?? 0
         return (Array(path[..<start]), Array(path[start...]))
     }
 
-    private static func text(_ path: [UInt8]) -> String { String(decoding: path, as: UTF8.self) }
+    static func text(_ path: [UInt8]) -> String { String(decoding: path, as: UTF8.self) }
 }

@@ -15,6 +15,11 @@ struct SyncItem: Equatable, CustomStringConvertible {
         "\(self.path) (\(self.kind)\(self.edit.map { ", edit \($0)" } ?? ""))"
     }
 
+    var isShared: Bool { Self.isShared(self.path) }
+
+    /// Returns whether a path is in the share, whose name keeps its beginning when it is renamed.
+    static func isShared(_ path: String) -> Bool { path.hasBytePrefix(SyncWorkload.sharedFolder) }
+
     /// Describes how two listings differ.
     static func difference(_ found: [SyncItem], from expected: [SyncItem]) -> String {
         "extra \(found.filter { !expected.contains($0) }), "
@@ -33,6 +38,8 @@ final class EditModel {
     /// Who made each edit, or `nil` if it may disappear. Edit 0 is the empty file.
     private var origins: [String?] = [nil]
     private var editsByHash = [EditModel.contentHash(of: []): 0]
+    /// Whether users have put each edit in the share, outside it, or both.
+    private var places: [Int: Set<Bool>] = [0: [false, true]]
     private(set) var violations: [String] = []
 
     var editCount: Int { self.origins.count - 1 }
@@ -60,6 +67,27 @@ final class EditModel {
     func edit(withHash hash: [UInt8]?) -> Int? { hash.flatMap { self.editsByHash[$0] } }
 
     func edit(of content: [UInt8]) -> Int? { self.edit(withHash: Self.contentHash(of: content)) }
+
+    /// Records that a user has put an edit in a drive. One that returns to a drive looks unchanged
+    /// there, so another device's move may delete it.
+    func place(_ edit: Int, isShared: Bool) {
+        if !self.places[edit, default: []].insert(isShared).inserted { self.release(edit) }
+    }
+
+    /// Records that a power cut has reverted a user's write, which may be in another drive by now.
+    func reveal(_ edit: Int, isShared: Bool) { self.places[edit]?.insert(isShared) }
+
+    /// Checks that each edit is in the drive where it was first seen, or where a user has put it.
+    func checkPlaces(_ items: [SyncItem]) {
+        for item in items {
+            guard let edit = item.edit else { continue }
+            let places = self.places[edit] ?? [item.isShared]
+            self.places[edit] = places
+            if !places.contains(item.isShared) {
+                self.fail("\(item) has leaked from another drive")
+            }
+        }
+    }
 
     func fail(_ violation: String) {
         if !self.violations.contains(violation) { self.violations.append(violation) }

@@ -23,13 +23,14 @@ final class SimulatedDevice: @unchecked Sendable {
     private let cluster: SimulatedCluster
     private let scenario: SyncScenario
     private let model: EditModel
-    private let writes: Bool
-    private let clientOptions: FileClientOptions
+    private var writes: Bool
+    private var clientOptions: FileClientOptions
     private var options: SyncOptions
     private var random: SeededGenerator
     private var running: (agent: SyncAgent, task: SpawnedTask, process: SimulatedEnvironment)?
     private var shownStatus = ""
     private var raceCount = 0
+    private var isBetweenActions = false
 
     private var simulator: Simulator { self.cluster.simulator }
 
@@ -45,20 +46,24 @@ final class SimulatedDevice: @unchecked Sendable {
         self.cluster = cluster
         self.scenario = scenario
         self.model = model
-        self.writes = index == 0 || !scenario.hasOneWriter
+        let awaitsCloning = scenario.hasClone && index == scenario.devices.count - 1
+        self.writes = index == 0 || !(scenario.hasOneWriter || awaitsCloning)
         self.user = DeviceUser(
             self.machine, in: simulator, scenario, model,
             isOnlyWriter: index == 0 && scenario.hasOneWriter)
         self.clientOptions = client
         self.random = SeededGenerator(seed: simulator.generator.next())
         self.options = SyncOptions(folder: Self.folder, remotePath: remotePath)
+        self.options.hostName = self.machine.name
+        self.options.includesShares = scenario.hasShareInside
         if self.random.chance(0.5) {
             self.options.maxTrashBytes = UInt64(self.random.below(50_000))
         }
-        self.options.log = { [unowned self] event in
-            if case .conflict = event { self.conflictCount += 1 }
-            simulator.note(self.machine.name, "agent: \(event)")
+        if self.random.chance(0.3) {
+            simulator.note(self.machine.name, "its connections keep breaking")
+            simulator.network.cutConnections(from: self.machine, afterBytes: 1_000..<200_000)
         }
+        self.options.log = { [unowned self] in self.observe($0) }
         try self.changeMounts { root throws(FileError) in
             try root.createFolder(Self.name(Self.folder))
             try root.createFolder(Self.name(Self.stateFolder))
@@ -91,8 +96,14 @@ final class SimulatedDevice: @unchecked Sendable {
         let loop = self.simulator.loop
         self.machine.disk.beforeFolderCall = { [unowned self] in self.disturb() }
         while loop.now < end {
+            self.isBetweenActions = true
             try await loop.sleep(for: SyncScenario.pause(&self.random))
+            self.isBetweenActions = false
             self.attend()
+            if self.machine.disk.folderConditions.inodeOffset > 0, self.random.chance(0.1) {
+                self.simulator.note(self.machine.name, "inode numbers change")
+                self.machine.disk.folderConditions.inodeOffset = UInt64(1 + self.random.below(20))
+            }
             if self.writes, self.scenario.unmounts, self.random.chance(0.04) {
                 try self.setMounted(false)
                 try await loop.sleep(for: self.random.duration(in: .zero...(.seconds(5))))
@@ -100,11 +111,36 @@ final class SimulatedDevice: @unchecked Sendable {
                 try self.setMounted(true)
             } else if self.scenario.changesRules, self.random.chance(0.04) {
                 await self.exclude(self.random.pick([[], ["a"], ["b", "a/a"]]) ?? [])
+            } else if self.scenario.hasShareInside, self.random.chance(0.03) {
+                self.user.renameShare()
+            } else if self.scenario.hasShareInside, self.random.chance(0.02) {
+                self.user.removeShare(partly: true)
+                try await loop.sleep(for: self.random.duration(in: .zero...(.seconds(9))))
+                while !self.machine.hasPower { try await loop.sleep(for: .milliseconds(100)) }
+                self.user.removeShare(partly: false)
             } else if self.writes {
                 self.user.act()
             }
         }
         self.machine.disk.beforeFolderCall = {}
+    }
+
+    /// Boots from an image of another device's disk, which is taken at some time before `end`. The
+    /// clone has the same state, inodes, host name and session.
+    func becomeClone(of original: SimulatedDevice, before end: Instant) async throws {
+        let span = max(.zero, end - self.simulator.now) / 2
+        try await self.simulator.loop.sleep(for: self.random.duration(in: .zero...span))
+        guard [self, original].allSatisfy({ $0.machine.isRunning && $0.isBetweenActions }) else {
+            return
+        }
+        self.user.continueWork(of: original.user)
+        self.machine.restoreDisk(original.machine.snapshotDisk())
+        self.machine.disk.folderConditions = original.machine.disk.folderConditions
+        let log = self.options.log
+        (self.options, self.clientOptions) = (original.options, original.clientOptions)
+        (self.options.log, self.writes) = (log, true)
+        self.machine.restart()
+        self.start()
     }
 
     /// Prepares for the final comparison, after all faults have been healed.
@@ -125,9 +161,14 @@ final class SimulatedDevice: @unchecked Sendable {
             self.shownStatus = self.statusText
             self.simulator.note(self.machine.name, "status: \(self.shownStatus)")
         }
+        for notice in status.notices where notice.code == "share-removed" {
+            self.user.include(notice.path)
+        }
         let codes = status.problems.map(\.code)
         if codes.contains("no-longer-ignored") { agent.confirmUpload("") }
-        if codes.contains("local-trash-full") { return agent.confirm() }
+        if codes.contains("local-trash-full") || codes.contains("newly-ignored") {
+            return agent.confirm()
+        }
         guard status.heldDeletions > 0 else { return }
         let confirms = self.scenario.hasOneWriter || self.random.chance(0.5)
         self.simulator.note(self.machine.name, "user \(confirms ? "confirms" : "restores")")
@@ -153,6 +194,30 @@ final class SimulatedDevice: @unchecked Sendable {
             + status.problems.map { ", \($0.path): \($0.code) (\($0.message))" }.joined()
     }
 
+    /// Checks what the agent has done. One that only receives is often killed before its commit.
+    private func observe(_ event: SyncEvent) {
+        guard self.machine.isRunning else { return }
+        self.simulator.note(self.machine.name, "agent: \(event)")
+        if case .conflict = event {
+            self.conflictCount += 1
+            // A file that was ignored for a while has no synced state to compare with.
+            if !self.writes, !self.scenario.changesRules {
+                self.model.fail("\(self.machine.name) only receives, but has a \(event)")
+            }
+        }
+        guard !self.writes, self.random.chance(10 * self.scenario.interruptionProbability) else {
+            return
+        }
+        self.machine.crash()
+        let downtime = SyncScenario.pause(&self.random)
+        self.simulator.loop.spawn {
+            do { try await self.simulator.loop.sleep(for: downtime) } catch { return }
+            guard self.machine.hasPower, !self.machine.isRunning else { return }
+            self.machine.restart()
+            self.start()
+        }
+    }
+
     /// Runs before each of the agent's system calls. Faults at random times would rarely hit the
     /// moments in which it works.
     private func disturb() {
@@ -174,7 +239,8 @@ final class SimulatedDevice: @unchecked Sendable {
 
     private func interrupt() {
         guard self.machine.isRunning else { return }
-        guard self.writes, self.random.chance(0.4) else {
+        if self.random.chance(0.1) { return self.simulator.network.changeNetwork(of: self.machine) }
+        guard self.random.chance(0.4) else {
             for node in self.cluster.machines {
                 self.simulator.network.resetConnections(between: self.machine, and: node)
             }

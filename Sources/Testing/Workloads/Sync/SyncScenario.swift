@@ -10,16 +10,19 @@ struct SyncScenario {
     /// The file system of each device.
     let devices: [FolderConditions]
     /// Whether only the first device's user writes. Its agent must then never change the folder,
-    /// which rules out false conflicts and deleted files that return. The other agents then keep
-    /// running, because one that is killed during a download can bring a deleted file back.
+    /// which rules out false conflicts and deleted files that return.
     let hasOneWriter: Bool
     /// Whether a program also changes the drive through the API.
     let hasDriveWriter: Bool
     /// Whether the devices sync a folder that is shared between two users, or else a whole drive.
     let isShared: Bool
+    /// Whether another user's folder is synced inside the drive's.
+    let hasShareInside: Bool
     /// Whether users change the ignore file and the selective sync.
     let changesRules: Bool
     let unmounts: Bool
+    /// Whether the last device only receives at first, and then becomes a clone of the first.
+    let hasClone: Bool
     /// The names of files and folders. They are few, so that edits collide.
     let names: [String]
     /// What users do, repeated by weight.
@@ -42,8 +45,10 @@ struct SyncScenario {
         self.hasOneWriter = random.chance(0.25)
         self.hasDriveWriter = !self.hasOneWriter && random.chance(0.5)
         self.isShared = random.chance(0.4)
+        self.hasShareInside = !self.isShared && !self.hasOneWriter && random.chance(0.5)
         self.changesRules = !self.hasOneWriter && random.chance(0.2)
         self.unmounts = random.chance(0.2)
+        self.hasClone = !self.hasOneWriter && random.chance(0.3)
         self.names =
             ["a", "b", "c.txt", "d", "e", "f"].prefix(2 + random.below(5))
             + (random.chance(0.3) ? ["A", "\u{fc}", "u\u{308}"] : [])
@@ -68,11 +73,8 @@ struct SyncScenario {
         let count = self.devices.count + self.nodeCount
         let common = FaultPlan(rates, nodeCount: count, span: span, maxDown: count, &random)
         let own = hasFaults ? Self.faults(of: self.devices.count, span, &random) : []
-        let readers = self.hasOneWriter ? 1..<self.devices.count : 0..<0
         self.faults = FaultPlan(
-            (common.events + own).filter {
-                !readers.contains(Self.machine(stoppedBy: $0.fault) ?? -1)
-            }.map {
+            (common.events + own).map {
                 FaultPlan.Event(
                     start: $0.start, length: min($0.length, span - $0.start), fault: $0.fault)
             })
@@ -83,6 +85,7 @@ struct SyncScenario {
         conditions.timeResolution =
             random.pick([.milliseconds(1), .milliseconds(10), .seconds(1), .seconds(2)]) ?? .zero
         conditions.hasBirthTimes = random.chance(0.7)
+        if !conditions.hasBirthTimes, random.chance(0.6) { conditions.inodeOffset = 1 }
         conditions.reusesInodes = random.chance(0.7)
         conditions.foldsCase = random.chance(0.25)
         conditions.canExchange = random.chance(0.85)
@@ -109,17 +112,6 @@ struct SyncScenario {
                     start: event.start, length: event.length,
                     fault: .fullDisk(device, freeBytes: freeBytes % 16_384))
             }
-    }
-
-    private static func machine(stoppedBy fault: Fault) -> Int? {
-        switch fault {
-        case .crash(let machine), .powerCut(let machine), .crashDuringIO(let machine, _, _),
-            .fullDisk(let machine, _):
-            machine
-        case .pause, .partition, .clog, .resetConnections, .slowDisk, .failedSync, .wallClockJump,
-            .clockDrift, .packetLoss, .diskErrors:
-            nil
-        }
     }
 
     /// Returns a writer's pause between two actions. Some are shorter than a sync, others longer.

@@ -17,6 +17,8 @@ import Telemetry
 /// 4. If only one user writes, their agent never changes their folder.
 /// 5. No agent writes to an empty mount point.
 /// 6. The local trashes have only synced content, and know where it came from.
+/// 7. A device that only receives never creates a conflict copy, however often it crashes.
+/// 8. With a share inside the folder, no edit gets into a drive in which no user has put it.
 ///
 /// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
 package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
@@ -32,6 +34,8 @@ package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
     private(set) var devices: [SimulatedDevice] = []
     private let cluster: SimulatedCluster
     private var writer: DriveWriter?
+    /// Lists the drive with the share that is inside the folder.
+    private var sharer: DriveWriter?
     private var owner: APIClient?
 
     private var simulator: Simulator { self.cluster.simulator }
@@ -64,6 +68,7 @@ package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
             try await drives.share(folder, with: Self.guest, as: .editor)
             path = folder.id
         }
+        if self.scenario.hasShareInside { try await self.shareFolder(with: client) }
         for index in self.scenario.devices.indices {
             let device = try SimulatedDevice(
                 index, self.cluster, self.scenario, self.model, client: index == 1 ? guest : owner,
@@ -83,6 +88,25 @@ package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
         self.writer = DriveWriter(drive, in: self.simulator, self.scenario, self.model)
     }
 
+    /// Has the guest share a folder with the owner.
+    private func shareFolder(with owner: FileClient) async throws {
+        let (process, path) = (
+            self.cluster.clientMachine.environment, "\(Self.guest)/\(Self.sharedFolder)"
+        )
+        let client = FileClient(
+            process, loop: process.loops[0], options: try await self.signUp(Self.guest))
+        _ = try await RemoteFolder.open(path, createsMissing: true, client: client)
+        guard let folder = try await client.drives?.existing(path) else { return }
+        try await client.drives?.share(folder, with: Self.owner, as: .editor)
+        // The run's time limit bounds this wait for the share's delivery.
+        while try await owner.drives?.sharedWithMe().isEmpty == true {
+            try await self.simulator.loop.sleep(for: .milliseconds(100))
+        }
+        try await owner.drives?.answerShare(of: folder.id, isAccepted: true)
+        let drive = try await RemoteFolder.open(Self.guest, createsMissing: false, client: client)
+        self.sharer = DriveWriter(drive, in: self.simulator, self.scenario, self.model)
+    }
+
     /// Creates a user, and returns the options of a client that is signed in as them.
     private func signUp(_ name: String) async throws -> FileClientOptions {
         let user = try await APIClient.create(name, in: self.cluster)
@@ -94,6 +118,9 @@ package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
     package func run(until end: Instant) async throws {
         try await withThrowingTaskGroup(of: Void.self) { group in
             for device in self.devices { group.addTask { try await device.work(until: end) } }
+            if self.scenario.hasClone, let clone = self.devices.last {
+                group.addTask { try await clone.becomeClone(of: self.devices[0], before: end) }
+            }
             if self.scenario.hasDriveWriter, let writer {
                 group.addTask { try await writer.work(until: end) }
             }
@@ -143,7 +170,11 @@ package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
             guard isLate || self.devices.allSatisfy({ $0.agent?.status.state == .upToDate }) else {
                 continue
             }
-            let items = try await writer.list().map(\.item)
+            var items = try await writer.list().map(\.item)
+            if let sharer {
+                if items.contains(where: \.isShared) { self.model.fail("the share was uploaded") }
+                items = try await (items + sharer.list().map(\.item)).sorted { $0.path < $1.path }
+            }
             let expected = items.filter { $0.path.hasBytePrefix(prefix) }.map {
                 SyncItem(
                     path: String($0.path.dropFirst(prefix.count)), kind: $0.kind, edit: $0.edit)

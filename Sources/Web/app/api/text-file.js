@@ -5,7 +5,6 @@ import {sendBytes} from "../uploads/transfer.js";
 import {contentURL, readContent, whileBusy} from "./client.js";
 import * as drive from "./drive.js";
 import {withFailover} from "./edges.js";
-import {queryString} from "./queries.js";
 
 /** Bounds the retries while others keep renaming or moving the file. */
 const maxAttempts = 3;
@@ -45,8 +44,7 @@ export async function saveIfUnchanged(base, bytes) {
 
 /** Writes a new version, and returns the next base. Without `etag` it replaces any version. */
 export function overwrite(file, bytes, etag = "*") {
-    return put(contentURL(file.id) + queryString({executable: file.executable || null}), bytes,
-        {"If-Match": etag, "Content-Type": file.mime_type});
+    return put(contentURL(file.id), bytes, {"If-Match": etag, "Content-Type": file.mime_type});
 }
 
 /** Creates a file unless the name is taken, and returns its base. */

@@ -1,0 +1,33 @@
+import IORuntime
+
+/// What a folder's file system can store. It is found by trying, since FUSE hides the type.
+struct DiskFeatures {
+    /// The characters that FAT and exFAT don't allow in names.
+    static let reserved = #""*:<>?\|"#
+
+    let hasPermissions: Bool
+    /// Whether a file's stamp shows a write even if the program restores the modification time.
+    let hasChangeTimes: Bool
+    private var allowsReserved = true
+
+    init(_ tree: any FolderTree) throws(FileError) {
+        self.hasPermissions = [true, false].allSatisfy { bit in
+            do throws(FileError) {
+                try tree.setExecutable(StatePath.clock, bit)
+                return try tree.status(StatePath.clock)?.isExecutable == bit
+            } catch { return false }
+        }
+        let now = try tree.touch(StatePath.clock)
+        try tree.setModified(StatePath.clock, nanoseconds: now / 2)
+        let status = try tree.status(StatePath.clock)
+        self.hasChangeTimes = status?.changedNanoseconds != status?.modifiedNanoseconds
+        guard !self.hasChangeTimes else { return }
+        // The first scan removes the file.
+        let probe = Array("\(StatePath.temporary)/\(Self.reserved)".utf8)
+        do { try tree.open(probe, .openOrCreate).close() } catch { self.allowsReserved = false }
+    }
+
+    func allows(_ name: String) -> Bool {
+        self.allowsReserved || !name.utf8.contains(where: Self.reserved.utf8.contains)
+    }
+}

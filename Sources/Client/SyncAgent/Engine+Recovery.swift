@@ -1,0 +1,56 @@
+import IORuntime
+import Primitives
+import SyncPlan
+
+extension Engine {
+    /// Records what an earlier run did to the folder after its last commit.
+    ///
+    /// Those changes agree with the stored remote tree. Once the feed has replaced that, they would
+    /// look like the user's, and cause conflicts or bring deleted files back.
+    func recoverLocalChanges() throws(SyncError) {
+        let trees = self.trees
+        let pending = trees.openIDs.filter { trees[$0]?.remote != trees[$0]?.synced }
+        guard !pending.isEmpty else { return }
+        // A process that was killed has not made them durable either.
+        for id in pending {
+            for case let node? in [trees[id]?.local, trees[id]?.remote] {
+                guard let path = trees.path(to: node.place, on: .local) else { continue }
+                self.folder.didChange(Array(path.utf8))
+            }
+        }
+        try self.scan()
+        Planner.recordAgreements(in: trees)
+    }
+
+    /// Leaves the writer number to a clone that uses it too, and takes a new number and name.
+    func renewIdentity() throws(SyncError) {
+        let (setup, writer) = (self.setup, self.setup.environment.randomNumber())
+        let tag = String(writer >> 48, radix: 16)
+        // The agent of a share may have noticed the same clone, and renamed the device.
+        if try onFolder(setup.cloneTag) == self.trees.position.cloneTag {
+            try onFolder { () throws(FileError) in
+                try setup.environment.files.replace(setup.cloneTagFile, with: Array(tag.utf8))
+            }
+            let name = try onFolder(setup.deviceName)
+            setup.options.log(.notice("this device seems to have a clone, and is now \(name)"))
+        }
+        self.trees.position.writer = writer
+        self.trees.position.cloneTag = try onFolder(setup.cloneTag)
+        // After a crash, the next run must be able to fence what is sent under the new number.
+        try self.commit()
+    }
+}
+
+extension Setup {
+    /// Returns what conflict copies call this device. Blocks.
+    func deviceName() throws(FileError) -> String {
+        ConflictName.device(hostName: self.options.hostName, cloneTag: try self.cloneTag())
+    }
+
+    fileprivate func cloneTag() throws(FileError) -> String {
+        do {
+            let bytes = try self.environment.files.contents(of: self.cloneTagFile)
+            return String(decoding: bytes, as: UTF8.self)
+        } catch .notFound { return "" }
+    }
+}

@@ -1,0 +1,194 @@
+import IORuntime
+import Primitives
+import SyncPlan
+
+/// Where a share's folder was last seen.
+struct ShareRecord: Codable, Equatable, Sendable {
+    /// The shared folder's ID on the server, which is also the content of its marker.
+    let id: String
+    var name: String
+    /// The folder's inode and birth time, or `nil` if the file system has no birth times.
+    var identity: String?
+    /// Whether the user has removed the folder, which is then not created again.
+    var isRemoved = false
+    /// Whether other folders had the same marker.
+    var hasCopies = false
+
+    /// Returns whether a folder is this one even without its marker, which `rm -rf` may take first.
+    func claims(_ item: FolderEntry, isAtTop: Bool) -> Bool {
+        if let identity { return identity == item.lastingIdentity }
+        return isAtTop && !self.isRemoved && self.name == item.text
+    }
+}
+
+/// Finds, creates and removes the folders of shares at the top of a synced folder. All methods
+/// block.
+package struct ShareFolders {
+    private static let maxNames = 100
+
+    /// What is at the top of the synced folder.
+    struct Survey: Sendable {
+        var records: [ShareRecord] = []
+        /// The shares whose folders have their marker.
+        var marked: Set<String> = []
+        /// The folders that belong to a share, but can't be synced with it.
+        var strays: [String] = []
+        var renames: [(from: String, to: String)] = []
+    }
+
+    private let tree: any FolderTree
+    private let file: JSONFile<ShareRecord>
+
+    package init(_ tree: any FolderTree) {
+        self.tree = tree
+        self.file = JSONFile(tree: tree, path: Array("\(SyncRules.stateFolder)/shares".utf8))
+    }
+
+    /// Has the agent download a share again that the user has removed. Returns whether it is one.
+    @discardableResult
+    package func include(_ name: String) throws(FileError) -> Bool {
+        let all = try self.records()
+        let others = all.filter { !$0.isRemoved || FoldedName.of($0.name) != FoldedName.of(name) }
+        try self.save(others)
+        return others != all
+    }
+
+    /// Returns the names of the shares' folders that have a state, and so a local trash.
+    package func names() throws -> [String] {
+        try self.file.read().filter { !$0.isRemoved }.map(\.name).filter {
+            name in
+            try self.tree.status(Array("\(name)/\(SyncRules.stateFolder)".utf8)) != nil
+        }
+    }
+
+    /// Returns the names of all folders that have a marker, even if no agent has seen them yet.
+    package func markedNames() throws(FileError) -> [String] {
+        try self.tree.list([])
+            .filter { $0.status.kind == .directory && self.tree.shareID(of: $0.name) != nil }
+            .map(\.text)
+    }
+
+    func records() throws(FileError) -> [ShareRecord] { try self.file.read() }
+
+    /// Matches the records with the folders, and saves them.
+    ///
+    /// - Parameter mounts: The names of the user's shares by ID.
+    func survey(_ mounts: [String: String]) throws(FileError) -> Survey {
+        try self.file.finishReplacing()
+        var survey = Survey(records: try self.records())
+        var folders = try self.tree.list([]).filter { $0.status.kind == .directory }
+            .map { (item: $0, id: self.tree.shareID(of: $0.name)) }
+        for case (_, let id?) in folders where !survey.records.contains(where: { $0.id == id }) {
+            if let name = mounts[id] {
+                survey.records.append(ShareRecord(id: id, name: name, isRemoved: true))
+            }
+        }
+        for (index, record) in survey.records.enumerated() {
+            let marked = folders.filter { $0.id == record.id }.map(\.item)
+            let unmarked = folders.filter { $0.id == nil }.map(\.item)
+            // A copy has the marker too, and must not take over when the original is deleted.
+            let isOnlyOne = record.identity == nil && marked.count == 1 && !record.hasCopies
+            let item =
+                marked.first { record.claims($0, isAtTop: true) }
+                ?? marked.first { $0.text == record.name || isOnlyOne }
+                ?? unmarked.first { record.claims($0, isAtTop: true) }
+            survey.records[index].isRemoved = item == nil
+            guard let item else { continue }
+            if item.text != record.name { survey.renames.append((record.name, item.text)) }
+            survey.records[index] = ShareRecord(
+                id: record.id, name: item.text, identity: item.lastingIdentity,
+                hasCopies: marked.contains { $0 != item })
+            if marked.contains(item) {
+                survey.marked.insert(record.id)
+                for copy in marked where copy != item { self.voidMarker(of: copy.name) }
+            } else {
+                survey.strays.append(item.text)
+            }
+            folders.removeAll { $0.item == item }
+        }
+        survey.strays += folders.filter { $0.id != nil }.map(\.item.text)
+        survey.records.removeAll { $0.isRemoved && mounts[$0.id] == nil }
+        try self.save(survey.records)
+        return survey
+    }
+
+    /// Keeps a copy from passing for the share once the record is gone. After a failure, the next
+    /// survey tries again.
+    private func voidMarker(of copy: [UInt8]) {
+        let marker = self.tree.shareMarker(of: copy)
+        do {
+            if try self.tree.status(marker.path)?.hasHardLinks == false { try marker.append("") }
+        } catch {}
+    }
+
+    private func save(_ records: [ShareRecord]) throws(FileError) {
+        if try records != self.file.read() { try self.file.replace(with: records) }
+    }
+
+    /// Creates a share's folder under a free name. It is never there without its marker.
+    func create(_ id: String, named name: String) throws(FileError) {
+        // Another user chose the name, which must be visible, and valid on any file system.
+        let name =
+            (name.hasBytePrefix(".") ? "_" : "")
+            + String(name.map { DiskFeatures.reserved.contains($0) ? "_" : $0 })
+        let draft = Array("\(SyncRules.stateFolder)/new-share".utf8)
+        do { try self.tree.createFolder(draft) } catch .exists {}
+        try self.tree.shareMarker(of: draft).replace(with: [id])
+        for number in 1...Self.maxNames {
+            let free =
+                number == 1 ? name : ConflictName.adding("\(number)", to: name, isFolder: true)
+            do { try self.tree.rename(draft, to: Array(free.utf8)) } catch .exists { continue }
+            return try self.tree.sync([draft, Array(free.utf8)])
+        }
+        throw .exists(path: name)
+    }
+
+    /// Moves a revoked share's trash to that of the synced folder, which is at `root`, and removes
+    /// its folder unless that has unsent edits.
+    func retire(_ record: ShareRecord, in root: String, _ environment: any Environment)
+        throws(FileError)
+    {
+        let name = record.name
+        guard self.tree.shareID(of: Array(name.utf8)) == record.id else { return }
+        let share = try environment.openFolder("\(root)/\(name)")
+        defer { share.close() }
+        try LocalTrash(self.tree, environment).adopt(LocalTrash(share, environment), of: name)
+        guard try share.list([]).allSatisfy({ SyncRules.ownNames.contains($0.text) }),
+            try !share.list(Array(StatePath.temporary.utf8)).contains(where: {
+                $0.text.hasBytePrefix("old_")
+            })
+        else { return }
+        try share.shareMarker(of: []).remove()
+        try environment.files.removeTree("\(root)/\(name)/\(SyncRules.stateFolder)")
+        _ = try self.tree.removeFolder(Array(name.utf8))
+        try self.tree.sync([Array(name.utf8)])
+    }
+}
+
+extension FolderTree {
+    fileprivate func shareMarker(of folder: [UInt8]) -> JSONFile<String> {
+        JSONFile(
+            tree: self, path: (folder.isEmpty ? [] : folder + "/".utf8) + SyncRules.shareMarker.utf8
+        )
+    }
+
+    /// Returns the ID in a folder's marker, which is empty if that is damaged, or `nil` if the
+    /// folder has none or can't be read.
+    func shareID(of folder: [UInt8]) -> String? {
+        let marker = self.shareMarker(of: folder)
+        do { return try self.status(marker.path) == nil ? nil : marker.read().last ?? "" } catch {
+            return nil
+        }
+    }
+}
+
+extension FolderEntry {
+    var text: String { String(decoding: self.name, as: UTF8.self) }
+
+    /// The inode and the birth time, without which a new folder could pass for a deleted one.
+    var lastingIdentity: String? {
+        let identity = self.status.identity
+        return identity.createdNanoseconds == 0
+            ? nil : "\(identity.inode).\(identity.createdNanoseconds)"
+    }
+}

@@ -1,0 +1,73 @@
+import FileClient
+import Primitives
+
+extension SyncStatus {
+    /// Whether the agent has lost its remote folder, so that nobody should wait for it.
+    var hasEnded: Bool {
+        if case .stopped(.remote(let error)) = self.state { return error.isNotFound }
+        if case .stopped(.remoteFolderMissing) = self.state { return true }
+        return self.isRevoked
+    }
+
+    var isRevoked: Bool { if case .stopped(.revoked) = self.state { true } else { false } }
+
+    /// Adds the status of the share in the folder `name`. Its error stops no other share, and so
+    /// becomes a problem.
+    mutating func add(_ share: SyncStatus, at name: String) {
+        func inside<Item>(_ items: [Item], _ path: WritableKeyPath<Item, String>) -> [Item] {
+            items.map { item in
+                var item = item
+                item[keyPath: path] = [name, item[keyPath: path]].filter { !$0.isEmpty }.joined(
+                    separator: "/")
+                return item
+            }
+        }
+        var share = share
+        if case .stopped(let error) = share.state {
+            // `AlertHistory` waits for a share that has only stopped.
+            let code = share.isRevoked ? "revoked" : share.hasEnded ? "deleted" : "stopped"
+            let notices = share.isRevoked ? [] : share.notices
+            share = SyncStatus()
+            (share.state, share.problemCount, share.notices) = (.incomplete, 1, notices)
+            share.problems = [
+                Problem(path: name.isEmpty ? "." : "", code: "share-\(code)", message: "\(error)")
+            ]
+        }
+        let order: [State] = [.upToDate, .incomplete, .syncing, .scanning]
+        if order.drop(while: { $0 != self.state }).contains(share.state) {
+            self.state = share.state
+        }
+        // That each part was equal at some time doesn't mean that the whole ever was.
+        let latest = [self.verified, share.verified].compactMap(\.self).max()
+        self.verified = self.state == .upToDate ? latest : nil
+        for sum in [\Self.files, \.folders, \.bytes, \.pendingBytes, \.transferredBytes] {
+            self[keyPath: sum] &+= share[keyPath: sum]
+        }
+        for sum in [
+            \Self.pendingItems, \.problemCount, \.conflictCount, \.heldDeletions, \.ignoredCount,
+        ] {
+            self[keyPath: sum] += share[keyPath: sum]
+        }
+        self.transfers += inside(share.transfers, \.path)
+        self.notices += inside(share.notices, \.path)
+        self.problems += inside(share.problems, \.path)
+        self.conflicts += inside(share.conflicts, \.self)
+        self.heldPaths += inside(share.heldPaths, \.self)
+        self.isWatching = self.isWatching && share.isWatching
+    }
+}
+
+extension SyncEvent {
+    /// Returns the event of a share as one of the synced folder.
+    func inside(_ name: String) -> SyncEvent {
+        switch self {
+        case .uploaded(let path): .uploaded("\(name)/\(path)")
+        case .downloaded(let path): .downloaded("\(name)/\(path)")
+        case .moved(let from, let to, let isLocal):
+            .moved("\(name)/\(from)", to: "\(name)/\(to)", isLocal: isLocal)
+        case .deleted(let path, let isLocal): .deleted("\(name)/\(path)", isLocal: isLocal)
+        case .conflict(let path, let copy): .conflict("\(name)/\(path)", copy: "\(name)/\(copy)")
+        case .notice(let text): .notice("\(name): \(text)")
+        }
+    }
+}

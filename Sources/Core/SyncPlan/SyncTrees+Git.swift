@@ -1,0 +1,63 @@
+import Primitives
+
+// What sync knows about git repositories. See gitrepository-layout(5).
+extension SyncTrees {
+    /// Returns the folder for a conflict copy of the item at `place`, and the name to derive the
+    /// copy's from. Git would take a copy for a broken reference or object, so that of
+    /// `.git/refs/heads/main` goes beside `.git`, as one of `.git+refs+heads+main`.
+    public func conflictPlace(for place: Place, on side: Side) -> Place {
+        var (result, name) = (place, place.name)
+        for (id, folder) in self.folders(from: place.parent, on: side) {
+            name = "\(folder.name)+\(name)"
+            let isBare =
+                folder.name.hasByteSuffix(".git")
+                && self.entry(at: Place(id, "HEAD"), on: side) != nil
+            if folder.name == ".git" || isBare { result = Place(folder.parent, name) }
+        }
+        return result
+    }
+
+    /// Finds the local deletions that `git gc` explains: objects and references of a repository
+    /// that has a later pack.
+    ///
+    /// - Returns: For each of those, whether the server has the packs.
+    public func packedByGit(_ deletions: [EntryID]) -> [EntryID: Bool] {
+        var packs: [EntryID: [SyncEntry]] = [:]
+        var packed: [EntryID: Bool] = [:]
+        var unpackedFolders: Set<EntryID> = []
+        for id in deletions {
+            guard let entry = self[id], entry.awaitsApproval, let stamp = entry.localStamp,
+                let parent = entry.remote?.place.parent
+            else { continue }
+            let found = packs[parent] ?? self.packs(for: parent)
+            packs[parent] = found
+            if found.contains(where: { $0.localStamp?.modified ?? .min >= stamp.modified }) {
+                packed[id] = found.allSatisfy(\.agrees)
+            } else {
+                unpackedFolders.insert(parent)
+            }
+        }
+        return packed.filter { !unpackedFolders.contains($0.key) }
+    }
+
+    /// Returns the local files into which git packs the contents of a remote folder.
+    private func packs(for folder: EntryID) -> [SyncEntry] {
+        self.folders(from: folder, on: .remote).flatMap { id, place -> [SyncEntry] in
+            if place.name == "refs" {
+                return self.entry(at: Place(place.parent, "packed-refs"), on: .local).map { [$0] }
+                    ?? []
+            }
+            guard place.name == "objects", let packs = self.entry(at: Place(id, "pack"), on: .local)
+            else { return [] }
+            return self.children(of: packs.id, on: .local).filter {
+                $0.local?.place.name.hasBytePrefix("pack-") == true
+            }
+        }
+    }
+
+    /// Returns a folder and its ancestors below the root, innermost first.
+    private func folders(from folder: EntryID, on side: Side) -> [(id: EntryID, place: Place)] {
+        sequence(first: folder) { self[$0]?[side]?.place.parent }.prefix(Self.maxDepth)
+            .compactMap { id in self[id]?[side].map { (id, $0.place) } }
+    }
+}

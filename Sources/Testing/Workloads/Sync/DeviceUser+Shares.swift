@@ -1,0 +1,58 @@
+import IORuntime
+import Primitives
+import SimulatedRuntime
+import SyncAgent
+
+// What a user does to the folder of a share itself. Other actions change only what is in it.
+extension DeviceUser {
+    static let shareMarker = Array(".holdfast-share".utf8)
+
+    /// Renames the share's folder.
+    func renameShare() {
+        self.change { tree throws(FileError) in
+            guard let share = try self.entries(in: tree).first(where: Self.isShare) else { return }
+            try tree.rename(share.path, to: SyncWorkload.sharedFolder.utf8 + self.uniqueName())
+            self.note("renames the share")
+        }
+    }
+
+    /// Removes some or all of the share's folder, in any order, as `rm -rf` does. That may lose
+    /// only what this user has written or moved.
+    func removeShare(partly: Bool) {
+        self.finish()
+        self.change { tree throws(FileError) in
+            let entries = try self.entries(in: tree, withState: true)
+            for entry in entries.reversed() where SyncItem.isShared(Self.text(entry.path)) {
+                if partly, self.random.chance(0.5) { continue }
+                if entry.status.kind == .directory {
+                    _ = try tree.removeFolder(entry.path)
+                } else {
+                    try tree.remove(entry.path)
+                }
+                try tree.sync([entry.path])
+            }
+            for edit in self.sharedEdits { self.model.release(edit) }
+            self.note("removes the share\(partly ? " partly" : "")")
+        }
+    }
+
+    /// Asks for a share again that the user has removed.
+    func include(_ name: String) {
+        self.change { tree throws(FileError) in try ShareFolders(tree).include(name) }
+    }
+
+    /// Tells the model in which drives an action has put edits, given the items before it.
+    func reviewPlaces(since before: [SyncItem]) {
+        for item in self.items() where !before.contains(item) {
+            guard let edit = item.edit else { continue }
+            if item.isShared { self.sharedEdits.insert(edit) }
+            if !before.contains(where: { $0.edit == edit && $0.isShared == item.isShared }) {
+                self.model.place(edit, isShared: item.isShared)
+            }
+        }
+    }
+
+    static func isShare(_ entry: Entry) -> Bool {
+        SyncItem.isShared(Self.text(entry.path)) && Self.split(entry.path).parent.isEmpty
+    }
+}

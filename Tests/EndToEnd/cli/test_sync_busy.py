@@ -1,0 +1,140 @@
+"""`holdfast sync` with git repositories, and with files that keep changing."""
+
+import os
+import shutil
+import subprocess
+import time
+
+import pytest
+
+from cli.shell import FAILED
+from cli.sync_device import problems, remote_paths, sync
+from support.cluster import wait_for
+
+
+def git(device, *arguments, repository="repo"):
+    (device / repository).mkdir(exist_ok=True)
+    result = subprocess.run(["git", "-c", "user.name=Ada", "-c", "user.email=ada@example.com", *arguments],
+                            cwd=device / repository, env=device.env, capture_output=True, text=True)
+    assert result.returncode == 0, result.stdout + result.stderr
+    return result.stdout.strip()
+
+
+def commit(device, name, text):
+    device.save({f"repo/{name}": text})
+    git(device, "add", name)
+    git(device, "commit", "-m", text)
+    return git(device, "rev-parse", "HEAD")
+
+
+def create_repository(device, commits):
+    git(device, "init", "--template=", "--initial-branch=main")
+    for number in range(commits):
+        commit(device, "plan", f"draft {number}")
+
+
+def test_git_gc_passes_the_deletion_guard_but_deleting_objects_or_the_repository_does_not(laptop, desktop):
+    create_repository(laptop, 8)
+    for number in range(100):
+        shutil.copy(laptop / "repo/.git/refs/heads/main", laptop / f"repo/.git/refs/tags/v{number}")
+    sync(laptop, desktop)
+    git(laptop, "gc")
+    sync(laptop, desktop)
+    git(desktop, "fsck", "--strict")
+    assert git(desktop, "count-objects").startswith("0 objects")
+    assert len(git(desktop, "tag").split()) == 100
+
+    for number in range(8):
+        commit(laptop, "plan", f"after the pack {number}")
+    laptop.sync()
+    paths = remote_paths(laptop)
+    for pattern in ["repo/.git/objects/??", "repo"]:
+        for folder in list(laptop.folder.glob(pattern)):
+            shutil.rmtree(folder)
+        assert "holdfast sync confirm" in laptop.sync(status=FAILED)
+        assert remote_paths(laptop) == paths
+
+
+@pytest.mark.long
+def test_loose_objects_stay_on_the_server_until_it_has_their_pack(new_device, new_shell):
+    laptop = new_device(new_shell("ada", "--quota", "1000000"))
+    create_repository(laptop, 0)
+    (laptop / "repo/noise").write_bytes(os.urandom(600_000))
+    git(laptop, "add", "noise")
+    laptop.save({".holdfastignore": "noise"})
+    commit(laptop, "plan", "draft")
+    laptop.sync()
+    objects = {path for path in remote_paths(laptop) if "/objects/" in path}
+    git(laptop, "gc")
+    assert ".pack" in laptop.sync(status=FAILED)
+    assert objects <= remote_paths(laptop)
+
+
+@pytest.mark.parametrize("order", [1, -1], ids=["the server's commit loses", "the local commit loses"])
+def test_commits_on_two_devices_leave_a_valid_repository_with_both(laptop, desktop, order):
+    create_repository(laptop, 1)
+    sync(laptop, desktop)
+    loser, winner = (commit(device, name, name) for device, name in zip([laptop, desktop][::order], "ab"))
+    sync(laptop, desktop, laptop)
+    for device in laptop, desktop:
+        git(device, "fsck", "--strict")
+        assert not list((device / "repo/.git").rglob("*conflict*"))
+        assert git(device, "rev-parse", "HEAD") == winner
+        [copy] = [device / path for path in device.status["conflicts"] if path.startswith("repo/.git+refs+heads+main")]
+        assert copy.read_text().strip() == loser
+    git(desktop, "branch", "other", loser)
+    assert "with git" in desktop.stderr(FAILED, "sync", "resolve", str(copy), "--keep", "copy")
+    desktop.run("sync", "resolve", "folder/repo", "--keep", "current")
+    assert not list(desktop.folder.glob("repo/*conflict*"))
+
+
+@pytest.mark.long
+def test_a_branch_that_clashes_with_a_folder_of_branches_moves_out_of_a_bare_repository(laptop, desktop):
+    create_repository(laptop, 1)
+    git(laptop, "clone", "--bare", "--template=", "--no-hardlinks", ".", "../bare.git")
+    sync(laptop, desktop)
+    git(laptop, "branch", "fix", repository="bare.git")
+    git(desktop, "branch", "fix/typo", repository="bare.git")
+    sync(laptop, desktop)
+    git(desktop, "fsck", "--strict", repository="bare.git")
+    assert list(desktop.folder.glob("bare*conflict*/typo"))
+
+
+@pytest.mark.long
+def test_an_open_log_arrives_while_it_grows_and_frequent_saves_make_few_versions(laptop, desktop):
+    laptop.start()
+    desktop.start()
+    with open(laptop / "log", "w") as log:
+        log.write("line\n" * 2_000_000)
+        log.flush()
+        writer = subprocess.Popen(["sh", "-c", "while echo line; do sleep 0.01; done"], stdout=log)
+    try:
+        for number in range(100):
+            laptop.save({"notes": str(number)})
+            time.sleep(0.2)
+        wait_for("the log arrives", (desktop / "log").exists, 90)
+        assert laptop.files["log"].startswith(desktop.files["log"])
+        wait_for("the log is listed", lambda: problems(laptop) == {"log": "busy"}, 60)
+    finally:
+        writer.kill()
+        writer.wait()
+    desktop.wait_for_files({"notes": "99", "log": laptop.files["log"]}, 60)
+    assert laptop.log.count("uploaded notes") <= 10
+
+
+@pytest.mark.long
+def test_git_commands_under_running_agents_cause_no_conflict(laptop, desktop):
+    laptop.start()
+    desktop.start()
+    create_repository(laptop, 30)
+    git(laptop, "clone", "--template=", ".", "../clone")
+    sync(laptop, desktop)
+    git(laptop, "reset", "--hard", "HEAD~5")
+    for repository in "repo", "clone":
+        git(laptop, "gc", "--prune=now", "--aggressive", repository=repository)
+    head = commit(laptop, "plan", "final")
+    sync(laptop, desktop)
+    for repository in "repo", "clone":
+        git(desktop, "fsck", "--strict", repository=repository)
+    assert git(desktop, "rev-parse", "HEAD") == head
+    assert desktop.status["conflicts"] == []

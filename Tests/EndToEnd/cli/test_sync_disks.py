@@ -1,0 +1,231 @@
+"""`holdfast sync` on other file systems, in a copied folder, and with a damaged state."""
+
+import contextlib
+import os
+import random
+import shutil
+import subprocess
+
+import pytest
+
+from cli.shell import FAILED
+from cli.sync_device import problems, remote_file, remote_paths, sync
+
+LARGE = "0123456789" * 40_000
+
+
+def run(*command):
+    return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True, timeout=60).stdout.strip()
+
+
+def mounts(test):
+    can_mount = os.getuid() == 0 and os.path.exists("/dev/loop-control")
+    return pytest.mark.long(pytest.mark.skipif(not can_mount, reason="needs root and loop devices")(test))
+
+
+@contextlib.contextmanager
+def mounted(device, kind):
+    """Mounts the device's disk on its folder, and formats it the first time."""
+    image = device.home / "image"
+    if kind == "tmpfs":
+        run("mount", "-t", "tmpfs", "none", device.folder)
+    else:
+        if not image.exists():
+            run("truncate", "--size=400M", image)
+            run(f"/sbin/mkfs.{kind}", image)
+        run("mount", "-o", "loop", "-t", "exfat-fuse" if kind == "exfat" else kind, image, device.folder)
+    try:
+        yield
+    finally:
+        device.kill()
+        run("umount", device.folder)
+
+
+@mounts
+@pytest.mark.parametrize("kind", ["ext4", "xfs", "btrfs", "tmpfs", "exfat"])
+def test_changes_travel_both_ways(kind, laptop, desktop):
+    with mounted(laptop, kind):
+        laptop.start(), desktop.start()
+        for writer, reader, top in (laptop, desktop, "up"), (desktop, laptop, "down"):
+            writer.save({f"{top}/{path}": LARGE for path in ("edited", "deleted", "case", "a/moved")})
+            reader.wait_for_files(writer.files)
+            moved = remote_file(writer, f"{top}/a/moved")["id"]
+            for text in "one", "two", "six":
+                writer.save({f"{top}/edited": text})
+                reader.wait_for_files(writer.files)
+            (writer / top / "deleted").unlink()
+            (writer / top / "case").rename(writer / top / "CASE")
+            (writer / top / "a").rename(writer / top / "b")
+            reader.wait_for_files(writer.files)
+            assert remote_file(writer, f"{top}/b/moved")["id"] == moved
+        sync(laptop, desktop)
+        assert len(laptop.files) == 6 and laptop.files == desktop.files
+
+
+@mounts
+def test_subvolumes_are_synced_like_folders(laptop, desktop):
+    with mounted(laptop, "btrfs"):
+        for path in "sub", "sub/nested", "gone":
+            run("btrfs", "subvolume", "create", laptop / path)
+        desktop.save({"sub/a": "old", "sub/nested/large": LARGE, "sub/out": "", "in/b/c": "c", "gone/d": "d"})
+        (desktop / "sub/link").symlink_to("a")
+        sync(desktop, laptop)
+        (laptop / "sub/a").chmod(0o640)
+        laptop.start()
+        desktop.save({"sub/a": "new", "sub/nested/large": LARGE + "!"})
+        (desktop / "sub/out").rename(desktop / "out")
+        (desktop / "in").rename(desktop / "sub/in")
+        shutil.rmtree(desktop / "gone")
+        expected = desktop.files
+        sync(desktop, laptop, desktop)
+        assert laptop.files == desktop.files == expected
+        assert sorted(os.listdir(laptop.folder)) == [".holdfast", "out", "sub"]
+        assert (os.readlink(laptop / "sub/link"), (laptop / "sub/a").stat().st_mode & 0o777) == ("a", 0o640)
+        laptop.run("sync", "trash", "restore", laptop / "sub/a")
+        assert [path.read_text() for path in laptop.folder.glob("sub/a (restored *")] == ["old"]
+
+
+@mounts
+def test_a_remount_of_exfat_sends_nothing_and_undoes_no_deletion(laptop, desktop):
+    desktop.save({"kept/odd": "1", "kept/ancient": "2", "kept/shifted": "3", "theirs/a": "4", "ours/b": "5"})
+    times = {"kept/odd": 1_700_000_001.5, "kept/ancient": 86_400, "kept/shifted": 1_700_000_000}
+    for path, time in times.items():
+        os.utime(desktop / path, (time, time))
+    with mounted(laptop, "exfat"):
+        sync(desktop, laptop)
+        inode = (laptop / "theirs").stat().st_ino
+    shutil.rmtree(desktop / "theirs")
+    with mounted(laptop, "exfat"):
+        assert (laptop / "theirs").stat().st_ino != inode
+        shutil.rmtree(laptop / "ours")
+        os.utime(laptop / "kept/shifted", (0, times["kept/shifted"] - 3_600))  # As after a change of time zone.
+        desktop.sync()
+        assert "loaded" not in laptop.sync() + desktop.sync()
+        assert set(laptop.files) == set(times)
+    assert {path: (desktop / path).stat().st_mtime for path in desktop.files} == times
+
+
+@mounts
+def test_an_edit_that_exfat_does_not_show_is_found(laptop, desktop):
+    def edit(text):
+        laptop.save({"song": text})
+        os.utime(laptop / "song", (0, 1_700_000_000))
+
+    desktop.start()
+    with mounted(laptop, "exfat"):
+        for text in "one", "two":
+            edit(text)
+            laptop.sync()
+            desktop.wait_for_files({"song": text})
+        laptop.start()
+        edit("six")
+        desktop.wait_for_files({"song": "six"})
+
+
+@mounts
+def test_what_exfat_cannot_store_is_listed_and_stays_on_the_server(laptop, desktop):
+    desktop.save({"a/why?": "1", "a/script": "2"})
+    (desktop / "a/script").chmod(0o755)
+    (desktop / "a/link").symlink_to("script")
+    desktop.sync()
+    with mounted(laptop, "exfat"):
+        laptop.sync(status=FAILED)
+        assert problems(laptop) == {"a/why?": "unsupported-name", "a/link": "local-error"}
+        (laptop / "a").rename(laptop / "b")
+        laptop.sync(status=FAILED)
+    desktop.sync()
+    assert remote_paths(desktop) == {"a/why?", "a/link", "b/script"} and os.access(desktop / "b/script", os.X_OK)
+
+
+def move_to_new_disk(device):
+    run("cp", "--recursive", device.folder.rename(device.home / "old"), device.folder)
+
+
+def test_a_copied_folder_continues_where_the_original_was(laptop, desktop):
+    laptop.save({"deleted/a/b": "1", "old/c": "2", "edited": "3", "kept": "4"})
+    sync(laptop, desktop)
+    move_to_new_disk(laptop)
+    shutil.rmtree(desktop / "deleted")
+    (desktop / "old").rename(desktop / "new")
+    desktop.save({"edited": "5"})
+    time = (desktop / "kept").stat().st_mtime_ns
+    sync(desktop, laptop, desktop)
+    assert laptop.files == desktop.files == {"new/c": "2", "edited": "5", "kept": "4"}
+    assert (desktop / "kept").stat().st_mtime_ns == time
+
+
+@pytest.mark.parametrize("answer", ["restore", pytest.param("confirm", marks=pytest.mark.long)])
+def test_an_incomplete_copy_loses_nothing_and_asks_about_missing_files(answer, laptop):
+    laptop.save({"torn": "complete", "missing": "left out"})
+    laptop.sync()
+    move_to_new_disk(laptop)
+    (laptop / "missing").unlink()
+    os.truncate(laptop / "torn", 4)
+    for _ in range(2):
+        assert "1 deletion held" in laptop.sync(status=FAILED)
+    laptop.run("sync", answer)
+    assert laptop.files["torn"] == "complete"
+    assert ("missing" in laptop.files) == ("missing" in remote_paths(laptop)) == (answer == "restore")
+
+
+def remove(path):
+    shutil.rmtree(path) if path.is_dir() else path.unlink()
+
+
+def change_kind(path):
+    was_folder = path.is_dir()
+    remove(path)
+    path.touch() if was_folder else path.mkdir()
+
+
+def truncate(path):
+    if path.is_file():
+        os.truncate(path, path.stat().st_size // 2)
+
+
+def overwrite(path):
+    if path.is_file():
+        with open(path, "r+b") as file:
+            file.seek(path.stat().st_size // 4)
+            file.write(random.Random(1).randbytes(8))
+
+
+EVERYTHING = ["state/*.sst", "state/*.log", "state/MANIFEST-*", "state/CURRENT", "state/OPTIONS-*", "state/IDENTITY",
+              "state/LO*", "state", "tmp", "clock", "identity", "trash/*.*", "trash", "*",
+              "../../.local/state/holdfast/sync/*/report.json"]
+
+
+@pytest.mark.parametrize("damage, patterns", [
+    (overwrite, ["state/*.sst"]),
+    *(pytest.param(damage, EVERYTHING, marks=pytest.mark.long) for damage in (remove, truncate, overwrite)),
+    pytest.param(change_kind, EVERYTHING[:-1], marks=pytest.mark.long)])
+def test_a_damaged_state_is_repaired(damage, patterns, laptop):
+    files = {f"folder/{number}": str(number) for number in range(100)} | {"theirs": ""}
+    laptop.save(files)
+    laptop.sync()
+    for pattern in patterns:
+        laptop.put(f"{laptop.remote}/theirs", pattern)
+        laptop.sync()
+        assert (paths := list((laptop / ".holdfast").glob(pattern))), pattern
+        for path in paths:
+            damage(path)
+        new = {f"new{len(files)}": pattern}
+        laptop.save(new)
+        files |= new | {"theirs": pattern}
+        laptop.sync()
+        assert laptop.files == files and remote_paths(laptop) == set(files), pattern
+
+
+@mounts
+def test_flags_and_times_survive_a_device_with_exfat(laptop, desktop):
+    desktop.save({"edited": "1", "touched": "2"})
+    (desktop / "edited").chmod(0o700)
+    with mounted(laptop, "exfat"):
+        sync(desktop, laptop)
+        laptop.save({"edited": "longer"})
+        os.utime(desktop / "touched", (0, 1_700_000_001.5))
+        sync(desktop, laptop, laptop, desktop)
+        assert abs((laptop / "touched").stat().st_mtime - 1_700_000_001.5) < 2
+        laptop.run("get", f"{laptop.remote}/edited", "folder/touched")
+    assert (desktop.files["edited"], (desktop / "edited").stat().st_mode & 0o777) == ("longer", 0o700)
+    assert (desktop / "touched").stat().st_mtime == 1_700_000_001.5

@@ -1,0 +1,67 @@
+"""`holdfast sync --shares on`: shared folders and team drives inside the synced folder."""
+
+import subprocess
+
+import pytest
+
+from cli.shell import USAGE
+from cli.sync_device import remote_paths
+from support.cluster import unique, wait_for
+
+
+@pytest.fixture
+def laptop(ada, bob, notes, new_device):
+    """Bob's device, with ada's folder `notes` in its folder."""
+    ada.run("share", notes, "--with", bob, "--role", "editor")
+    bob.api.send("PATCH", f"shares/with-me/{bob.find('notes/').rstrip('/')}", {"state": "accepted"}, status=204)
+    return new_device(bob, bob.name).start("--shares", "on")
+
+
+def test_a_share_is_renamed_removed_included_and_revoked(ada, bob, notes, laptop):
+    share = f"notes ({ada})"
+    (laptop / share).rename(laptop / "ours")
+    laptop.save({"ours/new": "by bob"})
+    laptop.sync()
+    assert ada.run("cat", f"{notes}/new") == "by bob"
+
+    subprocess.run(["rm", "-rf", laptop / "ours"], check=True)
+    laptop.sync()
+    assert "--include" in laptop.run("sync", "status")
+    laptop.run("sync", "set", "--include", "ours")
+    laptop.wait_for_files({f"{share}/plan": "first", f"{share}/new": "by bob"})
+
+    ada.run("unshare", notes, bob)
+    wait_for("the share is gone", lambda: not (laptop / share).exists(), 60)
+    for options in [], ["--to", "folder/mine"]:
+        assert "revoked" in laptop.stderr(USAGE, "sync", "trash", "restore", laptop / share, *options)
+    laptop.run("sync", "trash", "restore", laptop / share, "--to", "outside")
+    assert (laptop.home / "outside" / share / "plan").read_text() == "first"
+    assert remote_paths(laptop) == set()
+
+
+@pytest.mark.long
+def test_a_file_moves_from_a_share_to_a_new_team_drive(new_shell, ada, bob, notes, laptop):
+    boss, team = new_shell("boss", "--administrator"), unique("design")
+    boss.run("team", "create", team)
+    boss.run("team", "add", team, bob)
+    wait_for("the drive appears", (laptop / f"{team} (team)").exists, 60)
+    (laptop / f"notes ({ada})/plan").rename(laptop / f"{team} (team)/plan")
+    laptop.sync()
+    assert bob.run("cat", f"/{team}/plan") == "first"
+    assert "plan" not in ada.run("ls", f"{notes}/")
+
+
+def test_a_share_that_is_not_synced_says_why(ada, laptop):
+    share = laptop / f"notes ({ada})"
+    assert "wasn't excluded" in laptop.stderr(0, "sync", "set", "--include", "notes")
+    for setting, reason in (["--exclude", share.name], "is excluded"), (["--shares", "off"], "--shares on"):
+        laptop.run("sync", "set", *setting)
+        wait_for(reason, lambda reason=reason: reason in laptop.run("sync", "status", share / "plan"))
+
+
+def test_a_removed_folder_forgets_the_state_of_its_shares(ada, bob, notes, laptop):
+    share = laptop / f"notes ({ada})"
+    laptop.run("sync", "remove", share.parent)
+    (share / "plan").unlink()
+    laptop.run("sync", share.parent, ".", "--shares", "on", "--once")
+    assert ada.run("cat", f"{notes}/plan") == (share / "plan").read_text() == "first"

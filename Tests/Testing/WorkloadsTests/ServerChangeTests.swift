@@ -1,0 +1,135 @@
+import IORuntime
+import Primitives
+import SimulatedRuntime
+import SyncAgent
+import Testing
+
+/// Changes from the server that must not go unnoticed.
+struct ServerChangeTests {
+    private static func fill(_ story: SyncStory, _ folders: [(String, Int)]) async throws {
+        for (folder, count) in folders {
+            try story.tree.createFolder(Array(folder.utf8))
+            for number in 0..<count { try story.write("\(folder)/\(number)", "old") }
+        }
+        await story.sync()
+    }
+
+    @Test(arguments: [
+        ("a", 9, 0, []), ("a", 10, 9, [10]), ("a", 10, 10, []), ("a", 100, 101, [100]),
+        (".git", 20, 1, [20]),
+    ])
+    func `a deletion is announced if it is large, or most of the folder`(
+        folder: String, deleted: Int, kept: Int, announced: [Int]
+    ) throws {
+        try SyncStory.run { story in
+            try await Self.fill(story, [(folder, deleted), ("kept", kept)])
+            try await story.send("DELETE", story.file(folder))
+            #expect(await story.sync() == [])
+            #expect(try story.trash.massChanges.map(\.files) == announced)
+        }
+    }
+
+    @Test(arguments: ["objects/ab/", "objects/pack/pack-ab", "refs/tags/"], [true, false])
+    func `only what git prunes is deleted unannounced`(prefix: String, isGits: Bool) throws {
+        try SyncStory.run { story in
+            let stem = isGits ? String(repeating: "0", count: 37) : "plan"
+            for number in 0..<10 {
+                try await story.put(".git/\(prefix)\(stem)\(number)", "\(stem)abc\n")
+            }
+            await story.sync()
+            try await story.send("DELETE", story.file(".git"))
+            #expect(await story.sync() == [])
+            #expect(try story.trash.massChanges.map(\.files) == (isGits ? [] : [10]))
+        }
+    }
+
+    @Test func `undo reverts a burst across restarts, but no earlier or later edit`() throws {
+        try SyncStory.run { story in
+            try await Self.fill(story, [("a", 6), ("b", 6)])
+            for text in ["draft", "wanted"] {
+                try await story.put("a/5", text)
+                await story.sync()
+                try await story.pause(.seconds(40))
+            }
+            for text in ["encrypted", "encrypted again"] {
+                for number in 0..<5 { try await story.put("a/\(number)", text) }
+                await story.sync()
+            }
+            #expect(try story.trash.massChanges == [])
+            try await story.send("DELETE", story.file("b"))
+            await story.sync()
+            try story.write("a/0", "an edit that was never sent")
+            let trash = try story.trash
+            #expect(try trash.undo(#require(trash.massChanges.first)).count == 11)
+            #expect(await story.sync() == [])
+            for (path, text) in [
+                ("a/0", "an edit that was never sent"), ("a/1", "old"), ("a/5", "wanted"),
+                ("b/0", "old"),
+            ] {
+                #expect(await story.remoteText(path) == text)
+            }
+            #expect(try story.trash.massChanges == [])
+            #expect(try story.trashed.contains("a/1: encrypted again"))
+        }
+    }
+
+    @Test func `files count even if the trash is full, but not if the user excludes them`() throws {
+        try SyncStory.run { story in
+            story.options.maxTrashBytes = 1
+            try await Self.fill(story, [("a", 12), ("b", 10)])
+            story.options.excludedPaths = ["b"]
+            try await story.send("DELETE", story.file("a"))
+            #expect(await story.sync() == [])
+            #expect(try story.trash.massChanges.map(\.files) == [12])
+        }
+    }
+
+    @Test func `edits that another user's pattern hides are listed until it is accepted`() throws {
+        try SyncStory.run { story in
+            story.options.remotePath = "ada/work"
+            for name in ["edited.docx", "same.docx", "notes/a"] {
+                try await story.put("work/\(name)", "old")
+            }
+            try await story.put("work/.holdfastignore", "*.o")
+            await story.sync()
+            let ben = try await story.addEditor(of: "work")
+            let rules = try await story.file("work/.holdfastignore")
+                .replacing("files/", with: "content/")
+            try await story.send("PUT", rules, "*.o\n*.docx", as: ben)
+            #expect(await story.sync() == [])
+            // A confirmation covers only what was listed.
+            await story.sync(confirms: true)
+            try await story.send("PUT", rules, "*.o\n*.docx\nnotes/", as: ben)
+            for name in ["edited.docx", "new.docx", "a.o"] { try story.write(name, "new") }
+            let hidden = ["edited.docx", "new.docx", "notes"].map { "\($0): newly-ignored" }
+            #expect(await story.sync() == hidden)
+            #expect(await story.sync(confirms: true) == [])
+            #expect(await story.sync() == [])
+        }
+    }
+
+    @Test func `an exclusion follows its folder, wherever that is renamed`() throws {
+        try SyncStory.run { story in
+            story.options.excludedPaths = ["a/videos"]
+            for path in ["a/videos/film", "a/plan"] { try await story.put(path, "text") }
+            let agent = story.startAgent()
+            func expectOnlyPlan(in folder: String) async throws {
+                try await story.wait {
+                    try await story.remoteText("\(folder)/plan") == "text"
+                        && story.tree.status(Array("\(folder)/plan".utf8)) != nil
+                }
+                agent.verify()
+                try await story.wait { agent.status.state == .upToDate }
+                #expect(try story.tree.list(Array(folder.utf8)).count == 1)
+            }
+            try await expectOnlyPlan(in: "a")
+            try await story.move("a", to: "new/b")
+            try await expectOnlyPlan(in: "new/b")
+            try story.tree.rename(Array("new".utf8), to: Array("c".utf8))
+            try await expectOnlyPlan(in: "c/b")
+            try await story.move("c/b/videos", to: "c/b/films")
+            try await expectOnlyPlan(in: "c/b")
+            #expect(await story.remoteText("c/b/films/film") == "text")
+        }
+    }
+}

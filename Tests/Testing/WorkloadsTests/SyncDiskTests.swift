@@ -1,0 +1,76 @@
+import IORuntime
+import Primitives
+import SimulatedRuntime
+import SyncAgent
+import Testing
+
+/// Subvolumes, and inode numbers that change.
+struct SyncDiskTests {
+    @Test func `new inode numbers undo no deletion or move on the server`() throws {
+        try SyncStory.run { story in
+            story.laptop.disk.folderConditions.hasBirthTimes = false
+            for path in ["deleted/inner/a", "old/b"] { try await story.put(path, "text") }
+            await story.sync()
+            try await story.send("DELETE", story.file("deleted"))
+            try await story.move("old", to: "new")
+            story.laptop.disk.folderConditions.inodeOffset = 1
+            #expect(await story.sync() == [])
+            #expect(try story.listing("") == [".holdfast", "new"])
+            #expect(try story.trashed == ["deleted/inner/a: text"])
+        }
+    }
+
+    @Test func `a folder that moves into a subvolume loses no edit`() throws {
+        try SyncStory.run { story in
+            for path in ["sub/x", "a/b/same", "a/edited"] { try await story.put(path, "old") }
+            try await story.syncWithSubvolume()
+            try story.write("a/edited", "new")
+            try await story.move("a", to: "sub/a")
+            #expect(await story.sync() == [])
+            #expect(try story.read("sub/a/b/same") == "old")
+            let texts = await [story.remoteText("a/edited"), story.remoteText("sub/a/edited")]
+            #expect(texts.contains("new"))
+            #expect(try story.tree.status(Array("a/b".utf8)) == nil)
+        }
+    }
+
+    @Test func `a power cut at any step of a replacement in a subvolume leaves nothing behind`()
+        throws
+    {
+        try SyncStory.run { story in
+            try await story.put("sub/file", "0")
+            try await story.syncWithSubvolume()
+            for step in 1... {
+                try await story.put("sub/file", "\(step)")
+                var calls = 0
+                story.laptop.disk.beforeFolderCall = {
+                    guard calls > 0 || (try? story.listing("sub")) != ["file"] else { return }
+                    calls += 1
+                    if calls == step { story.laptop.powerCut() }
+                }
+                await story.sync()
+                story.laptop.disk.beforeFolderCall = {}
+                guard calls >= step else { return #expect(step > 20) }
+                story.laptop.restart()
+                #expect(await story.sync() == [])
+                try #require(try story.listing("sub") == ["file"])
+                #expect(try story.read("sub/file") == "\(step)")
+                #expect(try story.trashed == ["sub/file: \(step - 1)"])
+                for item in try story.trash.oldestFirst { try story.trash.remove(item.id) }
+            }
+        }
+    }
+}
+
+extension SyncStory {
+    fileprivate func listing(_ folder: String) throws -> [String] {
+        try self.tree.list(Array(folder.utf8)).map { String(decoding: $0.name, as: UTF8.self) }
+    }
+
+    fileprivate func syncWithSubvolume() async throws {
+        let path = Array("sub".utf8)
+        try self.tree.createFolder(path)
+        self.laptop.disk.folderConditions.subvolume = try self.tree.status(path)?.identity.inode
+        #expect(await self.sync() == [])
+    }
+}
