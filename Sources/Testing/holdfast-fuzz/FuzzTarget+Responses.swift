@@ -213,7 +213,7 @@ extension FuzzTarget {
             return try await $0.folder.fetch([(2, "v", 64 << 10)])
         },
         ScriptedEdge.target(
-            "upload", Self.upload, #"{"status":"uploaded","file":null}"#,
+            "upload", Self.upload, #"{"status":"uploaded","offset":1,"file":null}"#,
             Self.file
         ) { user in
             try await user.withFile(Self.content) {
