@@ -43,6 +43,10 @@ extension Planner {
             }
             return self.nameObstacle(for: entry, at: node.place, on: side) ?? .nothing
         }
+        // Without its hash, a file that stays unsent may be any deleted one of the same size.
+        if side == .remote, !self.context.isWritable, !entry.isFolder, node.content?.hash == nil {
+            return .run(.hash(.local))
+        }
         if let obstacle = self.obstacle(for: entry, at: node.place, on: side) { return obstacle }
         guard let content = node.content else { return .run(.createFolder(side)) }
         if side == .local { return .run(.download(keepsLocal: false)) }

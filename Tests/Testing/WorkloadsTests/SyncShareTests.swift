@@ -265,9 +265,11 @@ struct SyncShareTests {
             try await story.wait { agent.status.state == .upToDate }
             try story.rename("own", "\(Self.share)/moved")
             try story.removeAll("d")
+            try story.write("\(Self.share)/as large as d", "x")
             try await story.pause(.seconds(70))
             #expect(agent.status.problems.first?.code == "moving")
             #expect(try await owner.names() == [["a", "b", "sub"], ["c", "own"]])
+            try story.removeAll("\(Self.share)/as large as d")
             try await owner.grant("editor")
             try story.rename("\(Self.share)/a", "a")
             try await story.pause(.seconds(200))
