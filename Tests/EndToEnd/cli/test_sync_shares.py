@@ -5,7 +5,7 @@ import subprocess
 import pytest
 
 from cli.shell import USAGE
-from cli.sync_device import remote_paths
+from cli.sync_device import problems, remote_paths
 from support.cluster import unique, wait_for
 
 
@@ -65,3 +65,12 @@ def test_a_removed_folder_forgets_the_state_of_its_shares(ada, bob, notes, lapto
     (share / "plan").unlink()
     laptop.run("sync", share.parent, ".", "--shares", "on", "--once")
     assert ada.run("cat", f"{notes}/plan") == (share / "plan").read_text() == "first"
+
+
+def test_a_folder_with_an_unreadable_marker_is_listed(bob, new_device):
+    laptop = new_device(bob)
+    laptop.save({"copy/plan": "", "copy/.holdfast-share": ""})
+    (laptop / "copy/.holdfast-share").chmod(0)
+    # In a user namespace without a mapping, even root is subject to permissions.
+    laptop.start(prefix=["unshare", "--user"], state="incomplete")
+    assert problems(laptop) == {"copy": "stray-share"}

@@ -172,13 +172,12 @@ extension FolderTree {
         )
     }
 
-    /// Returns the ID in a folder's marker, which is empty if that is damaged, or `nil` if the
-    /// folder has none or can't be read.
+    /// Returns the ID in a folder's marker, which is empty if that is damaged or unreadable, or
+    /// `nil` if the folder has none or can't be read.
     func shareID(of folder: [UInt8]) -> String? {
         let marker = self.shareMarker(of: folder)
-        do { return try self.status(marker.path) == nil ? nil : marker.read().last ?? "" } catch {
-            return nil
-        }
+        do { if try self.status(marker.path) == nil { return nil } } catch { return nil }
+        do { return try marker.read().last ?? "" } catch { return "" }
     }
 }
 
