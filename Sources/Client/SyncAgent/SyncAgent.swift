@@ -86,16 +86,11 @@ package final class SyncAgent: Sendable {
 
     /// Returns the state of a relative path, or `nil` if the agent has stopped or is too busy.
     package func state(of path: String, on loop: any EventLoop) async -> FileState? {
-        let idleShare = self.status.problems.first {
-            [ItemError.strayShare.code, "share-stopped"].contains($0.code)
-                && SyncedFolder.isPath(path, within: $0.path)
+        if let share = self.status.idleShare(at: path) {
+            return FileState(.notSynced, reason: share.message)
         }
-        if let idleShare { return FileState(.notSynced, reason: idleShare.message) }
         if let (agent, inner) = self.shares?.agent(at: path) {
             return await agent.state(of: inner, on: loop)
-        }
-        if self.shares?.isStray(path) == true {
-            return FileState(.notSynced, reason: ItemError.strayShare.message)
         }
         if case .stopped = self.status.state { return nil }
         let answer = OneShot<FileState>()

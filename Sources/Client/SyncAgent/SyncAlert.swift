@@ -43,7 +43,9 @@ package struct SyncAlert: Equatable, Sendable {
         }
         for problem in status.problems {
             guard let title = Self.problemTitles[problem.code] else { continue }
-            alerts.append(Self(title: title, body: problem.text))
+            // A share can stay listed indefinitely, and must not silence the next one.
+            let subject = problem.code == ItemError.endedShare.code ? problem.path : ""
+            alerts.append(Self(title: title, body: problem.text, subjects: [subject]))
         }
         return alerts
     }
@@ -52,8 +54,9 @@ package struct SyncAlert: Equatable, Sendable {
         "quota-exceeded": "The drive is full", "trash-full": "The drive is full",
         ItemError.diskFull.code: "The disk is full",
         ItemError.localTrashFull.code: "The local trash is full",
-        ItemError.newlyIgnored.code: "Some of your files are no longer synced",
-        "share-deleted": "A shared folder is no longer synced",
+        ItemError.newlyIgnored.code: "Some of your files aren't synced",
+        ItemError.noLongerIgnored.code: "Some of your files aren't synced",
+        ItemError.endedShare.code: "A shared folder is no longer synced",
     ]
 
     /// Returns `nil` for an error that usually ends by itself, such as a lost connection.

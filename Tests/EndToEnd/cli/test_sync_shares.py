@@ -49,6 +49,9 @@ def test_a_file_moves_from_a_share_to_a_new_team_drive(new_shell, ada, bob, note
     laptop.sync()
     assert bob.run("cat", f"/{team}/plan") == "first"
     assert "plan" not in ada.run("ls", f"{notes}/")
+    boss.run("team", "remove", team, bob)
+    wait_for("the drive is listed", lambda: "no longer shared" in laptop.run("sync", "status"), 60)
+    assert problems(laptop) == {f"{team} (team)": "share-ended"}
 
 
 def test_a_share_that_is_not_synced_says_why(ada, laptop):
@@ -74,3 +77,9 @@ def test_a_folder_with_an_unreadable_marker_is_listed(bob, new_device):
     # In a user namespace without a mapping, even root is subject to permissions.
     laptop.start(prefix=["unshare", "--user"], state="incomplete")
     assert problems(laptop) == {"copy": "stray-share"}
+
+
+def test_a_file_in_a_deleted_share_says_why_it_is_not_synced(ada, notes, laptop):
+    ada.run("rm", "-r", notes)
+    laptop.wait_for_status(state="incomplete")
+    assert "not-synced: the remote folder was deleted" in laptop.run("sync", "status", laptop / f"notes ({ada})/plan")

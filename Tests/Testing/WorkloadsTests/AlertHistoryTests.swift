@@ -56,6 +56,15 @@ struct AlertHistoryTests {
         #expect(self.watch(.upToDate) == [])
     }
 
+    @Test mutating func `each share that ends is shown, and so are formerly ignored files`() {
+        for (path, code) in [
+            ("a", "share-ended"), ("b", "share-ended"), ("c", "no-longer-ignored"),
+        ] {
+            self.status.problems.append(.init(path: path, code: code, message: ""))
+            #expect(self.watch(.incomplete, seconds: 4_000).count == 1)
+        }
+    }
+
     @Test mutating func `a disk that fills up again and again is shown once`() {
         #expect(self.watch(.stopped(.file(.full(path: "a")))) == ["The disk is full"])
         #expect(self.watch(.upToDate) == [])

@@ -168,11 +168,11 @@ extension ItemError {
     static let strayShare = Self.stray("was copied or partly deleted, or you have lost access")
     static let movedShare = Self.stray("syncs only at the top of a folder with --shares on")
     static let excludedShare = Self.stray("is excluded")
-    static let endedShare = Self.stray("is hidden, or no longer shared with you")
+    static let endedShare = Self.stray("is hidden, or no longer shared with you", "share-ended")
 
-    private static func stray(_ reason: String) -> ItemError {
+    private static func stray(_ reason: String, _ code: String = "stray-share") -> ItemError {
         ItemError(
-            code: "stray-share",
+            code: code,
             message: "this shared folder \(reason); deleting it affects only this device")
     }
 }

@@ -51,20 +51,12 @@ final class ShareSupervisor: Sendable {
             .map { ($0.agent, names.dropFirst().joined(separator: "/")) }
     }
 
-    /// Returns whether `path` is in a share's folder at the top that no agent syncs.
-    func isStray(_ path: String) -> Bool {
-        let name = path.splitBytes(separator: "/").first.map(String.init)
-        return self.group.inbox.status.problems.contains {
-            $0.path == name && $0.code == ItemError.strayShare.code
-        }
-    }
-
     /// Passes a request to the agent that syncs `path`, or to all if that is empty.
     func request(at path: String, _ change: @escaping @Sendable (inout Requests, String) -> Void) {
         let deferred: Void? = self.state.withLock {
             $0.deferred?.append { self.request(at: path, change) }
         }
-        guard deferred == nil, !self.isStray(path) else { return }
+        guard deferred == nil, self.group.inbox.status.idleShare(at: path) == nil else { return }
         if let (agent, inner) = self.agent(at: path) { return agent.request(at: inner, change) }
         for inbox in [self.group.inbox, self.setup.inbox] { inbox.request { change(&$0, path) } }
         for child in self.children where path.isEmpty { child.agent.request(at: "", change) }

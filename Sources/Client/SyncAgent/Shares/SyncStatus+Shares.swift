@@ -11,6 +11,14 @@ extension SyncStatus {
 
     var isRevoked: Bool { if case .stopped(.revoked) = self.state { true } else { false } }
 
+    /// Returns the problem of the share that `path` is in, if none of that is being synced.
+    func idleShare(at path: String) -> Problem? {
+        self.problems.first {
+            ($0.code == ItemError.strayShare.code || $0.code.hasBytePrefix("share-"))
+                && SyncedFolder.isPath(path, within: $0.path)
+        }
+    }
+
     /// Adds the status of the share in the folder `name`. Its error stops no other share, and so
     /// becomes a problem.
     mutating func add(_ share: SyncStatus, at name: String) {
@@ -25,7 +33,7 @@ extension SyncStatus {
         var share = share
         if case .stopped(let error) = share.state {
             // `AlertHistory` waits for a share that has only stopped.
-            let code = share.isRevoked ? "revoked" : share.hasEnded ? "deleted" : "stopped"
+            let code = share.isRevoked ? "revoked" : share.hasEnded ? "ended" : "stopped"
             let notices = share.isRevoked ? [] : share.notices
             share = SyncStatus()
             (share.state, share.problemCount, share.notices) = (.incomplete, 1, notices)
