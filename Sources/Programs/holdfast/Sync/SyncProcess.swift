@@ -53,6 +53,8 @@ final class SyncProcess: Sendable {
         let folder = self.state.withLock { $0.folder }
         let lock = try await self.registry.lock(folder)
         defer { lock.close() }
+        // Each share takes a dozen descriptors, even while it is idle.
+        ResourceLimits.raiseDescriptorLimit()
         if let report = try await self.registry.lastReport(of: folder) {
             self.state.withLock { $0.lastReport = report }
         }
