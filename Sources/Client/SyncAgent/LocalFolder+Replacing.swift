@@ -88,6 +88,18 @@ extension LocalFolder {
     private func willDisplace(_ entry: SyncEntry, at path: String) throws(ItemError) -> String {
         let state = Self.fingerprint(entry)
         let (isKept, id) = (try self.trashLimit.admit(entry), LocalTrash.id(entry.id, state))
+        if !self.features.hasChangeTimes {
+            // A program such as VeraCrypt keeps a file's size and time when it writes to it.
+            let bytes = Array(path.utf8)
+            let hash = try onItem { () throws(FileError) -> [UInt8]? in
+                guard let status = try self.tree.status(bytes) else { return nil }
+                return try self.contentHash(of: bytes, status)
+            }
+            guard hash == entry.local?.content?.hash else {
+                self.trees.update(entry.id) { $0.local?.content?.hash = nil }
+                throw .changed
+            }
+        }
         var record = self.trash.newRecord(entry, at: path)
         // Otherwise the user has excluded the file, or has lost access to it.
         if entry.remote?.content != entry.local?.content

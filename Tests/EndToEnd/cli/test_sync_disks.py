@@ -120,6 +120,11 @@ def test_an_edit_that_exfat_does_not_show_is_found(laptop, desktop):
         laptop.start()
         edit("six")
         desktop.wait_for_files({"song": "six"})
+        laptop.kill()
+        edit("ten")
+        desktop.save({"song": "theirs"})
+        desktop.sync()
+        assert sorted(laptop.start().files.values()) == ["ten", "theirs"]
 
 
 @mounts
