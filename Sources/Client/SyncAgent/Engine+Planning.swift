@@ -31,7 +31,7 @@ extension Engine {
     /// or is in a git pack that the server lacks.
     func deletions(among ids: [EntryID]) -> [EntryID] {
         let renamed = Set(self.scanner.skipped.values.flatMap { $0.values.compactMap(\.inode) })
-        let packed = self.trees.packedByGit(ids)
+        let packed = self.trees.position.mayBeIncomplete ? [:] : self.trees.packedByGit(ids)
         return ids.filter { id in
             guard let entry = self.trees[id], entry.awaitsApproval, packed[id] != false else {
                 return false
@@ -45,10 +45,10 @@ extension Engine {
 
     /// Approves the `due` deletions that the scan has confirmed, or does as the user has decided.
     func approve(_ due: [EntryID], _ decision: Requests.Decision?) {
-        if self.trees.position.mayBeIncomplete {
-            let missing = decision == nil ? self.deletions(among: self.trees.openIDs) : []
-            self.deletionGuard.hold(missing)
+        if self.trees.position.mayBeIncomplete, decision == nil {
+            let missing = self.deletions(among: self.trees.openIDs)
             self.trees.position.mayBeIncomplete = !missing.isEmpty
+            return self.deletionGuard.hold(missing)
         }
         guard decision != nil || (!due.isEmpty && !self.scanner.isDirty) else { return }
         let (waiting, now) = (self.deletions(among: self.trees.openIDs), self.now)
@@ -59,7 +59,7 @@ extension Engine {
                 case .restore: self.trees.undoDeletion(id)
                 }
             }
-            self.deletionGuard = DeletionGuard()
+            (self.deletionGuard, self.trees.position.mayBeIncomplete) = (DeletionGuard(), false)
             return
         }
         guard self.isQuiet(orHolds: due) else { return }

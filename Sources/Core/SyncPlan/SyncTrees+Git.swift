@@ -49,9 +49,12 @@ extension SyncTrees {
             }
             guard place.name == "objects", let packs = self.entry(at: Place(id, "pack"), on: .local)
             else { return [] }
-            return self.children(of: packs.id, on: .local).filter {
+            let files = self.children(of: packs.id, on: .local).filter {
                 $0.local?.place.name.hasBytePrefix("pack-") == true
             }
+            // If packs are ignored, their indexes replace nothing.
+            return files.contains { $0.local?.place.name.hasByteSuffix(".pack") == true }
+                ? files : []
         }
     }
 

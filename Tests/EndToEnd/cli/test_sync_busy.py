@@ -70,6 +70,20 @@ def test_loose_objects_stay_on_the_server_until_it_has_their_pack(new_device, ne
     assert objects <= remote_paths(laptop)
 
 
+@pytest.mark.parametrize("cause", ["ignored pack", "incomplete copy"])
+def test_loose_objects_that_no_synced_pack_has_are_guarded(laptop, cause):
+    create_repository(laptop, 8)
+    laptop.save({".holdfastignore": "*.pack" if cause == "ignored pack" else ""})
+    git(laptop, "repack")
+    laptop.sync()
+    objects = {path for path in remote_paths(laptop) if "/objects/" in path}
+    if cause == "incomplete copy":
+        shutil.copytree(laptop.folder.rename(laptop.home / "old"), laptop.folder, copy_function=shutil.copy)
+    git(laptop, "prune-packed")
+    assert "holdfast sync confirm" in laptop.sync(status=FAILED)
+    assert objects <= remote_paths(laptop)
+
+
 @pytest.mark.parametrize("order", [1, -1], ids=["the server's commit loses", "the local commit loses"])
 def test_commits_on_two_devices_leave_a_valid_repository_with_both(laptop, desktop, order):
     create_repository(laptop, 1)
