@@ -135,7 +135,7 @@ final class LocalFolder {
             for path in [from, to] { try self.willChange(path) }
             try self.tree.rename(Array(from.utf8), to: Array(to.utf8))
         } catch {
-            guard error.isCrossDevice else { throw ItemError(error) }
+            guard error.isCrossDevice, !isAside else { throw ItemError(error) }
             return self.trees.didFailToMove(entry.id)
         }
         for path in [from, to] { self.didChange(Array(path.utf8)) }

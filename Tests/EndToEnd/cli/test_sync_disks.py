@@ -86,6 +86,17 @@ def test_subvolumes_are_synced_like_folders(laptop, desktop):
 
 
 @mounts
+def test_a_clash_inside_a_git_subvolume_is_listed(laptop, desktop):
+    with mounted(laptop, "btrfs"):
+        run("btrfs", "subvolume", "create", laptop / ".git")
+        laptop.save({".git/fix": "1"})
+        desktop.save({".git/fix/typo": "2"})
+        desktop.sync()
+        laptop.sync(status=FAILED)
+        assert problems(laptop)[".git/fix"] == "local-error"
+
+
+@mounts
 def test_a_remount_of_exfat_sends_nothing_and_undoes_no_deletion(laptop, desktop):
     desktop.save({"kept/odd": "1", "kept/ancient": "2", "kept/shifted": "3", "theirs/a": "4", "ours/b": "5"})
     times = {"kept/odd": 1_700_000_001.5, "kept/ancient": 86_400, "kept/shifted": 1_700_000_000}
