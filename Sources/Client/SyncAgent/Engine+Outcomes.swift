@@ -159,6 +159,10 @@ extension Engine {
         // `report` ends this hold when it is the entry's turn.
         if error == .awaitsTrash { return self.holds.hold(id, until: self.now + Self.scanInterval) }
         self.holds.fail(id, error, at: self.now)
+        // A missing file of the agent has the same effect. If the repair fails, so does the retry.
+        if self.holds.problem(of: id) == .changed, !self.folder.hasLayout {
+            do { try LocalFolder.repairLayout(self.folder.tree, self.setup) } catch {}
+        }
         guard let entry = self.trees[id] else { return }
         for case let node? in [entry.local, entry.remote] { self.scanner.mark(node.place) }
     }

@@ -70,10 +70,10 @@ final class LocalFolder {
     }
 
     /// Creates the agent's files, and renames anything of the wrong kind that has their names.
-    private static func repairLayout(_ tree: any FolderTree, _ setup: Setup) throws(FileError) {
+    static func repairLayout(_ tree: any FolderTree, _ setup: Setup) throws(FileError) {
         let folders = [StatePath.temporary, StatePath.trash].map { Array($0.utf8) }
         let files = [StatePath.clock, StatePath.identity]
-        for path in folders + files + [StatePath.formerRules] {
+        for path in folders + files + [StatePath.formerRules, Array(StatePath.cloneTag.utf8)] {
             let kind: FileKind = folders.contains(path) ? .directory : .file
             guard try tree.status(path)?.kind ?? kind != kind else { continue }
             try tree.rename(path, to: path + ".damaged-\(setup.environment.randomNumber())".utf8)
@@ -82,6 +82,14 @@ final class LocalFolder {
         for path in files { try tree.open(path, .openOrCreate).close() }
         // The store syncs its contents, but not its own name.
         try tree.sync([Array(StatePath.store.utf8), StatePath.identity])
+    }
+
+    /// Whether the files that all transfers need seem to exist.
+    var hasLayout: Bool {
+        do {
+            return try self.tree.status(StatePath.clock) != nil
+                && self.tree.status(Array(StatePath.temporary.utf8)) != nil
+        } catch { return true }
     }
 
     /// Keeps the current rules as former ones if the agent is about to change the ignore file.

@@ -232,6 +232,15 @@ def test_a_damaged_state_is_repaired(damage, patterns, laptop):
         assert laptop.files == files and remote_paths(laptop) == set(files), pattern
 
 
+@pytest.mark.long
+def test_a_running_agent_replaces_its_missing_files(laptop):
+    (laptop.start() / ".holdfast/clone-tag").mkdir()
+    for name in "tmp", "clock":
+        remove(laptop / ".holdfast" / name)
+        laptop.put(f"{laptop.remote}/plan", name)
+        laptop.wait_for_files({"plan": name}, 60)
+
+
 @mounts
 def test_flags_and_times_survive_a_device_with_exfat(laptop, desktop):
     desktop.save({"edited": "1", "touched": "2"})
