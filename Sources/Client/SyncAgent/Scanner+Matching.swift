@@ -219,7 +219,13 @@ extension Scanner {
         guard node != entry.local || stamp != entry.localStamp else { return }
         self.trees.update(entry.id) { ($0.local, $0.localStamp) = (node, stamp) }
         guard !entry.isFolder else { return }
-        if self.isCopy { self.trees.update(entry.id) { $0.distrustAttributes() } }
+        if self.isCopy {
+            self.trees.update(entry.id) {
+                $0.distrustAttributes()
+                // A copy from a disk without permissions makes every file executable.
+                $0.synced?.attributes.isExecutable = node.attributes.isExecutable
+            }
+        }
         if status.hasHardLinks { self.hasMissedLinks = true }
         let isMoved = entry.synced.map { $0.place != place && entry.local?.place != place } == true
         self.changes.append((entry.id, isMoved ? .moved : .written))

@@ -170,6 +170,15 @@ def test_a_copied_folder_continues_where_the_original_was(laptop, desktop):
     assert (desktop / "kept").stat().st_mtime_ns == time
 
 
+def test_a_copy_that_makes_all_files_executable_changes_no_other_device(laptop, desktop):
+    laptop.save({"plan": "1"})
+    laptop.sync()
+    move_to_new_disk(laptop)
+    (laptop / "plan").chmod(0o777)
+    sync(laptop, desktop)
+    assert not os.access(desktop / "plan", os.X_OK)
+
+
 @pytest.mark.parametrize("answer", ["restore", pytest.param("confirm", marks=pytest.mark.long)])
 def test_an_incomplete_copy_loses_nothing_and_asks_about_missing_files(answer, laptop):
     laptop.save({"torn": "complete", "missing": "left out"})
