@@ -18,7 +18,8 @@ public struct SyncRules: Equatable, Sendable {
         // Editors
         [".*.sw[pxo]", ".*.kate-swp", ".~lock.*#", "~$*", "~*.tmp", ".#*", ".goutputstream-*"],
         // Unfinished downloads
-        ["*.crdownload", "*.[a-z][a-z]*.part", ".org.chromium.Chromium.*", ".com.google.Chrome.*"],
+        ["*.crdownload", "*.opdownload", "*.[A-Za-z7][A-Za-z]*.part", "*.m4?.part"],
+        [".org.chromium.Chromium.*", ".com.google.Chrome.*"],
         // Desktops
         Self.folderMetadata, ["._*", ".Trash/", ".Trash-[0-9]*/", ".Trashes/", "$RECYCLE.BIN/"],
         [".Spotlight-V100/", ".fseventsd/", ".TemporaryItems/", "System Volume Information/"],

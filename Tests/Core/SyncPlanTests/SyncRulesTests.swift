@@ -11,6 +11,7 @@ struct SyncRulesTests {
 
     @Test(arguments: [
         ".DS_Store", "._a.jpg", "Thumbs.db", "desktop.ini", ".directory", "~WRL0001.tmp",
+        "a.7z.part", "A.PDF.part", "a.m4a.part",
         "a.iso.part", "Unconfirmed 1.crdownload", ".fuse_hidden0002824000000003",
         ".nfs000000000189806400000085", ".Trash-1000", "lost+found", "$RECYCLE.BIN",
         "System Volume Information", ".git/index.lock",
