@@ -123,12 +123,14 @@ extension LocalFolder {
         }
     }
 
-    /// Deals with one temporary file.
+    /// Deals with one temporary file. Among the user's files, it deletes only names of its own.
     func cleanUp(_ path: [UInt8]) throws(FileError) {
         let name = Self.name(of: path)
-        if name.hasBytePrefix("old_") {
-            self.release(path)
-        } else if self.entry(inName: name).map({ $0.isSettled || $0.remote == nil }) ?? true {
+        if name.hasBytePrefix("old_") { return self.release(path) }
+        let isOwn =
+            path.starts(with: "\(StatePath.temporary)/".utf8) || name == "new"
+            || name.hasBytePrefix("copy.")
+        if isOwn, self.entry(inName: name).map({ $0.isSettled || $0.remote == nil }) ?? true {
             do { try self.tree.remove(path) } catch .notFound {}
         }
     }

@@ -140,7 +140,7 @@ package final class LocalTrash {
             {
                 let id = Self.id(.root, "\(self.environment.randomNumber())")
                 try self.recordFile(id).append(self.newRecord(path))
-                let aside = StatePath.temporary(id, beside: Array(path.utf8))
+                let aside = StatePath.temporary("copy.\(id)", beside: Array(path.utf8))
                 try self.tree.rename(Array(path.utf8), to: aside)
                 try self.tree.move(aside, to: Self.path(id))
             }

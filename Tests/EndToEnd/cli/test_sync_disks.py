@@ -241,6 +241,12 @@ def test_a_damaged_state_is_repaired(damage, patterns, laptop):
         assert laptop.files == files and remote_paths(laptop) == set(files), pattern
 
 
+def test_only_the_agent_s_own_temporary_files_are_deleted(laptop):
+    laptop.save({".holdfast-tmp-notes": "mine", ".holdfast-tmp-new": "left by a crash"})
+    sync(laptop)
+    assert [path.name for path in laptop.folder.glob(".holdfast-tmp-*")] == [".holdfast-tmp-notes"]
+
+
 @pytest.mark.long
 def test_a_running_agent_replaces_its_missing_files(laptop):
     (laptop.start() / ".holdfast/clone-tag").mkdir()
