@@ -65,15 +65,19 @@ extension SyncTrees {
             if let applied { entry.confirm(applied) }
             entry.sent.removeAll { $0.content != nil }
             entry.checkedContent = entry.local?.content
-            // Going back to older content is an edit. A version without a hash may be the base.
-            let base = entry.synced?.content?.hash
-            let newer = versions.prefix { base == nil || ($0.hash ?? base) != base }
-            if let ours = entry.local?.content, ours.hash != nil,
-                newer.contains(where: { $0.hash == ours.hash })
-            {
-                entry.synced?.content = ours
-            }
         }
+        // Going back to older content is an edit. A version without a hash may be the base.
+        let base = self[id]?.synced?.content?.hash
+        let newer = versions.prefix { base == nil || ($0.hash ?? base) != base }
+        guard let ours = self[id]?.local?.content, ours.hash != nil,
+            newer.contains(where: { $0.hash == ours.hash })
+        else { return }
+        // So is moving a conflict copy over the file, or it would be left only as a version.
+        let isMovedIn = self.openIDs.contains { other in
+            guard other != id, let entry = self[other] else { return false }
+            return entry.synced?.content == ours && entry.local?.content != ours
+        }
+        if !isMovedIn { self.update(id) { $0.synced?.content = ours } }
     }
 
     // MARK: Operations on the local folder

@@ -131,6 +131,17 @@ struct PlannerTests {
         #expect(world.devices[0].trees.conflictCopies == [])
     }
 
+    @Test func `a copy that is moved over a file stays, even if it equals a newer version`() throws
+    {
+        let world = try self.world()
+        world.edit(nil, "write g 3")
+        try world.settle()
+        world.edit(nil, "write f 3; write f 4")
+        world.edit(world.devices[0], "rm f; mv g f")
+        _ = try self.result(world)
+        #expect(world.server.items.values.count { $0.value == 3 || $0.value == 4 } == 2)
+    }
+
     @Test func `an upload that a crash kept from being recorded is not repeated`() throws {
         let world = try self.world()
         world.edit(world.devices[0], "write f 3")
