@@ -12,6 +12,7 @@ extension DeviceUser {
         self.change { tree throws(FileError) in
             guard let share = try self.entries(in: tree).first(where: Self.isShare) else { return }
             try tree.rename(share.path, to: SyncWorkload.sharedFolder.utf8 + self.uniqueName())
+            self.hasRenamedShare = true
             self.note("renames the share")
         }
     }
@@ -20,6 +21,10 @@ extension DeviceUser {
     /// only what this user has written or moved.
     func removeShare(partly: Bool) {
         self.finish()
+        // Without birth times, nothing identifies a folder that has lost both name and marker.
+        if partly, self.hasRenamedShare, !self.machine.disk.folderConditions.hasBirthTimes {
+            return
+        }
         self.change { tree throws(FileError) in
             let entries = try self.entries(in: tree, withState: true)
             for entry in entries.reversed() where SyncItem.isShared(Self.text(entry.path)) {

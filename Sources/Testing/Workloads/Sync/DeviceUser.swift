@@ -27,8 +27,9 @@ final class DeviceUser {
     var folder = SimulatedDevice.folder
     /// The edits that this user has written or moved in the share.
     var sharedEdits: Set<Int> = []
+    var hasRenamedShare = false
 
-    private let machine: SimulatedNode
+    let machine: SimulatedNode
     private let simulator: Simulator
     private let scenario: SyncScenario
     let model: EditModel
