@@ -13,7 +13,8 @@ package final class LiveSubject: Sendable {
         var read: Instant
     }
 
-    private static let lifetime: Duration = .seconds(1)
+    /// The other half of that second may pass before the next check.
+    private static let lifetime = LiveAuthorization.period
 
     private let environment: any Environment
     private let metadata: Metadata
