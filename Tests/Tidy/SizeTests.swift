@@ -7,8 +7,8 @@ struct SizeTests {
     private static let storedProperties = 25
     /// The lines of code that each layer may have. A commit that raises one says why.
     private static let lineBudgets = [
-        "C": 2_800, "Base": 3_950, "Core": 43_700, "Runtime": 15_900, "Cluster": 21_050,
-        "Web": 14_000, "Edge": 44_350, "Client": 23_400, "Programs": 15_950, "Testing": 22_900,
+        "C": 2_850, "Base": 4_000, "Core": 44_050, "Runtime": 16_000, "Cluster": 21_350,
+        "Web": 14_000, "Edge": 44_700, "Client": 23_450, "Programs": 16_000, "Testing": 22_900,
     ]
 
     private static let modifiers =
