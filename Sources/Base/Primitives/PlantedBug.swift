@@ -42,6 +42,14 @@ public enum PlantedBug: UInt32, CaseIterable, Sendable {
     case keepChangedFile
     /// A draining disk deletes a chunk before another disk has it.
     case deleteBeforeMove
+    /// A leader keeps waiting for a fast follower that is slow or lost.
+    case keepSlowFollower
+    /// A leader flushes a batch only when it is full, or with a periodic heartbeat.
+    case holdBatch
+    /// A read waits until the replica that its edge follows gets the next batch.
+    case readWithoutFlush
+    /// Results wait for all commands in their call, even for those that are still queued.
+    case waitForWholeCall
 
     /// Whether the bug is switched on. Always `false` outside the simulator.
     public var isPlanted: Bool { holdfast_hook_is_on(self.rawValue) }

@@ -41,6 +41,7 @@ package enum CallTable {
                     MetaCallKind.signURL, MetaCallKind.generateBucketKey,
                     MetaCallKind.generateCredential, MetaCallKind.signIn, MetaCallKind.userCommand,
                     MetaCallKind.follow, MetaCallKind.readIndex, MetaCallKind.syncNotes,
+                    MetaCallKind.proposeShared,
                 ],
                 commands: CommandTable.commands(proposedBy: .edge), queries: QueryTable.queries),
 

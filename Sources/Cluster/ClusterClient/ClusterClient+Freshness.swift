@@ -10,13 +10,14 @@ import Wire
 extension ClusterClient {
     /// Returns the group's commit index, confirmed after this call began.
     ///
+    /// - Parameter replica: The replica that the caller will wait for.
     /// - Throws: `ClusterError.unavailable` if no leader answers by the deadline.
     package func readIndex(
-        of group: GroupID, deadline: Instant
+        of group: GroupID, for replica: NodeID? = nil, deadline: Instant
     ) async throws(ClusterError) -> LogIndex {
         self.counters.readIndexes.add()
         return try await self.callLeader(
-            of: group, ReadIndexRequest(group: group), deadline: deadline)
+            of: group, ReadIndexRequest(group: group, replica: replica), deadline: deadline)
     }
 
     /// Long-polls a replica for the invalidations of the entries after `after`.

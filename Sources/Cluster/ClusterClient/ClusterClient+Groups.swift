@@ -140,9 +140,9 @@ extension ClusterClient {
         invariant(isRepeatable, "a command has an identity or is idempotent")
         var mayHaveRun = false
         do throws(ClusterError) {
-            let applied = try await self.callLeader(of: group, each: request, deadline: deadline) {
-                mayHaveRun = mayHaveRun || Self.mayHaveRun($0)
-            }
+            let applied = try await self.callLeader(
+                of: group, each: request, deadline: deadline, mayShare: command.identity != nil
+            ) { mayHaveRun = mayHaveRun || Self.mayHaveRun($0) }
             guard let result = applied?.results.first else { throw .malformed("no result") }
             return Decision(result: result, cost: applied?.cost ?? 0, mayHaveRunBefore: mayHaveRun)
         } catch {

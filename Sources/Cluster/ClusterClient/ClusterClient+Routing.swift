@@ -46,11 +46,14 @@ extension ClusterClient {
 
     /// Like the other `callLeader`, with a new request for each attempt. Call it within `admit`.
     ///
-    /// - Parameter makeCall: Receives the number of attempts that were refused with `.timedOut`.
+    /// - Parameters:
+    ///   - makeCall: Receives the number of attempts that were refused with `.timedOut`.
+    ///   - mayShare: Whether the first attempt of a `ProposeRequest` may join a `SharedCall`.
     /// - Returns: `nil` if the call was refused with `.slotNotOwned`.
     func callLeader<Call: LeaderCall>(
         of group: GroupID, each makeCall: (Int) async throws(ClusterError) -> Call,
-        deadline: Instant, ignoringBreaker: Bool = false, onError: (CallError) -> Void = { _ in }
+        deadline: Instant, ignoringBreaker: Bool = false, mayShare: Bool = false,
+        onError: (CallError) -> Void = { _ in }
     ) async throws(ClusterError) -> Call.Answer? {
         var (attempts, timeouts, isInDoubt) = (0, 0, false)
         var (resend, silent) = (Resend?.none, Set<NodeID>())
@@ -73,11 +76,11 @@ extension ClusterClient {
             }
             attempts += 1
             if attempts > 1 { self.counters.retries.add() }
-            let end = min(deadline, now + self.settings.attemptTimeout, opensAt ?? deadline)
             let response: PeerResponse
             do throws(CallError) {
-                response = try await self.call(route, request, deadline: end)
-                if RarePath.leaderResponseLost.isForced { throw Self.noResponse }
+                response = try await self.attempt(
+                    request, route, sharedIn: mayShare && attempts == 1 ? group : nil,
+                    by: min(deadline, opensAt ?? deadline))
             } catch {
                 onError(error)
                 self.state.withLock { $0.routes.failed(route, for: group) }
@@ -107,6 +110,23 @@ extension ClusterClient {
                 if !isRedirect || attempts % 4 == 0 { try await self.pause(before: deadline) }
             }
         }
+    }
+
+    private func attempt(
+        _ request: PeerRequest, _ route: GroupRoutes.Route, sharedIn group: GroupID?,
+        by limit: Instant
+    ) async throws(CallError) -> PeerResponse {
+        let end = self.environment.now + self.settings.attemptTimeout
+        let response: PeerResponse
+        // A command with less time would cut the attempt short for the others.
+        if let group, route.forwarder == nil, end <= limit {
+            response = try await SharedCall.attempt(
+                request, to: .init(group: group, leader: route.node), by: end, through: self)
+        } else {
+            response = try await self.call(route, request, deadline: min(end, limit))
+        }
+        if RarePath.leaderResponseLost.isForced { throw Self.noResponse }
+        return response
     }
 
     private static func decode<Call: LeaderCall>(
@@ -210,6 +230,7 @@ extension ClusterClient {
         switch refusal {
         case .notLeader(let hint):
             return self.state.withLock { $0.routes.refused(route, for: group, hint: hint) }
+        case .split: return true
         case .noSuchGroup: self.state.withLock { $0.routes.failed(route, for: group) }
         case .diskFull: throw .diskFull("group \(group) is out of disk space")
         case .overBudget: throw .malformed("\(refusal)")

@@ -33,6 +33,8 @@ package final class ClusterClient: Sendable {
     let state: Mutex<State>
     /// The state of `HealthMonitor`. It has its own lock, which requests never wait for.
     let health = Mutex<(table: ReportTable, latest: ClusterStatus?)>((ReportTable(), nil))
+    /// The calls that leave in the loop's next turn.
+    let openCalls = Mutex<[SharedCall.Destination: SharedCall]>([:])
 
     struct State: Sendable {
         var routes: GroupRoutes
@@ -308,6 +310,8 @@ package struct ClusterClientSettings: Sendable {
     package var attemptTimeout: Duration = .seconds(1)
     /// The timeout of the client's own calls, including retries.
     package var callTimeout: Duration = .seconds(10)
+    /// The maximum number of commands that share a call to a leader.
+    package var commandsPerCall = SharedProposals.maxCount
     /// How often the tables are refreshed.
     package var refreshPeriod: Duration = .seconds(5)
     /// The cluster versions that this node supports, or `nil` if the process isn't a node.
@@ -319,6 +323,7 @@ package struct ClusterClientSettings: Sendable {
 /// The client's metrics.
 package struct ClusterClientCounters: Sendable {
     package let commands: Counter
+    package let commandCalls: Counter
     package let queries: Counter
     package let readIndexes: Counter
     package let retries: Counter
@@ -331,6 +336,9 @@ package struct ClusterClientCounters: Sendable {
     package init(_ registry: MetricsRegistry) {
         self.commands = registry.counter(
             "holdfast_cluster_commands_total", help: "Commands submitted.")
+        self.commandCalls = registry.counter(
+            "holdfast_cluster_command_calls_total",
+            help: "Calls that carried the first attempts of commands.")
         self.queries = registry.counter(
             "holdfast_cluster_queries_total", help: "Queries sent.")
         self.readIndexes = registry.counter(

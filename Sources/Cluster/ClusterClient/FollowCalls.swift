@@ -24,6 +24,8 @@ import Wire
     package static let kind = MetaCallKind.readIndex
 
     package let group: GroupID
+    /// The replica that the caller follows. The leader has it apply that index at once.
+    package private(set) var replica: NodeID?
 }
 
 extension NameHash {

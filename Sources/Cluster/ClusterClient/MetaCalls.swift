@@ -14,6 +14,8 @@ package enum MetaCallKind {
     /// An empty request, answered with `ClockResponse`.
     package static let clock: UInt16 = 0x0112
     package static let mayLeave: UInt16 = 0x0113
+    /// `SharedProposals`, in both directions.
+    package static let proposeShared: UInt16 = 0x0114
     package static let signingKey: UInt16 = 0x0120
     package static let bucketKey: UInt16 = 0x0121
     package static let signURL: UInt16 = 0x0122
@@ -91,6 +93,8 @@ package enum MetaCallRefusal {
     @Tag(7) case busy
     /// The query exceeded `CatalogLimits.rowsPerQuery`, and would do so again.
     @Tag(8) case overBudget
+    /// The command was still queued when others in its call had results. Send it again, alone.
+    @Tag(9) case split
 }
 
 extension GroupRefusal: CustomStringConvertible {
@@ -104,6 +108,7 @@ extension GroupRefusal: CustomStringConvertible {
         case .slotNotOwned: "the group does not own the slot"
         case .busy: "the group is busy"
         case .overBudget: "the query read too many rows"
+        case .split: "the command must be sent again"
         }
     }
 }

@@ -63,7 +63,7 @@ package actor MetaNode {
     var outbox = Outbox()
     var ticks: TickClock
     /// The next scheduled wake-up.
-    var wakeUp: (tick: UInt64, task: SpawnedTask)?
+    var wakeUp: (time: Instant, task: SpawnedTask)?
     var phase = Phase.running
 
     enum Phase {
@@ -93,10 +93,10 @@ package actor MetaNode {
     enum Work: Sendable {
         case tick
         case envelope(RaftEnvelope, from: NodeID, at: Instant)
-        case propose(Evaluator.Proposal)
+        case propose([Evaluator.Proposal])
         case evaluated(GroupID, Evaluator.Outcome)
         case read(
-            GroupID, ticket: UInt64, isAppliedFirst: Bool,
+            GroupID, ticket: UInt64, follower: NodeID?,
             UnsafeContinuation<Result<LogIndex, GroupRefusal>, Never>)
         case giveUp(GroupID, ticket: UInt64)
         case written([(group: GroupID, token: WriteToken, messages: [Outgoing])])
@@ -245,14 +245,17 @@ package actor MetaNode {
             for item in work { Self.refuse(item) }
             return
         }
-        self.countTicks()
+        let now = self.environment.now
+        self.countTicks(at: now)
         for item in work { self.take(item) }
         for group in self.groupOrder {
             guard !self.isStopped, let driver = self.groups[group],
-                driver.mayHaveEffects || !driver.evaluator.isIdle
+                driver.replica.mayHaveEffects || !driver.evaluator.isIdle
+                    || driver.replica.commitTimer.deadline.map({ $0 <= now }) == true
             else { continue }
             driver.evaluator.advance(driver, on: self)
-            self.perform(driver.drain(), driver)
+            if driver.replica.isCommitOverdue(at: now) { self.step(group, .commitOverdue) }
+            self.perform(driver.replica.drain(), driver)
         }
         guard !self.isStopped else { return }
         self.sendAll()
@@ -260,7 +263,7 @@ package actor MetaNode {
         for group in self.groupOrder { self.applyIfIdle(group) }
         self.resumeHaltsOfQuietGroups()
         self.disk.measureIfDue(on: self)
-        self.planWakeUp()
+        self.planWakeUp(at: now)
     }
 
     private func take(_ work: Work) {
@@ -270,13 +273,16 @@ package actor MetaNode {
             break
         case .envelope(let envelope, let peer, let received):
             self.take(envelope, from: peer, at: received)
-        case .propose(var proposal):
-            guard let driver = self.groups[proposal.request.group] else {
-                return proposal.refuse(.noSuchGroup)
+        case .propose(let proposals):
+            for var proposal in proposals {
+                guard let driver = self.groups[proposal.request.group] else {
+                    proposal.refuse(.noSuchGroup)
+                    continue
+                }
+                driver.evaluator.received(proposal)
             }
-            driver.evaluator.received(proposal)
         case .evaluated(let group, let outcome): self.groups[group]?.evaluator.evaluated(outcome)
-        case .read(let group, let ticket, let isAppliedFirst, let answer):
+        case .read(let group, let ticket, let follower, let answer):
             guard let driver = self.groups[group] else {
                 return answer.resume(returning: .failure(.noSuchGroup))
             }
@@ -284,8 +290,8 @@ package actor MetaNode {
                 return answer.resume(returning: .failure(.notLeader(hint: nil)))
             }
             driver.waiters.asked(
-                ReadWaiter(ticket: ticket, isAppliedFirst: isAppliedFirst, answer: answer))
-            self.step(group, .readIndex(ticket: ticket))
+                ReadWaiter(ticket: ticket, isAppliedFirst: follower == nil, answer: answer))
+            self.step(group, .readIndex(ticket: ticket, follower: follower))
         case .giveUp(let group, let ticket):
             self.groups[group]?.evaluator.giveUp(ticket)
             self.groups[group]?.waiters.giveUp(ticket)
@@ -339,7 +345,7 @@ package actor MetaNode {
     /// Refuses work that arrives after `stop`.
     private static func refuse(_ work: Work) {
         switch work {
-        case .propose(var proposal): proposal.refuse(.notLeader(hint: nil))
+        case .propose(let proposals): Evaluator.refuse(proposals, .notLeader(hint: nil))
         case .read(_, _, _, let answer): answer.resume(returning: .failure(.notLeader(hint: nil)))
         case .tick, .envelope, .giveUp, .written, .applied, .loaded, .flushed, .lost, .gone,
             .evaluated, .input, .transfer, .standForElection:

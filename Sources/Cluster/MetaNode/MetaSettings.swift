@@ -88,6 +88,10 @@ package struct MetaSettings: Sendable {
         var configuration = RaftSettings(
             node: self.node, members: members, seed: seed)
         configuration.heartbeatTicks = self.heartbeatTicks
+        // Group 0 is seldom written, and its followers act on their own state.
+        if group == .system { configuration.batchTicks = 0 }
+        // A follower notices a low disk only between batches.
+        configuration.batchBytes = min(configuration.batchBytes, Int(self.disk.lowSpaceBytes / 32))
         configuration.maxCachedBytes = self.log.cachedBytes
         configuration.maxEntryBytes = CatalogLimits.entryBytes
         return configuration
@@ -126,6 +130,21 @@ package struct MetaLogSettings: Sendable, Equatable {
 
 /// The meta role's metrics.
 package struct MetaCounters: Sendable {
+    package struct Batches: Sendable {
+        package let heartbeats: Counter
+        package let messages: Counter
+        package let applied: Counter
+
+        init(_ registry: MetricsRegistry) {
+            self.heartbeats = registry.counter(
+                "holdfast_meta_heartbeat_batches_total", help: "Batches of heartbeats sent.")
+            self.messages = registry.counter(
+                "holdfast_meta_message_batches_total", help: "Batches of other Raft messages sent.")
+            self.applied = registry.counter(
+                "holdfast_meta_apply_batches_total", help: "Batches of entries applied.")
+        }
+    }
+
     package let commandsProposed: Counter
     package let entriesProposed: Counter
     package let entriesApplied: Counter
@@ -134,7 +153,7 @@ package struct MetaCounters: Sendable {
     package let truncations: Counter
     package let snapshots: SnapshotCounters
     package let memberChanges: Counter
-    package let heartbeatEnvelopes: Counter
+    package let batches: Batches
     package let clockHandovers: Counter
     package let divergences: Counter
     package let fences: Counter
@@ -169,8 +188,7 @@ package struct MetaCounters: Sendable {
         self.truncations = registry.counter(
             "holdfast_meta_truncations_total", help: "Raft log truncations.")
         self.snapshots = SnapshotCounters(registry)
-        self.heartbeatEnvelopes = registry.counter(
-            "holdfast_meta_heartbeat_batches_total", help: "Batches of heartbeats sent.")
+        self.batches = Batches(registry)
         self.divergences = registry.counter(
             "holdfast_replica_divergences_total",
             help: "Remote replicas whose state or log differed from this node's.")

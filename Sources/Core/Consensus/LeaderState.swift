@@ -4,6 +4,7 @@ import Primitives
 struct LeaderState: Sendable {
     var progress: [NodeID: Progress] = [:]
     var reads = WaitingReads()
+    var batch = Batch()
     var heartbeatElapsed = 0
     /// The index of the term's first entry. The leader doesn't know the commit index until it is
     /// committed, and can't change the configuration until it is applied (Ongaro, raft-dev, July
@@ -16,6 +17,19 @@ struct LeaderState: Sendable {
     /// The target of the transfer, once it has agreed. The leader then refuses proposals so that
     /// the target can catch up.
     var transferTarget: NodeID? { self.transfer.flatMap { $0.hasBegun ? $0.node : nil } }
+
+    /// What waits for the next flush. See `RaftReplica+Batches.swift`.
+    struct Batch: Sendable {
+        /// The followers that get entries at once. If it is empty, all do.
+        var fastFollowers: [NodeID] = []
+        /// The end of the log and the commit index at the last flush.
+        var flushedLast = LogIndex.zero
+        var flushedCommit = LogIndex.zero
+        /// Ticks since either has advanced.
+        var elapsedTicks = 0
+        /// The size of the payloads proposed since then.
+        var sizeBytes = 0
+    }
 
     struct Transfer: Sendable {
         let node: NodeID
@@ -45,6 +59,8 @@ struct WaitingReads: Sendable {
     /// Reads that arrived after the last round started, or before the term's first entry was
     /// committed.
     var queued: [UInt64] = []
+    /// The peers on whose state machines those reads will run.
+    var followers: [NodeID] = []
     /// Rounds awaiting confirmation by a quorum, oldest first.
     var rounds: [Round] = []
     /// The sequence number of the term's last round. Only heartbeats sent after a round was

@@ -29,7 +29,10 @@ public struct Progress: Sendable {
     /// transfer. Initially `false`.
     public internal(set) var mayTakeOver = false
 
-    /// The commit index in the last append sent.
+    /// The last entry and the commit index that the follower must get without further delay.
+    var dueLast: LogIndex = .zero
+    var dueCommit: LogIndex
+    /// The index through which the follower was last told to apply entries.
     var sentCommit: LogIndex = .zero
     /// The highest read position that the follower has confirmed in this term.
     var confirmedRead: UInt64 = 0
@@ -47,8 +50,9 @@ public struct Progress: Sendable {
     var loading: LogIndex?
     var window: InflightWindow
 
-    init(next: LogIndex, window: InflightWindow) {
+    init(next: LogIndex, commit: LogIndex, window: InflightWindow) {
         self.next = next
+        self.dueCommit = commit
         self.window = window
     }
 
@@ -60,6 +64,13 @@ public struct Progress: Sendable {
         case .replicate: return self.window.isFull && !self.needsProbe
         case .snapshot: return true
         }
+    }
+
+    /// Whether the follower has yet to be told to apply what was flushed.
+    var isCommitDue: Bool { self.sentCommit < self.dueCommit }
+
+    mutating func flush(through last: LogIndex, commit: LogIndex) {
+        (self.dueLast, self.dueCommit) = (max(self.dueLast, last), commit)
     }
 
     mutating func activityChecked() {
@@ -105,10 +116,9 @@ public struct Progress: Sendable {
         self.window.clear()
     }
 
-    /// Records a sent append. `last` is the index of its last entry, or of the preceding entry if
-    /// it is empty.
-    mutating func sent(through last: LogIndex, sizeBytes: Int, commit: LogIndex) {
-        self.sentCommit = commit
+    mutating func sent(_ append: Append) {
+        let last = append.last
+        if append.isFlush { self.sentCommit = min(append.commit, last) }
         switch self.state {
         case .probe:
             self.isProbeInFlight = true
@@ -116,7 +126,8 @@ public struct Progress: Sendable {
             self.needsProbe = false
             if last >= self.next {
                 self.next = last.next
-                self.window.add(last: last, sizeBytes: sizeBytes)
+                self.window.add(
+                    last: last, sizeBytes: append.entries.reduce(0) { $0 + $1.sizeBytes })
             }
         case .snapshot:
             brokenInvariant("an append was sent to a follower that needs a snapshot")

@@ -17,9 +17,12 @@ public enum RaftInput: Sendable {
     case message(RaftMessage)
     /// Appends one entry per payload, in order. The result appears in `Effects.proposals`.
     case propose(payloads: [[UInt8]], ticket: UInt64)
-    /// Requests the index that must be applied locally before a linearizable read. The result
-    /// appears in `Effects.reads`.
-    case readIndex(ticket: UInt64)
+    /// Requests the index that must be applied before a linearizable read. The result
+    /// appears in `Effects.reads`. If the read will run on a follower, that is flushed.
+    case readIndex(ticket: UInt64, follower: NodeID? = nil)
+    /// Reports that a commit takes several times as long as usual. The leader stops relying on its
+    /// fast followers.
+    case commitOverdue
     /// Reports that this and all earlier writes are durable, and that their messages were sent.
     case persisted(WriteToken)
     /// Reports that the entries from `Effects.apply` have been applied through this index.

@@ -84,6 +84,9 @@ public struct VoteResponse: Hashable, Sendable {
     public let entries: [Entry]
     /// The leader's commit index.
     public let commit: LogIndex
+    /// Whether the follower applies the committed entries now. Otherwise they wait for an append
+    /// that says so, or for a heartbeat.
+    public private(set) var isFlush: Bool = true
 
     /// The index through which both logs match once the append is accepted.
     public var last: LogIndex { self.entries.last?.index ?? self.previous.index }

@@ -43,6 +43,7 @@ extension RaftMessage: WireMessage {
             writer.write(append.previous.position)
             writer.write(append.previous.chain)
             writer.write(append.commit.rawValue)
+            writer.write(append.isFlush)
             writer.writeArray(append.entries) { $1.encode(into: &$0) }
         case .appendAccepted(let response):
             writer.write(response.match.rawValue)
@@ -167,12 +168,13 @@ extension RaftMessage: WireMessage {
         let position = try reader.readPosition()
         let previous = LogAnchor(position: position, chain: try reader.read())
         let commit = try reader.readIndex()
+        let isFlush = try reader.readBool(field: "flush")
         var index = previous.index
         let entries = try reader.readArray(field: "entries", limit: Self.maxEntries) {
             (reader: inout ByteReader) throws(FormatError) -> Entry in
             index = index.next
             return try Entry(at: index, from: &reader)
         }
-        return Append(previous: previous, entries: entries, commit: commit)
+        return Append(previous: previous, entries: entries, commit: commit, isFlush: isFlush)
     }
 }

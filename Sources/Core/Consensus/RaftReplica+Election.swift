@@ -1,5 +1,12 @@
 import Primitives
 
+/// The current pre-vote or election.
+struct Ballot: Sendable {
+    var votes: [NodeID: Bool] = [:]
+    /// The write that persists a candidate's own vote, which counts only once it is durable.
+    var ownVoteWrite: UInt64?
+}
+
 /// Elections (thesis §3.4) with PreVote (§9.6) and CheckQuorum (§6.2).
 extension RaftReplica {
     /// The number of shortened timeouts after the leader's process has exited. Each is longer than
@@ -38,7 +45,7 @@ extension RaftReplica {
                 1,
                 min(
                     self.settings.electionTicks - self.electionTimer.elapsedTicks,
-                    self.ticksUntilTransferExpires,
+                    self.ticksUntilTransferExpires, self.ticksUntilFlush,
                     self.settings.heartbeatTicks - self.leadership.heartbeatElapsed))
         }
     }
@@ -104,6 +111,7 @@ extension RaftReplica {
         }
         self.leadership.transfer?.elapsed += 1
         if self.ticksUntilTransferExpires <= 0 { self.leadership.transfer = nil }
+        self.tickBatch()
         self.leadership.heartbeatElapsed += 1
         if self.leadership.heartbeatElapsed >= self.settings.heartbeatTicks {
             self.sendPeriodicHeartbeats()
@@ -123,6 +131,7 @@ extension RaftReplica {
     private mutating func sendPeriodicHeartbeats() {
         self.leadership.heartbeatElapsed = 0
         self.leadership.reads.fastest = []
+        self.flush(includesNext: true)
         for peer in self.peers { self.leadership.progress[peer]?.isProbeDue = true }
         self.sendHeartbeats()
     }
@@ -166,8 +175,7 @@ extension RaftReplica {
         let wasLeader = self.role == .leader
         self.role = .follower
         self.leader = leader
-        self.votes = [:]
-        self.ownVoteWrite = nil
+        self.ballot = Ballot()
         if leader != nil {
             self.electionTimer.fastTimeoutsLeft = 0
             self.electionTimer.skippedTimeouts = 0
@@ -187,7 +195,7 @@ extension RaftReplica {
     private mutating func becomeLeader() {
         self.role = .leader
         self.leader = self.node
-        self.votes = [:]
+        self.ballot = Ballot()
         self.electionTimer.elapsedTicks = 0
         self.electionTimer.fastTimeoutsLeft = 0
 
@@ -204,7 +212,7 @@ extension RaftReplica {
     /// Returns the initial progress for a follower whose log is unknown.
     func newProgress(next: LogIndex) -> Progress {
         Progress(
-            next: next,
+            next: next, commit: self.commit,
             window: InflightWindow(
                 maxMessages: self.settings.maxInflightAppends,
                 maxBytes: self.settings.maxInflightBytes))
@@ -213,7 +221,11 @@ extension RaftReplica {
     /// Handles the exit of `node`'s process.
     mutating func forgetLeader(_ node: NodeID) {
         self.survey.ends[node] = nil
-        guard self.role == .follower, self.leader == node else { return }
+        if self.leader == node { self.campaignSoon() }
+    }
+
+    private mutating func campaignSoon() {
+        guard self.role == .follower else { return }
         self.leader = nil
         self.electionTimer.fastTimeoutsLeft = Self.fastAttempts
         self.resetElectionTimer()
@@ -228,8 +240,7 @@ extension RaftReplica {
     private mutating func startPreVote() {
         self.role = .preCandidate
         self.leader = nil
-        self.votes = [:]
-        self.ownVoteWrite = nil
+        self.ballot = Ballot()
         self.resetElectionTimer()
         let request = VoteRequest(last: self.log.last.position, isTransfer: false)
         for voter in self.otherVoters { self.send(.preVoteRequest(request), to: voter) }
@@ -242,8 +253,7 @@ extension RaftReplica {
         self.role = .candidate
         self.electionTimer.skippedTimeouts = 0
         self.leader = nil
-        self.votes = [:]
-        self.ownVoteWrite = self.log.lastWrite + 1
+        self.ballot = Ballot(ownVoteWrite: self.log.lastWrite + 1)
         self.resetElectionTimer()
         // Wait for the write: a candidate that forgot its term could win it twice, with different
         // logs.
@@ -253,8 +263,8 @@ extension RaftReplica {
 
     /// Counts a vote. Only the first from each voter counts.
     mutating func count(_ granted: Bool, from voter: NodeID) {
-        if self.votes[voter] == nil { self.votes[voter] = granted }
-        switch self.quorum.verdict({ self.votes[$0] }) {
+        if self.ballot.votes[voter] == nil { self.ballot.votes[voter] = granted }
+        switch self.quorum.verdict({ self.ballot.votes[$0] }) {
         case .open:
             break
         case .lost:
@@ -284,13 +294,15 @@ extension RaftReplica {
         request.last >= self.minCandidatePosition || PlantedBug.voteForStaleLog.isPlanted
     }
 
-    /// Tells the sender whether it would get this replica's vote, without changing any state.
+    /// Tells the sender whether it would get this replica's vote, without changing term or vote.
     mutating func handlePreVoteRequest(_ request: VoteRequest, of message: RaftMessage) {
         let campaignTerm = message.term.next
         let isStale = campaignTerm <= self.term
         if !isStale, self.hasActiveLeader { return }
         let granted = !isStale && self.isUpToDate(request)
         if granted { self.electionTimer.awaitElection(in: campaignTerm) }
+        // Often only the fast followers can win. They needn't wait for timeouts of their own.
+        if !granted, !isStale, self.leader != nil { self.campaignSoon() }
         self.send(
             .preVoteResponse(PreVoteResponse(campaignTerm: campaignTerm, granted: granted)),
             to: message.from)

@@ -92,7 +92,10 @@ extension RaftReplica {
     /// Switches to a configuration whose entry was applied.
     mutating func enter(_ configuration: Configuration) {
         // Tell the removed members that the change is committed; they get no further messages.
-        if self.role == .leader { self.sendAppends() }
+        if self.role == .leader {
+            self.flush()
+            self.sendAppends()
+        }
         self.setMembers(configuration)
         switch self.role {
         case .follower:
@@ -112,6 +115,7 @@ extension RaftReplica {
             self.becomeFollower(in: self.term, of: nil)
             return
         }
+        self.forgetFastFollowers()
         let known = self.leadership.progress
         self.leadership.progress = [:]
         for peer in self.peers {

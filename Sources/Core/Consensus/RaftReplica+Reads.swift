@@ -11,7 +11,7 @@ import Primitives
 /// The first round after a periodic heartbeat asks all peers, and later ones only the quorum that
 /// responded first. If one of those falls silent, the next periodic heartbeat asks the others.
 extension RaftReplica {
-    mutating func requestRead(ticket: UInt64) {
+    mutating func requestRead(ticket: UInt64, on follower: NodeID?) {
         guard self.role == .leader else {
             self.complete(read: ticket, .refused(.notLeader(hint: self.leader)))
             return
@@ -23,6 +23,9 @@ extension RaftReplica {
             return
         }
         self.leadership.reads.queued.append(ticket)
+        if let follower, !PlantedBug.readWithoutFlush.isPlanted {
+            self.leadership.reads.followers.append(follower)
+        }
     }
 
     /// Starts a round for the queued reads. They wait until the leader has committed an entry of
@@ -38,10 +41,12 @@ extension RaftReplica {
             tickets: self.leadership.reads.queued)
         self.leadership.reads.rounds.append(round)
         self.leadership.reads.queued.removeAll()
+        for peer in exchange(&self.leadership.reads.followers, with: []) {
+            self.leadership.progress[peer]?.flush(through: round.index, commit: round.index)
+        }
         let fastest = self.leadership.reads.fastest
         // The configuration may have changed since they responded.
-        let areEnough = self.quorum.verdict { $0 == self.node || fastest.contains($0) } == .won
-        for peer in areEnough && !fastest.isEmpty ? fastest : self.peers {
+        for peer in self.formsQuorum(with: fastest) && !fastest.isEmpty ? fastest : self.peers {
             self.sendHeartbeat(to: peer)
         }
         self.confirmReads()

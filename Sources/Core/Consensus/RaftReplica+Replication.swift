@@ -12,6 +12,7 @@ extension RaftReplica {
         self.complete(
             proposal: ticket, .appended(term: self.term, first: self.log.last.index.next))
         for payload in payloads {
+            self.leadership.batch.sizeBytes += payload.count
             self.log.append([
                 Entry(after: self.log.last, term: self.term, kind: .command, payload: payload)
             ])
@@ -34,18 +35,22 @@ extension RaftReplica {
         return waiting + new > self.settings.maxUnappliedBytes ? .overloaded : nil
     }
 
-    /// Sends every follower the appends that its window allows.
+    /// Sends every follower the appends that are due and that its window allows. If none carries a
+    /// commit index that is due, a heartbeat does, which needs no response of its own.
     mutating func sendAppends() {
         for peer in self.peers {
             while let append = self.nextAppend(to: peer) { self.send(append, to: peer) }
+            if let progress = self.leadership.progress[peer], progress.isCommitDue,
+                progress.match >= progress.dueCommit
+            {
+                self.sendHeartbeat(to: peer, isUrgent: false)
+            }
         }
     }
 
     private mutating func send(_ append: Append, to peer: NodeID) {
         self.send(.append(append), to: peer)
-        let size = append.entries.reduce(0) { $0 + $1.sizeBytes }
-        self.leadership.progress[peer]?.sent(
-            through: append.last, sizeBytes: size, commit: self.commit)
+        self.leadership.progress[peer]?.sent(append)
     }
 
     /// Returns the next append for `peer`, if there is something to send and the window allows it.
@@ -53,7 +58,10 @@ extension RaftReplica {
     private mutating func nextAppend(to peer: NodeID) -> Append? {
         guard let progress = self.leadership.progress[peer], !progress.isPaused else { return nil }
         let isMissingEntries = progress.next <= self.log.last.index && !progress.window.isFull
-        let hasUpdate = isMissingEntries || progress.sentCommit < self.commit
+        // A heartbeat can't commit what a distant follower has yet to acknowledge.
+        let hasUpdate =
+            isMissingEntries && !self.waitsForFlush(peer, progress)
+            || progress.isCommitDue && progress.match < progress.dueCommit
         guard progress.state == .probe || progress.needsProbe || hasUpdate else { return nil }
 
         if progress.next <= self.log.truncated.index {
@@ -75,7 +83,9 @@ extension RaftReplica {
             ? self.log.entries(
                 from: progress.next, through: self.log.last.index, limitBytes: limit)
             : []
-        return Append(previous: previous, entries: entries, commit: self.commit)
+        return Append(
+            previous: previous, entries: entries, commit: self.commit,
+            isFlush: progress.isCommitDue || progress.state == .probe)
     }
 
     /// Handles entries that were loaded from storage for a lagging follower.
@@ -137,6 +147,7 @@ extension RaftReplica {
     mutating func peerUnreachable(_ peer: NodeID) {
         guard self.role == .leader else { return }
         self.confirmReads(without: peer)
+        if self.leadership.batch.fastFollowers.contains(peer) { self.forgetFastFollowers() }
         guard self.leadership.progress[peer]?.state == .replicate else { return }
         self.leadership.progress[peer]?.becomeProbe()
         self.leadership.progress[peer]?.waitForHeartbeat()
@@ -154,23 +165,28 @@ extension RaftReplica {
             self.log.anchor(at: reached)?.term == self.term || PlantedBug.commitOldTerm.isPlanted
         else { return }
         self.commit = reached
+        self.chooseFastFollowers()
     }
 
     mutating func sendHeartbeats() {
         for peer in self.peers { self.sendHeartbeat(to: peer) }
     }
 
-    /// Sends a heartbeat. `isUrgent` requests an immediate response even if no read or missing
-    /// entry depends on it.
-    mutating func sendHeartbeat(to peer: NodeID, isUrgent: Bool = false) {
+    /// Sends a heartbeat.
+    ///
+    /// - Parameter isUrgent: Whether to request an immediate response. By default it does if a read
+    ///   or a missing entry depends on it.
+    mutating func sendHeartbeat(to peer: NodeID, isUrgent: Bool? = nil) {
         guard let progress = self.leadership.progress[peer] else { return }
         // Cap it at the match index, after which the follower's entries may differ.
         let commit = min(progress.match, self.commit)
         let position = self.leadership.reads.position
         let heartbeat = Heartbeat(
             commit: commit, chain: self.log.anchor(at: commit)?.chain, readPosition: position,
-            isUrgent: isUrgent || progress.confirmedRead < position
-                || progress.state != .replicate || progress.match < self.log.last.index)
+            isUrgent: isUrgent
+                ?? (progress.confirmedRead < position || progress.state != .replicate
+                    || progress.match < self.log.last.index))
+        self.leadership.progress[peer]?.sentCommit = max(progress.sentCommit, commit)
         self.send(.heartbeat(heartbeat), to: peer)
     }
 
@@ -228,6 +244,7 @@ extension RaftReplica {
             return
         } else {
             self.commit = max(self.commit, heartbeat.commit)
+            self.flushedCommit = self.commit
         }
         self.send(
             .heartbeatResponse(
@@ -238,6 +255,7 @@ extension RaftReplica {
 
     mutating func follow(_ append: Append, from leader: NodeID) {
         guard self.follow(leader) else { return }
+        defer { if append.isFlush { self.flushedCommit = self.commit } }
         let previous = append.previous
         guard previous.index >= self.commit else {
             // The message is stale. Committed entries match everywhere, so this response is also

@@ -40,11 +40,11 @@ extension RaftReplica {
             applied: anchor.index)
     }
 
-    /// Whether every write is reported and every committed, durable entry is applied.
+    /// Whether every write is reported and every entry that is due is applied.
     public var isIdle: Bool {
         !self.log.hasUnwritten && !self.log.hasWritesInFlight
             && self.applied == self.applying
-            && (self.applying >= min(self.commit, self.log.persisted) || !self.hasState)
+            && (self.applying >= self.lastApplicable || !self.hasState)
     }
 
     /// Marks the local state machine as untrustworthy.

@@ -1,7 +1,7 @@
 // Consensus implements Raft as a deterministic state machine, without I/O, clocks or threads. Start
 // with `RaftReplica`: the caller feeds it a `RaftInput` and performs the resulting `Effects`. Its
-// extensions each cover one part of the protocol: elections, replication, reads, membership
-// changes, snapshots and recovery from lost entries. The scripts in
+// extensions each cover one part of the protocol: elections, replication, batching, reads,
+// membership changes, snapshots and recovery from lost entries. The scripts in
 // `Tests/Core/ConsensusTests/Scripts` show it at work, message by message.
 
 import Primitives
@@ -71,6 +71,8 @@ public struct RaftReplica: Sendable {
     public internal(set) var applied: LogIndex
     /// The highest index emitted in `Effects.apply`.
     var applying: LogIndex
+    /// The commit index when a leader last flushed this replica.
+    var flushedCommit = LogIndex.zero
 
     var electionTimer = ElectionTimer()
     var candidacy = Candidacy.eager
@@ -78,10 +80,7 @@ public struct RaftReplica: Sendable {
     public var survey = StartupSurvey()
     var generator: SeededGenerator
 
-    /// The responses in the current pre-vote or election.
-    var votes: [NodeID: Bool] = [:]
-    /// The write that persists a candidate's own vote, which counts only once it is durable.
-    var ownVoteWrite: UInt64?
+    var ballot = Ballot()
     /// Empty unless this replica is the leader.
     var leadership = LeaderState()
 
@@ -134,7 +133,8 @@ public struct RaftReplica: Sendable {
         case .diskHung: self.stepDownIfOutpaced()
         case .message(let message): self.receive(message)
         case .propose(let payloads, let ticket): self.propose(payloads, ticket: ticket)
-        case .readIndex(let ticket): self.requestRead(ticket: ticket)
+        case .readIndex(let ticket, let follower): self.requestRead(ticket: ticket, on: follower)
+        case .commitOverdue: self.forgetFastFollowers()
         case .persisted(let token): self.persisted(token)
         case .applied(let index): self.applied(through: index)
         case .loaded(let response): self.loaded(response)
@@ -153,6 +153,7 @@ public struct RaftReplica: Sendable {
     public mutating func drain() -> Effects {
         if self.role == .leader {
             self.startReadRound()
+            self.flushIfDue()
             self.sendAppends()
         }
         self.emitWrite()
@@ -324,18 +325,16 @@ public struct RaftReplica: Sendable {
     private mutating func persisted(_ token: WriteToken) {
         self.log.persisted(write: token.number)
         self.endRecoveryIfComplete()
-        if let own = self.ownVoteWrite, own <= token.number {
-            self.ownVoteWrite = nil
+        if let own = self.ballot.ownVoteWrite, own <= token.number {
+            self.ballot.ownVoteWrite = nil
             if self.role == .candidate { self.count(true, from: self.node) }
         }
         if self.role == .leader { self.advanceCommit() }
         self.trimLog()
     }
 
-    /// Emits the entries that are both committed and locally durable. Applying entries that are
-    /// only committed could leave the state machine ahead of the log after a crash.
     private mutating func emitCommitted() {
-        let end = min(self.commit, self.log.persisted)
+        let end = self.lastApplicable
         guard self.applying < end, self.hasState else { return }
         let applyingBytes = self.log.sizeBytes(after: self.applied, through: self.applying)
         let budgetBytes = self.settings.maxApplyingBytes - applyingBytes
@@ -360,5 +359,56 @@ public struct RaftReplica: Sendable {
         self.log.trim(
             through: min(self.applied, self.log.persisted),
             limitBytes: self.settings.maxCachedBytes)
+    }
+
+    // MARK: Status
+
+    /// Returns the chain hash at `index`, or `nil` if that entry is not in memory.
+    public func chain(at index: LogIndex) -> UInt64? { self.log.anchor(at: index)?.chain }
+
+    /// The position that the next proposed entry would get, or `nil` unless this replica leads.
+    public var nextPosition: LogPosition? {
+        self.role == .leader ? LogPosition(term: self.term, index: self.log.last.index.next) : nil
+    }
+
+    public var lastIndex: LogIndex { self.log.last.index }
+
+    /// The last entry that all members hold. Zero unless this replica leads.
+    public var heldByAll: LogIndex {
+        guard self.role == .leader else { return .zero }
+        return self.leadership.progress.values.lazy.map(\.match).min() ?? self.log.persisted
+    }
+
+    /// The entries after the applied index, whether or not they are committed.
+    public var unappliedEntries: [Entry] { self.log.entries(after: self.applied) }
+
+    /// The number and the size of `unappliedEntries`.
+    public var unappliedSize: (count: Int, bytes: Int) {
+        let last = self.log.last.index
+        return (
+            Int(last.rawValue - self.applied.rawValue),
+            self.log.sizeBytes(after: self.applied, through: last)
+        )
+    }
+
+    public var status: RaftStatus {
+        RaftStatus(
+            node: self.node, members: self.members, role: self.role, term: self.term,
+            vote: self.vote,
+            leader: self.leader, truncated: self.log.truncated.index, applied: self.applied,
+            commit: self.commit, persisted: self.log.persisted, last: self.log.last,
+            recoveryTarget: self.recoveryTarget,
+            unappliedBytes: self.unappliedSize.bytes,
+            isChanging: !self.log.configurations.isEmpty,
+            transferTarget: self.leadership.transferTarget,
+            peers: self.peers.compactMap { node in
+                self.leadership.progress[node].map {
+                    RaftStatus.Peer(
+                        node: node, state: $0.state, match: $0.match, next: $0.next,
+                        isRecentlyActive: $0.isRecentlyActive || $0.wasActiveBefore,
+                        mayTakeOver: $0.mayTakeOver
+                            && ($0.isRecentlyActive || $0.wasActiveBefore))
+                }
+            })
     }
 }

@@ -17,6 +17,12 @@ public struct RaftSettings: Sendable {
     /// The maximum delay of the first campaign after `RaftInput.forgetLeader`.
     public var fastElectionTicks = 3
 
+    /// How many ticks an entry or a commit waits for a flush at most. With 0, nothing is batched.
+    public var batchTicks = 2
+    /// The number and the size of entries at which a batch is flushed.
+    public var batchEntries: UInt64 = 32
+    public var batchBytes = 256 << 10
+
     /// The maximum size of the entries in one append. A single entry may exceed it.
     public var maxAppendBytes = 1 << 20
     /// The maximum number of appends in flight to one follower.

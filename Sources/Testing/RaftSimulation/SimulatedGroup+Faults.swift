@@ -34,6 +34,7 @@ extension SimulatedGroup {
         settings.heartbeatTicks = 2
         settings.electionTicks = 8
         settings.fastElectionTicks = 2
+        settings.batchEntries = 6
         settings.maxAppendBytes = 150
         settings.maxInflightAppends = 3
         settings.maxInflightBytes = 400

@@ -116,7 +116,8 @@ package struct SimulatedGroup {
         case 32..<35:
             self.coverage.transfers += self.nodes[at].replica.role == .leader ? 1 : 0
             try self.input(.transferLeadership(to: other), at)
-        case 35..<38: try self.input(.unreachable(other), at)
+        case 35..<37: try self.input(.unreachable(other), at)
+        case 37: try self.input(.commitOverdue, leader)
         case 38..<43: try self.truncate(at)
         case 43..<45: try self.input(.campaign, at)
         case 45..<51: try self.installOfferedSnapshot(at)
@@ -223,7 +224,8 @@ package struct SimulatedGroup {
     private mutating func read(_ at: Int) throws(Violation) {
         self.ticket += 1
         self.readFloors[self.ticket] = LogIndex(UInt64(self.committed.count - 1))
-        try self.input(.readIndex(ticket: self.ticket), at)
+        let follower = self.nodes[self.draw(self.nodes.count)].id
+        try self.input(.readIndex(ticket: self.ticket, follower: follower), at)
     }
 
     private mutating func truncate(_ at: Int) throws(Violation) {

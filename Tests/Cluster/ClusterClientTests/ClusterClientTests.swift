@@ -395,13 +395,17 @@ import Wire
         }.value
         // Each name is created by one command, so any other answer means a mixed-up result or a
         // duplicate.
+        var unavailableCount = 0
         for result in results {
             switch result {
             case .success(bucketCreated), .failure(.outcomeUnknown): break
+            case .failure(.unavailable): unavailableCount += 1
             default: Issue.record("\(result)")
             }
         }
         let numbered = world.cluster.attempts(self.isCreate).compactMap(\.command)
+        // The losses can hit the opening of a stream instead, which ends its command.
+        #expect(unavailableCount <= 1)
         let byNumber = Dictionary(grouping: numbered) { $0.identity?.sequence ?? 0 }
         for (_, commands) in byNumber {
             #expect(

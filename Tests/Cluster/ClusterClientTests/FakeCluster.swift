@@ -297,8 +297,10 @@ final class PlayedWorld {
         self.loop = environment.simulatedLoops[0]
         self.cluster = FakeCluster(environment)
         if bootstrapped { try self.cluster.bootstrap() }
+        var settings = ClusterClientSettings(metaNodes: nodes)
+        settings.commandsPerCall = 1
         self.client = ClusterClient(
-            ClusterClientSettings(metaNodes: nodes), node: NodeID(9),
+            settings, node: NodeID(9),
             environment: environment, loop: self.loop, peers: self.cluster)
     }
 

@@ -68,7 +68,9 @@ import Wire
         Sample("invalidations", FollowResponse.invalidations(.reset(LogIndex(4)))),
         Sample("nothing new", FollowResponse.nothing),
         Sample("follow refused", FollowResponse.refused(.noSuchGroup)),
-        Sample("read index request", ReadIndexRequest(group: GroupID(1))),
+        Sample("read index request", ReadIndexRequest(group: GroupID(1), replica: NodeID(2))),
+        Sample("shared proposals", SharedProposals(messages: [[1, 2], [3]])),
+        Sample("split", GroupRefusal.split),
         Sample("read index", LeaderResponse.answer(LogIndex(4))),
         Sample(
             "signing key request",

@@ -44,6 +44,8 @@ struct DivergenceScenarioTests {
     /// Deletes a row from one replica and changes its digest, as if it had applied other writes.
     private static func tamper(_ machine: SimulatedNode, in world: MetaWorld) async throws {
         let name = Array(try Self.name(1).text.utf8)
+        // A follower applies entries in batches.
+        try await world.simulator.loop.sleep(for: .milliseconds(50))
         let removed = try await world.ask(machine) { process -> Int? in
             guard let state = process.meta.states[Self.group] else { return nil }
             return await process.environment.blocking(.metadata) {

@@ -17,6 +17,7 @@ struct Bench {
         settings.heartbeatTicks = 2
         settings.electionTicks = 10
         settings.maxEntryBytes = 1000
+        settings.batchTicks = 0
         adjust(&settings)
         self.replica = RaftReplica(
             settings: settings,

@@ -56,6 +56,7 @@ final class ScriptedCluster {
             settings.heartbeatTicks = 2
             settings.electionTicks = 10
             settings.maxEntryBytes = 1000
+            settings.batchTicks = 0
             for option in words.dropFirst() {
                 let parts = option.split(separator: "=")
                 guard parts.count == 2, let value = Int(parts[1]) else {
@@ -63,6 +64,8 @@ final class ScriptedCluster {
                 }
                 switch parts[0] {
                 case "spares": break
+                case "batch-ticks": (settings.batchTicks, settings.heartbeatTicks) = (value, 8)
+                case "batch-entries": settings.batchEntries = UInt64(value)
                 case "append-bytes": settings.maxAppendBytes = value
                 case "cache-bytes": settings.maxCachedBytes = value
                 case "inflight": settings.maxInflightAppends = value
@@ -135,7 +138,9 @@ final class ScriptedCluster {
         case "propose":
             let payloads = Self.quoted(line).map { Array($0.utf8) }
             self.step(id, .propose(payloads: payloads, ticket: self.takeTicket()))
-        case "read": self.step(id, .readIndex(ticket: self.takeTicket()))
+        case "read":
+            let follower = numbers.dropFirst().first
+            self.step(id, .readIndex(ticket: self.takeTicket(), follower: follower))
         case "forget", "unreachable":
             guard numbers.count == 2 else { throw SyntaxError(line: line) }
             self.step(id, verb == "forget" ? .forgetLeader(numbers[1]) : .unreachable(numbers[1]))
@@ -176,11 +181,12 @@ final class ScriptedCluster {
     }
 
     /// `save 1` takes a snapshot of a machine, `restore-disk 1` and `restore-memory 1` return to
-    /// it, and `boot 1` starts a new process.
+    /// it, and `boot 1` starts a new process. `overdue 1` expires its commit timer.
     private func runOnMachine(_ verb: String, _ id: NodeID, line: String) throws(SyntaxError) {
         let saved = self.saved[id]
         switch verb {
         case "save": self.saved[id] = self.nodes.first { $0.id == id }
+        case "overdue": self.step(id, .commitOverdue)
         case "restore-memory": self.update(id) { $0 = saved ?? $0 }
         case "restore-disk", "boot":
             self.update(id) { node in

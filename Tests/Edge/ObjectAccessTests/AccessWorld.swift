@@ -20,8 +20,10 @@ struct AccessWorld: Sendable {
         self.node = self.simulator.makeNode("edge", host: "10.0.0.1")
         let environment = self.node.environment
         self.cluster = try FakeCluster(loop: environment.loops[0])
+        var calls = ClusterClientSettings(metaNodes: [NodeID(1)])
+        calls.commandsPerCall = 1
         self.client = ClusterClient(
-            ClusterClientSettings(metaNodes: [NodeID(1)]), node: NodeID(1),
+            calls, node: NodeID(1),
             environment: environment, loop: environment.loops[0], peers: self.cluster)
         self.access = ObjectAccess(settings, environment: environment, cluster: self.client)
     }

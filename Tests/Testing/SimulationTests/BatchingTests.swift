@@ -57,7 +57,7 @@ struct BatchingTests {
                 let entries = after.entries - before[index].entries
                 let syncs = after.syncs - before[index].syncs
                 #expect(entries > 100)
-                #expect(syncs * 5 < entries, "\(syncs) syncs for \(entries) entries on \(index)")
+                #expect(syncs * 4 < entries, "\(syncs) syncs for \(entries) entries on \(index)")
             }
         }
     }

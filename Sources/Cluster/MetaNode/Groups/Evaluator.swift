@@ -17,19 +17,18 @@ final class Evaluator {
     /// Commands that must share an entry, and their caller.
     struct Proposal {
         let request: ProposeRequest
+        /// Identifies the call, which proposals of any tenants may share.
         let ticket: UInt64
         let tenant: Tenant
         let arrival: Instant
         /// See `CommandTable.urgentTags`.
         let isUrgent: Bool
-        /// `nil` once the caller has been resumed.
-        var answer: UnsafeContinuation<ProposeResponse?, Never>?
+        /// `nil` once it has been answered.
+        var reply: ProposalReply?
 
         var sizeBytes: Int { self.request.commands.reduce(0) { $0 + $1.count } }
 
-        mutating func refuse(_ refusal: GroupRefusal) {
-            self.answer.take()?.resume(returning: .refused(refusal))
-        }
+        mutating func refuse(_ refusal: GroupRefusal) { self.reply.take()?.send(.refused(refusal)) }
     }
 
     /// The result of the work in the pool.
@@ -74,8 +73,8 @@ final class Evaluator {
 
     /// Returns whether the replica may apply entries. Once another leader's entries can be among
     /// them, they would change the state under an evaluation.
-    func allowsApplying(_ replica: RaftReplica) -> Bool {
-        self.running.map { $0.position == replica.nextPosition } ?? true
+    func allowsApplying(before next: LogPosition?) -> Bool {
+        self.running == nil || self.running?.position == next
     }
 
     // MARK: Events
@@ -91,12 +90,13 @@ final class Evaluator {
 
     func evaluated(_ outcome: Outcome) { self.running?.outcome = outcome }
 
-    /// Cancels one wait. Commands that are being evaluated may still be logged.
+    /// Cancels one call. Commands that are being evaluated may still be logged.
     func giveUp(_ ticket: UInt64) {
-        if let place = self.waiting.firstIndex(where: { $0.ticket == ticket }) {
-            self.waiting.remove(at: place).answer?.resume(returning: nil)
-        } else if let place = self.running?.proposals.firstIndex(where: { $0.ticket == ticket }) {
-            self.running?.proposals[place].answer.take()?.resume(returning: nil)
+        for proposal in self.waiting where proposal.ticket == ticket { proposal.reply?.send(nil) }
+        self.waiting.removeAll { $0.ticket == ticket }
+        for place in self.running?.proposals.indices ?? 0..<0
+        where self.running?.proposals[place].ticket == ticket {
+            self.running?.proposals[place].reply.take()?.send(nil)
         }
     }
 
@@ -108,7 +108,7 @@ final class Evaluator {
         self.waiting = []
     }
 
-    private static func refuse(_ proposals: some Sequence<Proposal>, _ refusal: GroupRefusal) {
+    static func refuse(_ proposals: some Sequence<Proposal>, _ refusal: GroupRefusal) {
         for var proposal in proposals { proposal.refuse(refusal) }
     }
 
@@ -152,7 +152,7 @@ final class Evaluator {
             let refusal = self.refusal(ofLate: proposal, at: now, clock)
             self.waiting[index].refuse(refusal)
         }
-        self.waiting.removeAll { $0.answer == nil }
+        self.waiting.removeAll { $0.reply == nil }
     }
 
     /// `.timedOut` earns a later deadline, so a tenant gets it only if the proposal arrived late.
@@ -187,19 +187,33 @@ final class Evaluator {
                 .reduce(next.sizeBytes / Self.bytesPerRow, +)
             costs.append((next.tenant, next.isUrgent, cost))
             batch.waiters.append(
-                .init(ticket: next.ticket, results: own, cost: cost, answer: next.answer))
+                .init(ticket: next.ticket, results: own, cost: cost, reply: next.reply))
             (results, rest) = (results.dropFirst(own.count), rest.dropFirst())
         }
         let now = meta.environment.now
         self.order.evaluated(costs, in: now - running.since, at: now)
         self.wasFull = !rest.isEmpty
-        self.waiting.insert(contentsOf: rest.filter { $0.answer != nil }, at: 0)
+        self.waiting.insert(contentsOf: rest.filter { $0.reply != nil }, at: 0)
+        self.splitCalls(after: batch)
         let ticket = meta.makeTicket()
         driver.waiters.proposed(batch, ticket: ticket)
         meta.counters.commandsProposed.add(UInt64(evaluation.results.count))
         meta.counters.duplicateCommands.add(UInt64(evaluation.duplicateCommands))
         meta.counters.entriesProposed.add()
         meta.step(driver.group, .propose(payloads: [evaluation.payload], ticket: ticket))
+    }
+
+    /// Returns the waiting proposals whose calls have results, which must not wait for them.
+    private func splitCalls(after batch: ProposedBatch) {
+        guard !self.waiting.isEmpty, !PlantedBug.waitForWholeCall.isPlanted else { return }
+        let logged = Set(batch.waiters.lazy.map(\.ticket))
+        for index in self.waiting.indices {
+            guard let reply = self.waiting[index].reply, reply.isShared,
+                reply.isAwaited || logged.contains(self.waiting[index].ticket)
+            else { continue }
+            self.waiting[index].refuse(.split)
+        }
+        self.waiting.removeAll { $0.reply == nil }
     }
 
     private func start(at position: LogPosition, _ driver: GroupDriver, on meta: isolated MetaNode)

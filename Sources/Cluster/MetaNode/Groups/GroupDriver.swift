@@ -11,9 +11,7 @@ final class GroupDriver {
     let group: GroupID
     /// The state machine. A snapshot replaces it while the group is halted.
     var state: GroupState
-    var replica: RaftReplica { didSet { self.mayHaveEffects = true } }
-    /// Whether the replica has changed since it was last drained.
-    private(set) var mayHaveEffects = true
+    var replica: LocalReplica
     /// The log's metadata as of the last queued write.
     var metadata: RaftLogTables.Metadata
     let evaluator = Evaluator()
@@ -60,7 +58,7 @@ final class GroupDriver {
     ) {
         self.group = group
         self.state = state
-        self.replica = replica
+        self.replica = LocalReplica(replica)
         self.metadata = metadata
         self.applied = applied
         self.wasRecovering = replica.isRecovering
@@ -101,18 +99,6 @@ final class GroupDriver {
             of: state.group, members: members, randomness: environment.randomBytes(8))
         return RaftReplica(
             settings: configuration, hardState: hardState, log: log, applied: applied)
-    }
-
-    func drain() -> Effects {
-        defer { self.mayHaveEffects = false }
-        return self.replica.drain()
-    }
-
-    /// The last entry that all voters hold. Zero unless this replica leads.
-    var heldByAllVoters: LogIndex {
-        let status = self.replica.status
-        guard status.role == .leader else { return .zero }
-        return status.peers.map(\.match).min() ?? status.persisted
     }
 
     /// Returns the eligible voter with the longest log, as the target of a leadership transfer.

@@ -47,7 +47,7 @@ struct GroupWaiters {
         for waiter in batch.waiters {
             let applied = AppliedCommands(
                 at: outcome.index, results: waiter.results, cost: waiter.cost)
-            waiter.answer?.resume(returning: .answer(applied))
+            waiter.reply?.send(.answer(applied))
         }
     }
 
@@ -103,10 +103,7 @@ struct GroupWaiters {
             let (_, waiter) = self.awaitingApply.remove(at: place)
             waiter.answer.resume(returning: .failure(.timedOut))
         }
-        let logged = self.inLog.first { _, proposed in
-            proposed.batch.waiters.contains { $0.ticket == ticket }
-        }
-        if let (index, _) = logged { self.inLog[index]?.batch.giveUp(ticket) }
+        for index in self.inLog.keys.sorted() { self.inLog[index]?.batch.giveUp(ticket) }
     }
 
     /// Cancels all waits: proposals get an unknown outcome, and reads time out.
@@ -128,21 +125,20 @@ struct ProposedBatch {
         /// What the commands yielded when they were evaluated.
         let results: [CommandResult]
         let cost: Int
-        /// `nil` once the caller has been resumed.
-        var answer: UnsafeContinuation<ProposeResponse?, Never>?
+        /// `nil` once it has been answered.
+        var reply: ProposalReply?
     }
     var waiters: [Waiter]
 
     /// Resumes all callers with the same answer. `nil` means that the outcome is unknown.
     mutating func answerAll(_ answer: ProposeResponse?) {
-        for position in self.waiters.indices {
-            self.waiters[position].answer.take()?.resume(returning: answer)
-        }
+        for position in self.waiters.indices { self.waiters[position].reply.take()?.send(answer) }
     }
 
     mutating func giveUp(_ ticket: UInt64) {
-        guard let position = self.waiters.firstIndex(where: { $0.ticket == ticket }) else { return }
-        self.waiters[position].answer.take()?.resume(returning: nil)
+        for position in self.waiters.indices where self.waiters[position].ticket == ticket {
+            self.waiters[position].reply.take()?.send(nil)
+        }
     }
 }
 

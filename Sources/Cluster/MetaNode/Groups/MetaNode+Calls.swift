@@ -22,9 +22,13 @@ extension MetaNode {
         do {
             switch request.kind {
             case MetaCallKind.propose:
-                return try await request.serve {
-                    try await self.answer($0, proposedBy: caller, via: forwarder)
-                }
+                let responses = try await self.answer([request.head], from: caller, via: forwarder)
+                return .response(PeerResponse(fitting: responses[0]))
+            case MetaCallKind.proposeShared:
+                let requests = try SharedProposals(decoding: request.head).messages
+                let responses = try await self.answer(requests, from: caller, via: forwarder)
+                return .response(
+                    PeerResponse(fitting: SharedProposals(messages: responses).encoded))
             case MetaCallKind.probe:
                 return try await request.serve { try await RoutingCalls(self).probe($0, on: self) }
             case MetaCallKind.forward, MetaCallKind.forwarded:
@@ -97,10 +101,20 @@ extension MetaNode {
 
     // MARK: Commands
 
+    private static let outcomeUnknown = CallFailure(
+        "cancelled before the outcome was known", code: MetaCallRefusal.outcomeUnknown)
+
+    /// Serves encoded `ProposeRequest`s, and returns their encoded responses.
     private nonisolated func answer(
-        _ proposal: ProposeRequest, proposedBy caller: Caller, via forwarder: Caller?
-    ) async throws -> AppliedCommands {
-        for command in proposal.commands {
+        _ requests: [[UInt8]], from caller: Caller, via forwarder: Caller?
+    ) async throws -> [[UInt8]] {
+        let proposals = try requests.map {
+            try ProposeRequest.read(PeerRequest(kind: ProposeRequest.kind, head: $0))
+        }
+        guard let group = proposals.first?.call.group,
+            proposals.allSatisfy({ $0.call.group == group })
+        else { throw FormatError.invalid(field: "group", offset: 0) }
+        for command in proposals.lazy.flatMap(\.call.commands) {
             guard try CallTable.allows(command: command, from: caller) else {
                 throw CallFailure(.forbidden(to: caller))
             }
@@ -109,31 +123,41 @@ extension MetaNode {
                 throw CallFailure(.forbidden(to: forwarder))
             }
         }
-        return try await self.commit(proposal)
+        return try await self.propose(proposals, in: group).map {
+            guard let response = $0 else { throw Self.outcomeUnknown }
+            return response.encoded
+        }
     }
 
     /// Like `propose`, for serving a call. Throws a `GroupRefusal` or a `CallFailure`.
     nonisolated func commit(_ proposal: ProposeRequest) async throws -> AppliedCommands {
-        if let response = await self.propose(proposal) { return try response.get() }
-        throw CallFailure(
-            "cancelled before the outcome was known", code: MetaCallRefusal.outcomeUnknown)
+        guard let response = await self.propose(proposal) else { throw Self.outcomeUnknown }
+        return try response.get()
     }
 
     /// Proposes commands in one entry, unless their deadline has passed, and waits for the results.
     ///
     /// - Returns: `nil` if the outcome is unknown, as after cancellation or shutdown.
     package nonisolated func propose(_ request: ProposeRequest) async -> ProposeResponse? {
-        let ticket = self.makeTicket()
-        let (group, tenant) = (request.group, TenantContext.current.tenant)
-        let isUrgent = request.commands.allSatisfy {
-            CommandTable.urgentTags.contains(CatalogCommand.peek($0).tag)
-        }
+        await self.propose([(request, TenantContext.current.tenant)], in: request.group)[0]
+    }
+
+    private nonisolated func propose(
+        _ requests: [(call: ProposeRequest, tenant: Tenant)], in group: GroupID
+    ) async -> [ProposeResponse?] {
+        let (ticket, now) = (self.makeTicket(), self.environment.now)
         return await withTaskCancellationHandler {
-            await withUnsafeContinuation { answer in
-                let proposal = Evaluator.Proposal(
-                    request: request, ticket: ticket, tenant: tenant, arrival: self.environment.now,
-                    isUrgent: isUrgent, answer: answer)
-                self.post(.propose(proposal))
+            await withUnsafeContinuation { caller in
+                let replies = ProposalReply.make(count: requests.count, to: caller)
+                let proposals = zip(requests, replies).map { request, reply in
+                    let isUrgent = request.call.commands.allSatisfy {
+                        CommandTable.urgentTags.contains(CatalogCommand.peek($0).tag)
+                    }
+                    return Evaluator.Proposal(
+                        request: request.call, ticket: ticket, tenant: request.tenant,
+                        arrival: now, isUrgent: isUrgent, reply: reply)
+                }
+                self.post(.propose(proposals))
                 // If the task was already cancelled, `onCancel` ran before the proposal was posted.
                 if Task.isCancelled { self.post(.giveUp(group, ticket: ticket)) }
             }
@@ -226,22 +250,23 @@ extension MetaNode {
     }
 
     private func requireLeading(_ group: GroupID) throws(GroupRefusal) {
-        guard let replica = self.groups[group]?.replica else { throw .noSuchGroup }
-        guard replica.role == .leader else { throw .notLeader(hint: replica.status.leader) }
+        guard let driver = self.groups[group] else { throw .noSuchGroup }
+        guard driver.replica.role == .leader else { throw .notLeader(hint: driver.replica.leader) }
     }
 
     /// Waits until this replica has applied every write acknowledged before the call, and returns
     /// the applied index. Fails unless it is the leader.
     ///
-    /// - Parameter isAppliedFirst: Pass `false` to get the read index as soon as it is confirmed.
+    /// - Parameter follower: The replica for which the caller will wait instead. The read index is
+    ///   then returned as soon as it is confirmed.
     nonisolated func readIndex(
-        of group: GroupID, isAppliedFirst: Bool = true
+        of group: GroupID, for follower: NodeID? = nil
     ) async -> Result<LogIndex, GroupRefusal> {
         let ticket = self.makeTicket()
         self.counters.readIndexes.add()
         return await withTaskCancellationHandler {
             await withUnsafeContinuation { answer in
-                self.post(.read(group, ticket: ticket, isAppliedFirst: isAppliedFirst, answer))
+                self.post(.read(group, ticket: ticket, follower: follower, answer))
                 if Task.isCancelled { self.post(.giveUp(group, ticket: ticket)) }
             }
         } onCancel: {
@@ -273,7 +298,7 @@ extension MetaNode {
     /// Returns the commit index without waiting for it to be applied here. The edge waits for the
     /// replica that it follows.
     private nonisolated func commitIndex(_ request: ReadIndexRequest) async throws -> LogIndex {
-        try await self.readIndex(of: request.group, isAppliedFirst: false).get()
+        try await self.readIndex(of: request.group, for: request.replica ?? self.node).get()
     }
 }
 

@@ -172,7 +172,7 @@ extension RaftInput {
         case .persisted, .applied, .loaded, .truncated: true
         case .tick, .heartbeatDue, .candidacy, .diskHung, .message, .propose, .changeConfiguration,
             .readIndex, .forgetLeader, .unreachable, .transferLeadership, .campaign, .offerSnapshot,
-            .started:
+            .started, .commitOverdue:
             false
         }
     }

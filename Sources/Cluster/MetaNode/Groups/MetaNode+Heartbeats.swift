@@ -22,8 +22,7 @@ extension MetaNode {
     // MARK: Time
 
     /// Advances all groups by the ticks that have passed since the last turn.
-    func countTicks() {
-        let now = self.environment.now
+    func countTicks(at now: Instant) {
         let roundDue = self.ticks.time(of: self.ticks.nextHeartbeat)
         let passed = self.ticks.advance(to: now)
         guard passed.count > 0 || passed.isHeartbeat else { return }
@@ -65,18 +64,20 @@ extension MetaNode {
     }
 
     /// Schedules a wake-up for the next deadline, unless an earlier one is scheduled.
-    func planWakeUp() {
+    func planWakeUp(at now: Instant) {
         var due = self.ticks.nextHeartbeat
+        var earliest = self.ticks.time(of: due)
         for group in self.groupOrder {
             guard let driver = self.groups[group] else { continue }
             due = min(due, self.ticks.tick + UInt64(driver.replica.ticksUntilDue))
+            earliest = min(earliest, driver.replica.commitTimer.deadline ?? earliest)
         }
-        if let wakeUp = self.wakeUp, wakeUp.tick > self.ticks.tick {
-            guard due < wakeUp.tick else { return }
+        let end = min(earliest, self.ticks.time(of: due))
+        if let wakeUp = self.wakeUp, wakeUp.time > now {
+            guard end < wakeUp.time else { return }
             wakeUp.task.cancel()
         }
         self.ticks.plan(due)
-        let end = self.ticks.time(of: due)
         let task = self.loop.spawn {
             // A sleep ends early if the clock has slowed down. Nothing would be due then, and no
             // further wake-up would be scheduled.
@@ -85,14 +86,14 @@ extension MetaNode {
             }
             self.post(.tick)
         }
-        self.wakeUp = (due, task)
+        self.wakeUp = (end, task)
     }
 
     // MARK: Sending
 
     func queue(heartbeats outgoing: [Outgoing], of driver: GroupDriver) {
         guard !outgoing.isEmpty, !driver.hasLogDiverged else { return }
-        let heldByAll = driver.heldByAllVoters
+        let heldByAll = driver.replica.heldByAll
         if heldByAll > driver.heldByAll { driver.heldByAll = heldByAll }
         for outgoing in outgoing {
             let item = RaftEnvelope.Item(
@@ -119,6 +120,7 @@ extension MetaNode {
         for node in self.outbox.messages.keys.sorted() {
             for run in RaftEnvelope.runs(of: self.outbox.messages[node] ?? []) {
                 let envelope = RaftEnvelope(items: run, space: self.disk.space)
+                self.counters.batches.messages.add()
                 self.peers.send(
                     node, kind: MetaCallKind.raftMessages, envelope.encoded, lane: .control)
             }
@@ -141,7 +143,7 @@ extension MetaNode {
                     items: run, space: self.disk.space, clock: self.clockWatch.stamp(for: node),
                     link: self.links.report(for: node),
                     claims: self.outbox.isHeartbeat && place == 0 ? claims : [])
-                self.counters.heartbeatEnvelopes.add()
+                self.counters.batches.heartbeats.add()
                 self.peers.sendUrgent(
                     node, kind: MetaCallKind.raftHeartbeats, envelope.encoded)
             }

@@ -13,7 +13,7 @@ extension MetaNode {
         guard let driver = self.groups[group], !driver.isApplying else { return }
         self.snapshotSender.copyIfWanted(driver, on: self)
         guard !driver.copying.isBlockingApply, !driver.toApply.isEmpty,
-            driver.evaluator.allowsApplying(driver.replica)
+            driver.evaluator.allowsApplying(before: driver.replica.nextPosition)
         else { return }
         let entries = driver.toApply
         driver.toApply = []
@@ -39,6 +39,7 @@ extension MetaNode {
         driver.flushing.unflushedBytes += run.batchBytes
         self.disk.wrote(run.batchBytes)
         driver.flushing.lastApplied = self.environment.now
+        self.counters.batches.applied.add()
         self.counters.entriesApplied.add(UInt64(run.outcomes.count))
         for outcome in run.outcomes {
             driver.waiters.decide(outcome, leader: driver.replica.leader)

@@ -71,11 +71,10 @@ extension GroupDriver {
         from exchange: StateExchange, with state: GroupState, _ members: Configuration,
         _ settings: MetaSettings, _ environment: any Environment
     ) {
-        let survey = self.replica.survey
-        self.replica = Self.makeReplica(
-            of: state, exchange.hardState, exchange.log, exchange.applied, members, settings,
-            environment)
-        self.replica.survey = survey
+        self.replica.replace(
+            with: Self.makeReplica(
+                of: state, exchange.hardState, exchange.log, exchange.applied, members, settings,
+                environment))
         self.state = state
         self.applied = exchange.applied
         self.flushing.unflushedBytes = 0

@@ -41,6 +41,8 @@ final class HeadCache: Sendable {
         var lastUsed: Instant
         var lagsUntil: Instant?
         var isRefreshing = false
+        /// The replica that was polled last.
+        var polled: NodeID?
         /// The replica that answered the last poll, unless a call to it has failed since.
         var connected: NodeID?
         /// Whether the stream has broken off, so that the group may have been restored unnoticed.
@@ -216,11 +218,13 @@ final class HeadCache: Sendable {
     private func runRounds(of group: GroupID) async {
         while self.state.withLock({ $0.groups[group]?.rounds.begin() ?? false }) {
             let asked = self.environment.now
-            let committed = self.state.withLock { $0.cache.committed(group) }
+            let (committed, replica) = self.state.withLock {
+                ($0.cache.committed(group), $0.groups[group]?.polled)
+            }
             let answer: Result<LogIndex, ClusterError>
             do throws(ClusterError) {
                 let index = try await self.cluster.readIndex(
-                    of: group, deadline: asked + Self.roundTimeout)
+                    of: group, for: replica, deadline: asked + Self.roundTimeout)
                 self.forgetIfInDoubt(group, wentBack: index < committed)
                 answer = .success(index)
             } catch { answer = .failure(error) }
@@ -366,6 +370,7 @@ final class HeadCache: Sendable {
             // The group's membership may have changed.
             known.source.replicasChanged(to: replicas, at: now)
             let node = known.source.target(at: now)
+            known.polled = node
             state.groups[group] = known
             return (node, state.cache.through(group))
         }
