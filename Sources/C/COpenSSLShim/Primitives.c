@@ -1,8 +1,11 @@
+// For `SHA256_Init`. Unlike its replacement, it doesn't allocate.
+#define OPENSSL_SUPPRESS_DEPRECATED
 #include "COpenSSLShim.h"
 
 #include <limits.h>
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
+#include <openssl/sha.h>
 #include <pthread.h>
 #include <string.h>
 
@@ -43,13 +46,21 @@ static EVP_MD_CTX *thread_digest_context(void) {
     return digest_context;
 }
 
+// The cipher is set only once, because setting it reallocates the context's state.
 static EVP_CIPHER_CTX *thread_cipher_context(void) {
+    if (cipher_context) return cipher_context;
     pthread_once(&once, fetch);
-    if (!cipher_context) cipher_context = EVP_CIPHER_CTX_new();
+    cipher_context = EVP_CIPHER_CTX_new();
+    if (cipher_context) EVP_EncryptInit_ex2(cipher_context, aes_256_gcm, NULL, NULL, NULL);
     return cipher_context;
 }
 
 int holdfast_digest(const EVP_MD *digest, const void *bytes, size_t count, uint8_t *out) {
+    if (digest == holdfast_sha256()) {
+        SHA256_CTX state;
+        return SHA256_Init(&state) && SHA256_Update(&state, bytes, count) &&
+               SHA256_Final(out, &state);
+    }
     EVP_MD_CTX *context = thread_digest_context();
     return context && EVP_DigestInit_ex2(context, digest, NULL) == 1 &&
            EVP_DigestUpdate(context, bytes, count) == 1 &&
@@ -57,32 +68,28 @@ int holdfast_digest(const EVP_MD *digest, const void *bytes, size_t count, uint8
 }
 
 // Computes the inner or outer hash of HMAC: the digest of the masked key block and the message.
-static int hmac_pass(EVP_MD_CTX *context, const uint8_t key_block[64], uint8_t mask,
-                     const void *bytes, size_t count, uint8_t *out) {
+static int hmac_pass(const uint8_t key_block[64], uint8_t mask, const void *bytes, size_t count,
+                     uint8_t *out) {
+    SHA256_CTX state;
     uint8_t masked[64];
     for (size_t i = 0; i < sizeof masked; i++) masked[i] = key_block[i] ^ mask;
-    int done = EVP_DigestInit_ex2(context, sha256, NULL) == 1 &&
-               EVP_DigestUpdate(context, masked, sizeof masked) == 1 &&
-               EVP_DigestUpdate(context, bytes, count) == 1 &&
-               EVP_DigestFinal_ex(context, out, NULL) == 1;
+    int done = SHA256_Init(&state) && SHA256_Update(&state, masked, sizeof masked) &&
+               SHA256_Update(&state, bytes, count) && SHA256_Final(out, &state);
     OPENSSL_cleanse(masked, sizeof masked);
+    OPENSSL_cleanse(&state, sizeof state);
     return done;
 }
 
 int holdfast_hmac_sha256(const void *key, size_t key_count, const void *bytes, size_t count,
                          uint8_t *out) {
-    EVP_MD_CTX *context = thread_digest_context();
     uint8_t key_block[64] = {0}, inner[32];
-    if (!context) return 0;
     if (key_count > sizeof key_block) {
         if (!holdfast_digest(holdfast_sha256(), key, key_count, key_block)) return 0;
     } else if (key_count > 0) {
-        (void)holdfast_sha256();
         memcpy(key_block, key, key_count);
     }
-    int done = holdfast_sha256() != NULL &&
-               hmac_pass(context, key_block, 0x36, bytes, count, inner) &&
-               hmac_pass(context, key_block, 0x5c, inner, sizeof inner, out);
+    int done = hmac_pass(key_block, 0x36, bytes, count, inner) &&
+               hmac_pass(key_block, 0x5c, inner, sizeof inner, out);
     OPENSSL_cleanse(key_block, sizeof key_block);
     return done;
 }
@@ -96,7 +103,7 @@ int holdfast_gcm_seal(const uint8_t *key, const uint8_t *nonce, const void *asso
     EVP_CIPHER_CTX *context = thread_cipher_context();
     int written = 0;
     if (!context || count > INT_MAX || associated_count > INT_MAX) return 0;
-    if (EVP_EncryptInit_ex2(context, aes_256_gcm, key, nonce, NULL) != 1) return 0;
+    if (EVP_EncryptInit_ex2(context, NULL, key, nonce, NULL) != 1) return 0;
     if (associated_count > 0 && EVP_EncryptUpdate(context, NULL, &written, associated,
                                                   (int)associated_count) != 1)
         return 0;
@@ -114,7 +121,7 @@ int holdfast_gcm_open(const uint8_t *key, const uint8_t *nonce, const void *asso
     uint8_t tag[16], nothing[16];
     if (!context || count > INT_MAX || associated_count > INT_MAX) return 0;
     memcpy(tag, (const uint8_t *)bytes + count, sizeof tag);
-    if (EVP_DecryptInit_ex2(context, aes_256_gcm, key, nonce, NULL) != 1) return 0;
+    if (EVP_DecryptInit_ex2(context, NULL, key, nonce, NULL) != 1) return 0;
     if (associated_count > 0 && EVP_DecryptUpdate(context, NULL, &written, associated,
                                                   (int)associated_count) != 1)
         return 0;

@@ -104,6 +104,16 @@ import Testing
         }
     }
 
+    @Test func `a thread's cipher keeps nothing of another key or a failed decryption`() throws {
+        let key = try #require(SymmetricKey(bytes: Array(0..<32)))
+        let other = try #require(SymmetricKey(bytes: Array(1..<33)))
+        let nonce = [UInt8](repeating: 7, count: 12)
+        let sealed = AES256GCM.seal([1, 2, 3], key: key, nonce: nonce)
+        #expect(AES256GCM.open(sealed[...], key: other, nonce: nonce) == nil)
+        #expect(AES256GCM.seal([1, 2, 3], key: key, nonce: nonce) == sealed)
+        #expect(AES256GCM.open(sealed[...], key: key, nonce: nonce) == [1, 2, 3])
+    }
+
     @Test func `failed decryption zeroes the output`() throws {
         let key = try #require(SymmetricKey(bytes: Array(0..<32)))
         let nonce = [UInt8](repeating: 7, count: 12)
