@@ -1,10 +1,12 @@
 /// Percent-encoding (RFC 3986 §2.1) in the canonical form that signatures use: uppercase digits,
 /// with all but the unreserved bytes escaped.
 public enum PercentCoding {
-    private static let digits = Array("0123456789ABCDEF".utf8)
+    @usableFromInline static let digits = Array("0123456789ABCDEF".utf8)
 
     /// Escapes every byte except ASCII alphanumerics, `-`, `_`, `.`, `~` and optionally `/`.
-    public static func encode(
+    ///
+    /// It is inlinable, because generic iteration takes 500 instructions per byte.
+    @inlinable public static func encode(
         _ bytes: some Sequence<UInt8>, keepingSlashes: Bool = false
     ) -> [UInt8] {
         var text: [UInt8] = []
@@ -48,7 +50,7 @@ public enum PercentCoding {
         return String(decoding: escaped, as: UTF8.self)
     }
 
-    private static func isUnreserved(_ byte: UInt8) -> Bool {
+    @inlinable static func isUnreserved(_ byte: UInt8) -> Bool {
         switch byte {
         case UInt8(ascii: "A")...UInt8(ascii: "Z"), UInt8(ascii: "a")...UInt8(ascii: "z"),
             UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "-"), UInt8(ascii: "_"),

@@ -38,7 +38,10 @@ public enum SigV4Canonical {
             text.append(Self.newline)
         }
         text.append(Self.newline)
-        text += signedHeaders.joined(separator: ";").utf8
+        for (position, name) in signedHeaders.enumerated() {
+            if position > 0 { text.append(UInt8(ascii: ";")) }
+            text += name.utf8
+        }
         text.append(Self.newline)
         text += payload.utf8
         return text
@@ -48,8 +51,14 @@ public enum SigV4Canonical {
         date: String, scope: SigV4Scope, canonicalRequest: [UInt8],
         using primitives: any SigningPrimitives
     ) -> String {
-        let hash = Hex.encode(primitives.sha256(canonicalRequest))
-        return "\(Self.algorithm)\n\(date)\n\(scope)\n\(hash)"
+        var text: [UInt8] = []
+        text.reserveCapacity(Self.typicalRequestBytes)
+        for part in [Self.algorithm, "\n", date, "\n", scope.day, "/", scope.region] {
+            text += part.utf8
+        }
+        text += "/s3/aws4_request\n".utf8
+        text += Hex.encode(primitives.sha256(canonicalRequest)).utf8
+        return String(decoding: text, as: UTF8.self)
     }
 
     private static let newline = UInt8(ascii: "\n")

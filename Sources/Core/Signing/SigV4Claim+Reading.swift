@@ -37,9 +37,28 @@ extension SigV4Claim {
         }
         let payload = try Self.readPayload(of: request)
         return SigV4Claim(
-            accessKey: accessKey, scope: scope, payload: payload, date: date, time: time,
+            accessKey: accessKey, scope: scope, payload: payload.meaning, date: date, time: time,
             expiresSeconds: nil, signedHeaders: signedHeaders, signature: signature,
-            payloadText: request.only(Self.payloadHeader) ?? payload.text)
+            payloadText: payload.text,
+            repeatedBytes: fields.signature.endIndex == bytes.endIndex ? bytes.dropLast(64) : nil)
+    }
+
+    /// Acts like `readHeader` if the header differs from an earlier one only in a well-formed
+    /// signature, and otherwise returns `nil`.
+    static func readRepeated(
+        of request: SignableRequest, _ earlier: (Bytes) -> SigV4Claim?
+    ) throws(SigV4Refusal) -> SigV4Claim? {
+        guard let bytes = request.onlyBytes("authorization"),
+            let known = earlier(bytes.dropLast(64)), known.repeatedBytes == bytes.dropLast(64),
+            let signature = Self.readSignature(bytes.suffix(64))
+        else { return nil }
+        let (date, time) = try Self.readDate(of: request)
+        guard date.hasPrefix(known.scope.day) else { return nil }
+        let payload = try Self.readPayload(of: request)
+        return SigV4Claim(
+            accessKey: known.accessKey, scope: known.scope, payload: payload.meaning, date: date,
+            time: time, expiresSeconds: nil, signedHeaders: known.signedHeaders,
+            signature: signature, payloadText: payload.text, repeatedBytes: known.repeatedBytes)
     }
 
     /// Parses the `X-Amz-…` parameters of a presigned URL.
@@ -183,15 +202,15 @@ extension SigV4Claim {
     /// which implies the hash of the empty string.
     private static func readPayload(
         of request: SignableRequest
-    ) throws(SigV4Refusal) -> SigV4Payload {
+    ) throws(SigV4Refusal) -> (meaning: SigV4Payload, text: String) {
         if !request.contains(Self.payloadHeader) {
             guard ["GET", "HEAD", "DELETE"].contains(request.method) else {
                 throw .missingPayloadHash
             }
-            return try SigV4Payload.read(SigV4Payload.emptyHash).get()
+            return (try SigV4Payload.read(SigV4Payload.emptyHash).get(), SigV4Payload.emptyHash)
         }
         guard let text = request.only(Self.payloadHeader) else { throw .invalidPayloadHash }
-        return try SigV4Payload.read(text).get()
+        return (try SigV4Payload.read(text).get(), text)
     }
 
     private static func readPayload(

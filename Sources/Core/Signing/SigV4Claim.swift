@@ -34,13 +34,18 @@ public struct SigV4Claim: Equatable, Sendable {
     let signature: [UInt8]
     /// The payload hash as it appears in the canonical request.
     let payloadText: String
+    /// The `Authorization` header without the signature's digits, or `nil` unless they come last.
+    public internal(set) var repeatedBytes: ArraySlice<UInt8>?
 
     /// Parses a request's signature, or returns `nil` if the request is anonymous.
     ///
+    /// - Parameter earlier: Returns a claim that may have these `repeatedBytes`. A match saves
+    ///   parsing them again. Whichever claim it returns, the result is the same.
     /// - Throws: `SigV4Refusal` if the signature is malformed, names the wrong region or omits a
     ///   header that must be signed.
     public static func read(
-        _ request: SignableRequest, rules: SigV4Rules
+        _ request: SignableRequest, rules: SigV4Rules,
+        earlier: (ArraySlice<UInt8>) -> SigV4Claim? = { _ in nil }
     ) throws(SigV4Refusal) -> SigV4Claim? {
         guard let query = QueryParameters(request.rawQuery) else { throw .malformedTarget }
         let isInHeader = request.contains("authorization")
@@ -49,6 +54,8 @@ public struct SigV4Claim: Equatable, Sendable {
         let claim: SigV4Claim
         if isPresigned {
             claim = try Self.readQuery(query, of: request)
+        } else if let repeated = try Self.readRepeated(of: request, earlier) {
+            claim = repeated
         } else if isInHeader {
             claim = try Self.readHeader(of: request)
         } else {

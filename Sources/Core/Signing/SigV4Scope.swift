@@ -62,6 +62,7 @@ public enum SigV4Payload: Hashable, Sendable {
     }
 
     static func read(_ text: String) -> Result<SigV4Payload, SigV4Refusal> {
+        if text.utf8.count == 64, let bytes = Hex.decode(text) { return .success(.hash(bytes)) }
         let fixed: [SigV4Payload] = [
             .unsigned, .signedChunks(withTrailer: false), .signedChunks(withTrailer: true),
             .unsignedChunksWithTrailer,
@@ -70,9 +71,6 @@ public enum SigV4Payload: Hashable, Sendable {
         if text.hasPrefix("STREAMING-AWS4-ECDSA-P256-SHA256-PAYLOAD") {
             return .failure(.notImplemented("Signature Version 4A"))
         }
-        guard let bytes = Hex.decode(text), bytes.count == 32 else {
-            return .failure(.invalidPayloadHash)
-        }
-        return .success(.hash(bytes))
+        return .failure(.invalidPayloadHash)
     }
 }

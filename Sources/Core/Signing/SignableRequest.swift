@@ -46,10 +46,17 @@ internal import Primitives
     /// Returns the value of a single-valued header, or `nil` if it is absent, repeated or not
     /// UTF-8.
     public func only(_ name: String) -> String? {
+        guard let bytes = self.onlyBytes(name) else { return nil }
+        // Validating takes several times as long as decoding.
+        if bytes.allSatisfy({ $0 < 0x80 }) { return String(decoding: bytes, as: UTF8.self) }
+        return String(validating: bytes, as: UTF8.self)
+    }
+
+    func onlyBytes(_ name: String) -> [UInt8]? {
         guard let place = self.headers.firstIndex(where: { $0.name == name }),
             !self.headers[(place + 1)...].contains(where: { $0.name == name })
         else { return nil }
-        return String(validating: self.headers[place].value, as: UTF8.self)
+        return self.headers[place].value
     }
 }
 

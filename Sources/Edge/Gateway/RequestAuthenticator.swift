@@ -6,6 +6,7 @@ import IORuntime
 import ObjectAccess
 import Primitives
 import Signing
+import Synchronization
 
 /// The signer of a request, and what the signature says about the body.
 package struct Requester: Sendable {
@@ -35,6 +36,10 @@ package final class RequestAuthenticator: Sendable {
     private let proofs = TTLCache<ProofName, SigV2Verdict>(
         lifetime: RequestAuthenticator.keyLifetime, maxEntries: RequestAuthenticator.maxProofs,
         maxNegativeEntries: 0)
+
+    /// Verified claims, by the checksum of their `repeatedBytes`. They only save parsing: every
+    /// request's key, time and signature are checked anew.
+    private let recent = Mutex([SigV4Claim?](repeating: nil, count: 256))
 
     /// The cache lifetime. A disabled key may work for this long, and so long may a new key be
     /// refused if a client tried it before it existed.
@@ -110,12 +115,13 @@ package final class RequestAuthenticator: Sendable {
     private func verify(_ exchange: APIExchange) async throws -> Requester {
         var request = SignableRequest(exchange.head)
         request.bucketPrefix = Array(exchange.bucketPrefix)
-        let old: SigV2Claim?
-        let new: SigV4Claim?
-        old = try SigV2Claim.read(request)
-        new = old == nil ? try SigV4Claim.read(request, rules: self.rules) : nil
-        if let old { return try await self.authenticate(old, exchange) }
-        guard let claim = new else { throw Refusal(.forbidden) }
+        if let old = try SigV2Claim.read(request) {
+            return try await self.authenticate(old, exchange)
+        }
+        let claim = try SigV4Claim.read(request, rules: self.rules) { bytes in
+            self.recent.withLock { $0[Int(CRC32C.of(bytes)) % $0.count] }
+        }
+        guard let claim else { throw Refusal(.forbidden) }
         try self.clock.requireSynchronized()
         func verdict(_ key: SigV4SigningKey) -> SigV4Verdict {
             claim.verdict(
@@ -132,6 +138,9 @@ package final class RequestAuthenticator: Sendable {
         let (principal, key) = try await self.key(of: claim.accessKey, claim.scope, for: exchange)
         switch verdict(key) {
         case .accepted(let acceptance):
+            if let bytes = claim.repeatedBytes {
+                self.recent.withLock { $0[Int(CRC32C.of(bytes)) % $0.count] = claim }
+            }
             if acceptance.isPresigned { try exchange.addSignedParameters() }
             return Requester(
                 principal: principal, payload: acceptance.payload,

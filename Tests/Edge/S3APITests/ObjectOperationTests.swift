@@ -1,5 +1,6 @@
 import HTTPSyntax
 import SimulatedAPI
+import Simulation
 import Testing
 
 @Suite struct ObjectOperationTests {
@@ -20,6 +21,17 @@ import Testing
                 headers: [("x-amz-object-attributes", "ETag"), ("If-Match", first)])
             try await other.expectObject("a", "2")
             try await s3.expect(200, "PUT a", "4", headers: [("If-None-Match", first)])
+        }
+    }
+
+    @Test func `a credential that an edge has seen still needs the right secret`() throws {
+        try S3Client.run { s3, _ in
+            let accessKey = s3.anonymous.cluster.credentials.accessKey
+            let forger = s3.anonymous.with(accessKey: accessKey, secret: "wrong")
+            try await s3.expect(404, "GET a")
+            let response = try await forger.send("GET", "/photos/a", [("Host", s3.host)])
+            #expect(response.text.contains("SignatureDoesNotMatch"))
+            try await s3.expect(404, "GET a")
         }
     }
 
