@@ -16,7 +16,8 @@ public protocol WireMessage: Sendable {
 extension WireMessage {
     /// The encoded message.
     public var encoded: [UInt8] {
-        var writer = ByteWriter()
+        // Most messages fit. An empty array would be reallocated four times on the way there.
+        var writer = ByteWriter(capacity: 128)
         self.encode(into: &writer)
         return writer.bytes
     }

@@ -149,7 +149,7 @@ package struct ObjectAccessSettings: Sendable, Equatable {
 }
 
 /// The metrics of an edge's object operations.
-package struct ObjectAccessCounters: Sendable {
+package final class ObjectAccessCounters: Sendable {
     package let writes: WriteCounters
     package let reads: ReadCounters
     package let stores: StoreCounters

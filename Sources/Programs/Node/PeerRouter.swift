@@ -59,18 +59,20 @@ final class PeerRouter: PeerResponder {
         guard CallTable.allows(kind: request.kind, from: caller) else {
             return .forbidden(to: caller)
         }
-        let roles = self.roles.withLock { $0 }
         switch request.kind >> 8 {
         case 1 where request.kind == MetaCallKind.forwardedApplication:
-            if let issuer = roles.issuer, roles.meta != nil { return await issuer.answer(request) }
-        case 1:
-            if let meta = roles.meta { return await meta.answer(request, from: caller) }
-        case 2:
-            if let store = roles.store { return await store.answer(request, from: caller.node) }
-        case NodeCallKind.report >> 8:
-            if let status = roles.status {
-                return .response(PeerResponse(head: await status.peerReport(for: caller).encoded))
+            if let issuer = self.roles.withLock({ $0.meta == nil ? nil : $0.issuer }) {
+                return await issuer.answer(request)
             }
+        case 1:
+            guard let meta = self.roles.withLock({ $0.meta }) else { break }
+            return await meta.answer(request, from: caller)
+        case 2:
+            guard let store = self.roles.withLock({ $0.store }) else { break }
+            return await store.answer(request, from: caller.node)
+        case NodeCallKind.report >> 8:
+            guard let status = self.roles.withLock({ $0.status }) else { break }
+            return .response(PeerResponse(head: await status.peerReport(for: caller).encoded))
         default: break
         }
         return .refused(
@@ -82,11 +84,10 @@ final class PeerRouter: PeerResponder {
         guard CallTable.allows(kind: kind, from: self.withRoles(peer)) else {
             return self.forbiddenCalls.add()
         }
-        let roles = self.roles.withLock { $0 }
         if kind >> 8 == 3 {
-            roles.edge?.receive(message, kind: kind)
+            self.roles.withLock { $0.edge }?.receive(message, kind: kind)
         } else {
-            roles.meta?.receive(message, kind: kind, from: peer.node)
+            self.roles.withLock { $0.meta }?.receive(message, kind: kind, from: peer.node)
         }
     }
 

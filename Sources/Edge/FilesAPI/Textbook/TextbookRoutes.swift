@@ -30,7 +30,7 @@ extension FilesRoute {
     /// clients authenticate differently.
     static func isTextbook(_ head: RequestHead) -> Bool {
         let hasBearerToken =
-            head.headers.text("authorization")?.lowercased().hasPrefix("bearer ") == true
+            head.headers.text("authorization")?.prefix(7).lowercased() == "bearer "
         let isSigned = SignedURL.isPresent(in: head.query)
         guard hasBearerToken || isSigned else { return self.mayHaveTokenInBody(head) }
         return self.textbookPaths.contains { head.path.elementsEqual($0.utf8) }

@@ -182,6 +182,8 @@ package final class UserAuthenticator: Sendable {
     /// Returns the session token in the request's `Authorization` header or cookie.
     package static func token(of exchange: APIExchange) -> String? {
         if let header = exchange.head.headers.text("authorization") {
+            // Every S3 request comes here twice, and splitting a string is slow.
+            if header.hasPrefix("AWS4-") { return nil }
             let words = header.split(separator: " ", maxSplits: 1)
             guard words.count == 2 else { return nil }
             switch words[0].lowercased() {

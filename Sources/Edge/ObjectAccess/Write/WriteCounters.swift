@@ -1,7 +1,7 @@
 import Telemetry
 
 /// Metrics for writes.
-package struct WriteCounters: Sendable {
+package final class WriteCounters: Sendable {
     package let objectsPut: Counter
     package let bytesPut: Counter
     package let partsPut: Counter
