@@ -43,6 +43,11 @@ final class TLSChannel: SecureChannel, SealedRecordTransport, @unchecked Sendabl
     var hasPeerClosed: Bool { self.stream.hasPeerClosed }
     var loop: any EventLoop { self.stream.loop }
 
+    func move(to loop: any EventLoop) async throws(StreamError) {
+        // The task that sends buffered output can't follow.
+        if !self.isDraining { try await self.stream.move(to: loop) }
+    }
+
     // MARK: Handshake
 
     func handshake(in queue: HandshakeQueue? = nil, by deadline: Instant) async throws(StreamError)

@@ -71,11 +71,16 @@ public protocol ByteStream: AnyObject, Sendable {
     /// Whether the peer is known to have closed its side, even if unread bytes remain. Unlike the
     /// other members, it can be read from any thread.
     var hasPeerClosed: Bool { get }
+
+    /// Hands the stream over to another loop of its environment, unless it has to stay. `loop` then
+    /// says where to use it. No other task may use it meanwhile.
+    func move(to loop: any EventLoop) async throws(StreamError)
 }
 
 extension ByteStream {
     public func acknowledge() {}
     public var hasPeerClosed: Bool { false }
+    public func move(to loop: any EventLoop) async throws(StreamError) {}
 }
 
 /// A listening socket.

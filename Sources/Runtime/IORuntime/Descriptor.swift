@@ -65,18 +65,20 @@ final class Descriptor: TimerTarget, @unchecked Sendable {
 
     /// Closes the descriptor, from any thread. Waiters throw `.closed`.
     func close() {
-        self.loop.execute { self.closeNow() }
+        self.loop.execute { if let number = self.detach() { Glibc.close(number) } }
     }
 
-    private func closeNow() {
-        guard self.number != Self.closedNumber else { return }
-        self.loop.unwatch(self.token, self.number)
+    /// Acts like `close`, but returns the raw descriptor open, or `nil` if it is already closed.
+    func detach() -> Int32? {
+        let number = self.number
+        guard number != Self.closedNumber else { return nil }
+        self.loop.unwatch(self.token, number)
         self.loop.disarm(self)
-        Glibc.close(self.number)
         self.number = Self.closedNumber
         self.ended.store(true, ordering: .relaxed)
         self.reading.takeWaiter()?.resume(returning: .closed)
         self.writing.takeWaiter()?.resume(returning: .closed)
+        return number
     }
 }
 

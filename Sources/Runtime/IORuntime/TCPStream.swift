@@ -7,7 +7,8 @@ final class TCPStream: ByteStream {
     /// The maximum number of buffers per system call (IOV_MAX on Linux).
     private static let buffersPerWrite = 1024
 
-    private let descriptor: Descriptor
+    /// Only `move` changes it, while no other task uses the stream.
+    nonisolated(unsafe) private var descriptor: Descriptor
     let remoteAddress: SocketAddress
     var loop: any EventLoop { self.descriptor.loop }
 
@@ -47,6 +48,15 @@ final class TCPStream: ByteStream {
 
     func writable(by deadline: Instant) async throws(StreamError) {
         try await self.descriptor.ready(.writing, by: deadline)
+    }
+
+    func move(to loop: any EventLoop) async throws(StreamError) {
+        guard let loop = loop as? EpollLoop, loop !== self.descriptor.loop else { return }
+        guard let number = self.descriptor.detach() else { throw .closed }
+        // Registration reports the socket's current state, so no event is lost in between.
+        self.descriptor = try await loop.run { () async throws(StreamError) -> Descriptor in
+            try Descriptor(adopting: number, on: loop)
+        }
     }
 
     var hasPeerClosed: Bool { self.descriptor.hasEnded }

@@ -60,6 +60,7 @@ struct CallServer: Sendable {
     mutating func receive(
         _ frame: Frame, now: Instant, budget: FairBudget, into effects: inout ServerEffects
     ) throws(PeerLinkError) {
+        guard self.isOpen else { throw .stream(.closed) }
         switch frame.kind {
         case .requestHead: try self.receiveHead(frame, now: now, budget: budget, into: &effects)
         case .requestPart: try self.receivePart(frame, now: now, into: &effects)

@@ -38,10 +38,10 @@ final class IncomingPeerLink: Sendable {
     /// Whether there are no calls in flight and no unsent output.
     var isIdle: Bool { self.end.withLock { $0.callsInFlight == 0 && !$0.hasUnwritten } }
 
-    /// Closes the connection. Must be called on its loop.
+    /// Closes the connection, from any loop. No further frame is accepted.
     func close() {
-        self.channel.close()
         self.disconnected()
+        self.channel.loop.spawn { self.channel.close() }
     }
 
     private func change<Value>(

@@ -18,7 +18,7 @@ import Wire
 /// calls, and passes calls to itself directly to its responder.
 ///
 /// It can be called from any loop. The connections run on `loop`, so callers there avoid a thread
-/// switch. Only outgoing bulk lanes run on the other loops.
+/// switch. Bulk lanes, in both directions, run on the other loops.
 public final class PeerConnections: Peers {
     private struct State {
         var peers: [NodeID: Peer] = [:]
@@ -206,8 +206,7 @@ public final class PeerConnections: Peers {
         for peer in peers {
             for lane in Lane.allCases { peer.lane(lane).close() }
         }
-        // Links must be closed on their loop.
-        self.context.loop.spawn { for link in links { link.close() } }
+        for link in links { link.close() }
     }
 
     private func peer(_ node: NodeID, at address: SocketAddress) -> Peer {
@@ -283,33 +282,57 @@ public final class PeerConnections: Peers {
             if case .node(let node, _, let roles) = channel.peer, roles.contains(.cache) {
                 return await self.responder.adopt(channel, of: node)
             }
-            defer { channel.close() }
-            let hello = try await self.readHello(from: channel, &decoder, by: deadline)
-            let link = IncomingPeerLink(
-                peer: hello.sender, channel: channel, context: self.context,
-                budget: self.requestBudget, responder: self.responder)
-            guard let number = self.admit(link, hello, from: from.host) else { return }
-            defer { self.remove(link: number, of: hello.sender) }
+            let hello: Hello
+            do throws(PeerLinkError) {
+                hello = try await self.readHello(from: channel, &decoder, by: deadline)
+                let loop = self.context.context(for: hello.lane, to: hello.sender).loop
+                do throws(StreamError) { try await channel.move(to: loop) } catch {
+                    throw .stream(error)
+                }
+            } catch {
+                channel.close()
+                throw error
+            }
+            channel.loop.spawn { [decoder] in
+                await self.serve(channel, after: hello, decoder, by: deadline)
+            }
+        } catch { self.rejected(from, error) }
+    }
+
+    /// Answers the hello of an authenticated peer and serves its calls, on the channel's loop.
+    private func serve(
+        _ channel: any SecureChannel, after hello: Hello, _ decoder: FrameDecoder,
+        by deadline: Instant
+    ) async {
+        defer { channel.close() }
+        let link = IncomingPeerLink(
+            peer: hello.sender, channel: channel, context: self.context,
+            budget: self.requestBudget, responder: self.responder)
+        guard let number = self.admit(link, hello, from: channel.remoteAddress.host) else { return }
+        defer { self.remove(link: number, of: hello.sender) }
+        do throws(PeerLinkError) {
             try await self.context.hello(to: hello.sender, on: hello.lane)
                 .write(to: channel, deadline: deadline)
-            // The peer is evidently up, so redial it now.
-            if let peer = self.state.withLock({ $0.peers[hello.sender] }) {
-                for lane in Lane.allCases.map(peer.lane) {
-                    if let process = hello.process { lane.follow(process: process.id) }
-                    lane.skipBackoff()
-                }
+        } catch { return self.rejected(channel.remoteAddress, error) }
+        // The peer is evidently up, so redial it now.
+        if let peer = self.state.withLock({ $0.peers[hello.sender] }) {
+            for lane in Lane.allCases.map(peer.lane) {
+                if let process = hello.process { lane.follow(process: process.id) }
+                lane.skipBackoff()
             }
-            let failure = await link.run(decoder)
-            self.context.log.debug(
-                "inbound connection closed",
-                ["peer": hello.sender, "lane": hello.lane, "error": "\(failure)"])
-        } catch {
-            if case .wrongPeer = error { self.context.metrics.refusedIdentities.add() }
-            if case .revoked = error { self.context.metrics.refusedCertificates.add() }
-            guard self.countRejection() <= Self.maxRejectionsLoggedPerSecond else { return }
-            self.context.log.warning(
-                "peer connection rejected", ["address": from, "error": "\(error)"])
         }
+        let failure = await link.run(decoder)
+        self.context.log.debug(
+            "inbound connection closed",
+            ["peer": hello.sender, "lane": hello.lane, "error": "\(failure)"])
+    }
+
+    private func rejected(_ from: SocketAddress, _ error: PeerLinkError) {
+        if case .wrongPeer = error { self.context.metrics.refusedIdentities.add() }
+        if case .revoked = error { self.context.metrics.refusedCertificates.add() }
+        guard self.countRejection() <= Self.maxRejectionsLoggedPerSecond else { return }
+        self.context.log.warning(
+            "peer connection rejected", ["address": from, "error": "\(error)"])
     }
 
     /// Returns the number of rejections in this second.
@@ -338,7 +361,8 @@ public final class PeerConnections: Peers {
     private func admit(_ link: IncomingPeerLink, _ hello: Hello, from host: String) -> UInt64? {
         let (now, progress) = (self.context.environment.now, self.context.progress(hello.sender))
         let (number, verdict) = self.state.withLock { state -> (UInt64, PeerAdmission.Verdict) in
-            guard !state.isClosed else { return (0, .refused) }
+            // The peer may have been revoked while its connection moved to this loop.
+            if state.isClosed || state.revoked.contains(hello.sender) { return (0, .refused) }
             state.lastLink += 1
             let number = state.lastLink
             var verdict = PeerAdmission.Verdict.admitted(displacing: [])
@@ -419,7 +443,6 @@ public final class PeerConnections: Peers {
             for lane in Lane.allCases { peer.lane(lane).close() }
         }
         self.local.close()
-        // Links must be closed on their loop.
-        self.context.loop.spawn { for link in links { link.close() } }
+        for link in links { link.close() }
     }
 }

@@ -28,8 +28,8 @@ struct PeerContext: Sendable {
         return hello
     }
 
-    /// Returns the context for an outgoing connection. Bulk lanes are spread over the other loops,
-    /// so that chunks don't delay Raft messages.
+    /// Returns the context for a connection. Bulk lanes are spread over the other loops, so that
+    /// chunks don't delay Raft messages.
     func context(for lane: Lane, to node: NodeID) -> PeerContext {
         let others = self.environment.loops.filter { $0 !== self.loop }
         guard lane == .bulk, !others.isEmpty else { return self }

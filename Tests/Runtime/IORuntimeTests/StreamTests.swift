@@ -22,6 +22,26 @@ import Testing
         } catch { Issue.record(error) }
     }
 
+    @Test func `a stream that moves to another loop loses no bytes`() async throws {
+        try await withEnvironment { environment in
+            let (client, server) = try await connectedPair(environment)
+            try await client.write([1, 2], by: environment.soon)
+            // This consumes the only event that announces the second byte.
+            #expect(try await server.read(1, by: environment.soon) == [1])
+            try await server.move(to: environment.loops[1])
+            try await on(environment.loops[1]) {
+                let rest = try await server.read(1, by: environment.soon)
+                try await server.write(rest, by: environment.soon)
+            }
+            #expect(try await client.read(1, by: environment.soon) == [2])
+            client.close()
+            let error = await failure(StreamError.self) {
+                try await client.move(to: environment.loops[1])
+            }
+            #expect(error == .closed)
+        }
+    }
+
     @Test func `two loops on one port share its connections and serve all of them`()
         async throws
     {

@@ -138,6 +138,30 @@ import Wire
         #expect(journal.lines == ["up(2)", "lost(2)"])
     }
 
+    @Test(arguments: [(Lane.control, UInt8(0)), (Lane.bulk, UInt8(1))])
+    func `bulk calls are served off the first loop, until their caller is revoked`(
+        lane: Lane, expected: UInt8
+    ) throws {
+        let world = try PeerWorld()
+        let first = world.machines[1].environment.loops[0]
+        let asker = world.start(1)
+        let server = world.start(
+            2,
+            ClosureResponder { _, _ in
+                let executor = withUnsafeCurrentTask { $0?.unownedTaskExecutor }
+                let isFirst = executor == first.asUnownedTaskExecutor()
+                return .response(PeerResponse(head: [isFirst ? 0 : 1]))
+            })
+        world.run { loop in
+            let served = await asker.result(
+                2, Self.small, lane: lane, within: .seconds(1), on: loop)
+            #expect(served == .success(PeerResponse(head: [expected])))
+            server.revoke([NodeID(1)])
+            let late = await asker.result(2, Self.small, lane: lane, within: .seconds(1), on: loop)
+            #expect(late == .failure(.connectionLost(mayHaveRun: true)))
+        }
+    }
+
     @Test func `a caller waits for the first connection no longer than its deadline`() throws {
         let world = try PeerWorld()
         let asker = world.start(1)

@@ -19,7 +19,7 @@ import Testing
 
         init(_ kind: Security, events: @escaping @Sendable (PeerEvent) -> Void = { _ in }) throws {
             let cluster = try #require(ClusterID(bytes: [UInt8](repeating: 7, count: 16)))
-            let environments = [RealEnvironment(loopCount: 1), RealEnvironment(loopCount: 1)]
+            let environments = [RealEnvironment(loopCount: 1), RealEnvironment(loopCount: 2)]
             let securities = try Self.securities(
                 kind, cluster: cluster, today: environments[0].wallClock)
             self.environments = environments

@@ -171,7 +171,7 @@ package final class SimulatedEnvironment: Environment, @unchecked Sendable {
         }
     }
 
-    private func own(_ loop: any EventLoop) -> SimulatedLoop {
+    func own(_ loop: any EventLoop) -> SimulatedLoop {
         guard let loop = loop as? SimulatedLoop, loop.environment === self else {
             brokenInvariant("a stream was requested on the loop of another process")
         }

@@ -140,6 +140,10 @@ package final class PlaintextChannel: SecureChannel {
         try await self.stream.writable(by: deadline)
     }
 
+    package func move(to loop: any EventLoop) async throws(StreamError) {
+        try await self.stream.move(to: loop)
+    }
+
     package func finishWriting() { self.stream.finishWriting() }
     package func close() { self.stream.close() }
     package var remoteAddress: SocketAddress { self.stream.remoteAddress }

@@ -25,6 +25,10 @@ final class SimulatedStream: ByteStream {
         try await self.end.writable(by: deadline)
     }
 
+    func move(to loop: any EventLoop) async throws(StreamError) {
+        self.end.loop = self.end.process.own(loop)
+    }
+
     func finishWriting() { self.end.finishWriting() }
     func close() { self.end.close() }
     var hasPeerClosed: Bool { self.end.hasPeerClosed }

@@ -18,7 +18,7 @@ final class StreamEnd: @unchecked Sendable {
     let remoteAddress: SocketAddress
     let process: SimulatedEnvironment
 
-    let loop: SimulatedLoop
+    var loop: SimulatedLoop
     private unowned let network: SimulatedNetwork
     private let incoming: SimulatedPipe
     private let outgoing: SimulatedPipe
