@@ -3,6 +3,7 @@
 #include <malloc.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <sched.h>
 #include <signal.h>
 #include <spawn.h>
 #include <stdatomic.h>
@@ -177,6 +178,13 @@ int holdfast_terminal_columns(int descriptor) {
 }
 
 char **holdfast_environment(void) { return environ; }
+
+int holdfast_allowed_processors(void) {
+    // One set holds 1,024 CPUs. The call fails on a machine that could have more than fit.
+    cpu_set_t sets[8];
+    if (sched_getaffinity(0, sizeof sets, sets) != 0) return (int)sysconf(_SC_NPROCESSORS_ONLN);
+    return CPU_COUNT_S(sizeof sets, sets);
+}
 
 void holdfast_keep_large_buffers(void) {
     // Use one arena, so that any thread can reuse freed memory. With an arena per thread, a node

@@ -23,9 +23,8 @@ package struct NodeOptions: Sendable {
     package var dataDirectory: String
     /// The commit from which the program was built. Only the `holdfast` module knows it.
     package var commit = "unknown"
-    /// The number of event loops. With five nodes on two processors, two loops per node instead of
-    /// one store and read large objects 10 % faster, and serve them from memory 40 % faster.
-    package var threadCount = 2
+    /// The number of event loops, or `nil` to let `loopCount` choose.
+    package var threadCount: Int?
     package var logLevel = LogLevel.info
     /// The newest cluster version that the node supports. Tests lower it to get an older release.
     package var maxClusterVersion = ClusterVersion.supported.upperBound.rawValue
@@ -54,6 +53,17 @@ package struct NodeOptions: Sendable {
         self.identityDirectory = identityDirectory
         self.dataDirectory = dataDirectory
         self.divideMemory()
+    }
+
+    /// The first loop runs Raft for all groups, so further loops would mostly wait for it.
+    private static let maxDefaultLoops = 16
+    /// Each loop comes with a compute thread, and the two keep buffers and zstd contexts.
+    private static let memoryPerLoopBytes = 128 << 20
+
+    /// Returns the number of event loops for a process that may use `processors` CPUs.
+    package func loopCount(processors: Int) -> Int {
+        let affordable = max(1, self.memoryBytes / Self.memoryPerLoopBytes)
+        return self.threadCount ?? min(processors, affordable, Self.maxDefaultLoops)
     }
 
     // MARK: Memory

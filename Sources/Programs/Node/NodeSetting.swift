@@ -54,6 +54,19 @@ package struct NodeSetting: Sendable {
         ) { sources throws(SettingsError) in try sources.number(name, in: range).map { Value($0) } }
     }
 
+    /// A count that the node chooses if it is `nil`.
+    static func count(
+        _ name: String, _ range: ClosedRange<Int>, orAuto path: Path<Int?>, _ help: String
+    ) -> Self {
+        Self(
+            name, "N", "\(range.lowerBound) to \(range.upperBound)", path, help,
+            format: { $0.map { "\($0)" } ?? "auto" }
+        ) { sources throws(SettingsError) -> Int?? in
+            guard let found = sources.find(name), found.value != "auto" else { return .none }
+            return .some(try sources.number(name, in: range))
+        }
+    }
+
     /// A size that is given in MiB or with a unit, and stored in bytes, rounded down to whole MiB.
     static func mebibytes<Value: BinaryInteger & Sendable>(
         _ name: String, _ range: ClosedRange<Int>, _ path: Path<Value>, _ help: String

@@ -36,8 +36,8 @@ package struct NodeSettingGroup: Sendable {
         topic: "server", title: "General",
         settings: [
             .count(
-                "threads", 1...64, \.threadCount,
-                "Event loop threads. The default is capped at the number of processors."),
+                "threads", 1...64, orAuto: \.threadCount,
+                "Event loop threads. auto is one per usable CPU and 128M of --memory, up to 16."),
             .size(
                 "memory", \.memoryBytes,
                 "The node's memory, at least 256M. Caches use whatever the rest leaves free."),

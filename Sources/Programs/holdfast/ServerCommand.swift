@@ -71,9 +71,8 @@ struct ServerCommand {
     /// are ignored here, and reported by `init`.
     static func loopCount(_ parsed: ParsedOptions) -> Int {
         var options = NodeOptions(identityDirectory: "", dataDirectory: "")
-        options.threadCount = min(options.threadCount, ProgramEnvironment.processorCount)
         try? options.read(SettingSources(options: parsed, variables: ProgramEnvironment.variables))
-        return options.threadCount
+        return options.loopCount(processors: ProgramEnvironment.processorCount)
     }
 
     /// Returns after the node has shut down.

@@ -107,8 +107,7 @@ final class BlockingPool: Sendable {
 
 extension BlockingLane {
     /// A disk handles about four concurrent calls. The log needs one thread for the current write
-    /// and one for the next. Computation gains nothing from more threads than a small machine has
-    /// cores.
+    /// and one for the next. Computation gets a thread per event loop, and at least two.
     static let diskThreads = 4
     static let logThreads = 2
     /// One thread may be busy with a long flush while the others apply and read.

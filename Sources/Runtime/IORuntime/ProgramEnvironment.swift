@@ -52,12 +52,16 @@ public enum ProgramEnvironment {
     }
 
     /// The ID of the running kernel, which all containers of a machine share.
-    public static var bootID: String? {
-        let file = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC)
+    public static var bootID: String? { Self.kernelText("/proc/sys/kernel/random/boot_id") }
+
+    /// Returns the first 16 KiB of a file in `/proc` or `/sys`, without the last newline.
+    private static func kernelText(_ path: String) -> String? {
+        let file = open(path, O_RDONLY | O_CLOEXEC)
         guard file >= 0 else { return nil }
         defer { close(file) }
-        var text = [UInt8](repeating: 0, count: 36)
-        return read(file, &text, 36) == 36 ? String(decoding: text, as: UTF8.self) : nil
+        var text = [UInt8](repeating: 0, count: 16 << 10)
+        let count = read(file, &text, 16 << 10)
+        return count > 0 ? String(decoding: text[..<(count - 1)], as: UTF8.self) : nil
     }
 
     public static var processID: Int32 { getpid() }
@@ -70,8 +74,37 @@ public enum ProgramEnvironment {
         return .seconds(time.tv_sec) + .nanoseconds(time.tv_nsec)
     }
 
-    /// The number of online CPUs, at least 1.
-    public static var processorCount: Int { max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN))) }
+    /// The number of CPUs that the process's affinity mask and cgroup quota allow, at least 1.
+    public static var processorCount: Int {
+        let quota = Self.processorQuota(reading: Self.kernelText)
+        return max(1, min(Int(holdfast_allowed_processors()), quota ?? .max))
+    }
+
+    /// Returns the lowest CPU quota of the process's cgroup and its ancestors in CPUs, rounded up,
+    /// or `nil` if they have none. See cgroups(7).
+    ///
+    /// - Parameter text: Returns the content of a file, or `nil` if it can't be read.
+    public static func processorQuota(reading text: (String) -> String?) -> Int? {
+        var quotas: [Int] = []
+        for line in text("/proc/self/cgroup")?.splitBytes(separator: "\n") ?? [] {
+            let parts = line.splitBytes(
+                separator: ":", maxSplits: 2, omittingEmptySubsequences: false)
+            // Version 2 lists no controllers.
+            guard parts.count == 3,
+                parts[1].isEmpty || parts[1].splitBytes(separator: ",").contains("cpu")
+            else { continue }
+            var directory = parts[1].isEmpty ? "/sys/fs/cgroup" : "/sys/fs/cgroup/cpu"
+            // A container may see its own cgroup at the root, and nothing at the listed path.
+            for name in [""] + parts[2].splitBytes(separator: "/").map({ "/\($0)" }) {
+                directory += name
+                let numbers = ["/cpu.max", "/cpu.cfs_quota_us", "/cpu.cfs_period_us"]
+                    .flatMap { text(directory + $0)?.splitBytes(separator: " ") ?? [] }
+                    .compactMap { Int($0) }.filter { $0 > 0 }
+                if numbers.count == 2 { quotas.append((numbers[0] - 1) / numbers[1] + 1) }
+            }
+        }
+        return quotas.min()
+    }
 
     /// Sets the umask so that only the owner can access new files. A data directory holds keys.
     public static func keepNewFilesPrivate() { umask(0o077) }

@@ -12,8 +12,7 @@ public final class RealEnvironment: Environment {
 
     private let epollLoops: [EpollLoop]
     private let pools = Mutex<[BlockingLane: BlockingPool]>([:])
-    private let computeThreads = FairBudget(
-        capacity: BlockingLane.computeThreads, reserve: BlockingLane.reserveComputeThreads)
+    private let computeThreads: FairBudget
     private let listeners = ListenerRegistry()
     private let droppedLogLines = Mutex(0)
 
@@ -25,6 +24,9 @@ public final class RealEnvironment: Environment {
         // Writing to a closed connection should fail the call, not kill the process.
         _ = holdfast_ignore_signal(SIGPIPE)
         self.epollLoops = (0..<loopCount).map { EpollLoop(name: "loop-\($0)") }
+        self.computeThreads = FairBudget(
+            capacity: max(BlockingLane.computeThreads, loopCount),
+            reserve: BlockingLane.reserveComputeThreads)
         for lane in BlockingLane.allCases { _ = self.pool(of: lane) }
     }
 
@@ -32,7 +34,9 @@ public final class RealEnvironment: Environment {
     private func pool(of lane: BlockingLane) -> BlockingPool {
         self.pools.withLock { pools in
             if let pool = pools[lane] { return pool }
-            let count = max(lane.threadCount, lane == .handshake ? self.epollLoops.count : 0)
+            // The lanes that compute grow with the loops, and so with the machine.
+            let extra = max(0, self.epollLoops.count - BlockingLane.computeThreads)
+            let count = lane.threadCount + (lane == .handshake || lane == .compute ? extra : 0)
             let pool = BlockingPool(name: lane.name, threadCount: count)
             pools[lane] = pool
             return pool

@@ -36,6 +36,16 @@ import Testing
             "run REWRITE=1 ops/test NodeTests")
     }
 
+    @Test(arguments: [
+        ("", 1, 1), ("", 4, 4), ("", 128, 8), ("--memory 256M", 128, 2), ("--memory 64G", 128, 16),
+        ("--threads 40 --memory 256M", 2, 40), ("--threads auto", 3, 3),
+    ])
+    func `the event loops follow the processors and the memory, unless they are set`(
+        arguments: String, processors: Int, loops: Int
+    ) throws {
+        #expect(try self.options(arguments).loopCount(processors: processors) == loops)
+    }
+
     @Test func `every documented default is a valid value`() throws {
         for setting in NodeSetting.all {
             let options = try self.options("--\(setting.name) \(setting.defaultValue)")

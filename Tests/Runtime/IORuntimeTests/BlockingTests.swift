@@ -105,6 +105,26 @@ import Testing
         }
     }
 
+    @Test func `a tenant computes on as many threads as there are loops`() async throws {
+        try await withEnvironment(loopCount: 8) { environment in
+            let (gate, arrivals) = (Rendezvous(), Shared(0))
+            await withTaskGroup(of: Void.self) { group in
+                for _ in 0..<8 {
+                    group.addTask {
+                        let isOpen = await TenantContext(.user("ada")).run {
+                            await environment.blocking(.compute) {
+                                arrivals.change { $0 += 1 }
+                                if arrivals.value == 8 { gate.open() }
+                                return gate.wait()
+                            }
+                        }
+                        #expect(isOpen)
+                    }
+                }
+            }
+        }
+    }
+
     /// A latch that one pool thread waits on and another opens.
     private final class Rendezvous: Sendable {
         private let isOpen = Atomic(false)

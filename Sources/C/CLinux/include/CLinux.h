@@ -210,6 +210,8 @@ int holdfast_raise_descriptor_limit(uint64_t *_Nonnull limit);
 void holdfast_keep_large_buffers(void);
 /// Returns the heap's free pages to the kernel.
 void holdfast_release_free_memory(void);
+/// Returns the number of CPUs in the affinity mask, or else of online CPUs.
+int holdfast_allowed_processors(void);
 /// Returns the width of the terminal in columns, or 0 if the descriptor is not a terminal.
 int holdfast_terminal_columns(int descriptor);
 char *_Nullable *_Nonnull holdfast_environment(void);
