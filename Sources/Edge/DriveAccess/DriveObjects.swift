@@ -118,7 +118,7 @@ package struct DriveObjects: ObjectStore {
             self.objects.counters.writes.bytesPut.add(file.sizeBytes)
             return StoredObject(
                 version: file.version, modified: file.modified, etag: file.etag,
-                sha256: located.item.file?.head.sha256 ?? [], checksums: file.checksums,
+                sha256: located.item.file?.head.sha256, checksums: file.checksums,
                 sizeBytes: file.sizeBytes)
         }
     }

@@ -13,6 +13,7 @@ extension PutOptions {
         self.attributes = try ObjectAttributes(head.headers)
         self.precondition = try ObjectPrecondition(head.headers)
         self.declared.sizeBytes = head.contentLength
+        self.declared.wantsSHA256 = head.headers.contains("x-holdfast-want-sha256")
         if let text = head.headers.text("content-md5") {
             guard let digest = Base64.decode(text), digest.count == 16 else {
                 throw Refusal(.invalidDigest)

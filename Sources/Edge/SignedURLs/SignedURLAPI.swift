@@ -211,7 +211,7 @@ package final class SignedURLAPI: EdgeAPI {
             key, in: bucket, body, options, on: exchange.loop, deadline: exchange.deadline)
         var headers = exchange.makeHeaders()
         headers.add(etag: stored.etag)
-        headers.addChecked("x-holdfast-sha256", Hex.encode(stored.sha256))
+        if let hash = stored.sha256 { headers.addChecked("x-holdfast-sha256", Hex.encode(hash)) }
         await exchange.respond(.ok, headers)
     }
 

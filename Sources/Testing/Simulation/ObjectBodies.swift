@@ -13,7 +13,8 @@ final class ObjectBodies: Sendable {
     private struct State {
         var last: UInt64 = 0
         var sizes: [UInt64: Int] = [:]
-        var values: [[UInt8]: UInt64] = [:]
+        /// The bodies' numbers by their MD5 in hexadecimal, which is the ETag of a single put.
+        var values: [String: UInt64] = [:]
     }
 
     private static let pieceBytes = 64 << 10
@@ -28,7 +29,7 @@ final class ObjectBodies: Sendable {
             let value = state.last
             let body = Self.body(of: value, sizeBytes: max(8, sizeBytes))
             state.sizes[value] = body.count
-            state.values[SHA256.hash(body)] = value
+            state.values[Hex.encode(MD5.hash(body))] = value
             return (value, body)
         }
     }
@@ -44,7 +45,7 @@ final class ObjectBodies: Sendable {
 
     private static func isPooled(_ value: UInt64) -> Bool { value.isMultiple(of: 2) }
 
-    /// Returns the ETag that identifies a multipart upload's body, which has no SHA-256.
+    /// Returns the ETag that identifies a multipart upload's body, which has no MD5.
     static func uploadETag(of value: UInt64) -> ObjectETag {
         guard let etag = ObjectETag("upload-\(value)") else {
             brokenInvariant("the ETag is valid")
@@ -59,7 +60,7 @@ final class ObjectBodies: Sendable {
     ) -> UInt64? {
         let known = self.state.withLock { state -> (UInt64, Int)? in
             let ofUpload = UInt64(head.etag.text.dropFirst("upload-".count))
-            return (head.sha256.map { state.values[$0] } ?? ofUpload).flatMap { value in
+            return (state.values[head.etag.text] ?? ofUpload).flatMap { value in
                 state.sizes[value].map { (value, $0) }
             }
         }

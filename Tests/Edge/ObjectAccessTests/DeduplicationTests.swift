@@ -44,7 +44,7 @@ import Testing
             let copies = world.cluster.copies.mapValues(\.count)
             #expect(copies.values.reduce(0, +) == 9)
             let stored = try await Self.put("b", BytesSource(Self.body), chunks, of: world)
-            #expect(stored.sha256 == SHA256.hash(Self.body))
+            #expect(stored.etag.text == Hex.encode(MD5.hash(Self.body)))
             #expect(world.cluster.copies.mapValues(\.count) == copies)
             #expect(world.access.counters.writes.chunksShared.value == 3)
             try await world.access.delete(

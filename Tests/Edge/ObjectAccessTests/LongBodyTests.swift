@@ -31,7 +31,7 @@ import Testing
         let world = try Self.world()
         world.run {
             let body = someBytes(length)
-            let stored = try await world.put("long", body)
+            let stored = try await world.put("long", body, DeclaredBody(wantsSHA256: true))
             #expect(stored.sha256 == SHA256.hash(body))
             #expect(stored.sizeBytes == UInt64(length))
             #expect(world.cluster.commits.count == (length <= Self.rowBytes ? 1 : 0))

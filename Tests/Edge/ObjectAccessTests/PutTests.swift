@@ -22,7 +22,7 @@ struct PutTests {
                 let body = someBytes(length)
                 let stored = try await world.put("k\(length)", body)
                 #expect(stored.sizeBytes == UInt64(length))
-                #expect(stored.sha256 == SHA256.hash(body))
+                #expect(stored.etag.text == Hex.encode(MD5.hash(body)))
                 let isSame = try await world.get("k\(length)") == body
                 #expect(isSame, "\(length) bytes")
                 guard let manifest = world.cluster.commits.last?.content.manifest else {

@@ -34,6 +34,7 @@ extension ObjectClient {
         // is sent unsigned so that it is read only once.
         if self.edges.isSecure, source.sizeBytes > TransferBounds.readTwiceBytes {
             request.payload = .unsigned
+            request.headers.append(("x-holdfast-want-sha256", "true"))
         } else {
             do throws(FileError) { request.payload = .hash(try await source.hash()) } catch {
                 throw .file(error)

@@ -95,6 +95,8 @@ package struct FileUploads: Sendable {
         self.requirePermission(for: name, of: subject)
         var declared = declared
         declared.sizeBytes = size
+        // A client that resumes compares it with its file.
+        declared.wantsSHA256 = true
         let stored: StoredPart
         var received: [UInt8]?
         do {

@@ -10,22 +10,28 @@ import Primitives
     /// Big-endian, as in `x-amz-checksum-crc32`.
     package var crc32: [UInt8]?
     package var crc32c: [UInt8]?
+    /// Whether the client relies on the SHA-256 of the whole body, although it declares none.
+    package var wantsSHA256: Bool = false
 }
 
-/// Computes all digests of a body in one pass.
+/// Computes the digests of a body in one pass: always its MD5, in a drive each block's SHA-256,
+/// and the SHA-256 of the whole only if the client declares or wants it.
 struct BodyDigests: Sendable {
-    private var whole = DualDigest()
+    /// The digests of the whole body. Exactly one of the two is set.
+    private var both: DualDigest?
+    private var md5: MD5Digest?
     private var crc32: UInt32 = 0
     private var crc32c: UInt32 = 0
     private let wantsCRC32: Bool
     private let wantsCRC32C: Bool
     private let hashesBlocks: Bool
     private(set) var sizeBytes: UInt64 = 0
-    /// `nil` during the first block, whose hashes are those of the whole body so far.
-    private var laterBlock: LaterBlock?
+    private var hashedBytes: UInt64 = 0
+    /// `nil` during the first block if `both` has its hash.
+    private var block: OpenBlock?
 
-    /// A block other than the first, while it arrives.
-    private struct LaterBlock: Sendable {
+    /// A block while it arrives.
+    private struct OpenBlock: Sendable {
         let start: UInt64
         /// The CRC-32 of the body up to `start`.
         let crc32Before: UInt32
@@ -39,6 +45,15 @@ struct BodyDigests: Sendable {
         self.wantsCRC32 = hashesBlocks || declared.crc32 != nil
         self.wantsCRC32C = declared.crc32c != nil
         self.hashesBlocks = hashesBlocks
+        let isOneBlock = hashesBlocks && declared.sizeBytes ?? .max <= CatalogLimits.blockBytes
+        if isOneBlock || declared.sha256 != nil || declared.wantsSHA256 {
+            self.both = DualDigest()
+        } else {
+            self.md5 = MD5Digest()
+            if hashesBlocks {
+                self.block = OpenBlock(start: 0, crc32Before: 0, earlierHashes: SHA256Digest())
+            }
+        }
     }
 
     mutating func update(_ bytes: [UInt8]) { bytes.withUnsafeBytes { self.update($0) } }
@@ -47,12 +62,15 @@ struct BodyDigests: Sendable {
         var rest = bytes[...]
         while !rest.isEmpty {
             if self.hashesBlocks, self.isAtEndOfBlock {
-                self.laterBlock = LaterBlock(
+                self.block = OpenBlock(
                     start: self.sizeBytes, crc32Before: self.crc32, earlierHashes: self.blockHashes)
             }
             let part = UnsafeRawBufferPointer(rebasing: rest.prefix(self.bytesToEndOfBlock))
-            self.whole.update(part)
-            self.laterBlock?.digest.update(part)
+            self.both?.update(part)
+            self.md5?.update(part)
+            self.block?.digest.update(part)
+            let passes = (self.both == nil ? 1 : 2) + (self.block == nil ? 0 : 1)
+            self.hashedBytes += UInt64(passes * part.count)
             if self.wantsCRC32 { self.crc32 = CRC32.of(part, after: self.crc32) }
             if self.wantsCRC32C { self.crc32c = CRC32C.of(part, after: self.crc32c) }
             self.sizeBytes += UInt64(part.count)
@@ -75,10 +93,9 @@ struct BodyDigests: Sendable {
     /// The hashes of the last block as far as it has arrived, or `nil` if the body has no blocks.
     var lastBlock: BlockDigest? {
         guard self.hashesBlocks, self.sizeBytes > 0 else { return nil }
-        guard let block = self.laterBlock else {
-            return BlockDigest(
-                sizeBytes: UInt32(self.sizeBytes), sha256: self.whole.finish().sha256,
-                crc32: self.crc32)
+        guard let block = self.block else {
+            guard let sha256 = self.both?.finish().sha256 else { return nil }
+            return BlockDigest(sizeBytes: UInt32(self.sizeBytes), sha256: sha256, crc32: self.crc32)
         }
         let size = self.sizeBytes - block.start
         // Joining is an exclusive or, so doing it again takes the earlier blocks out.
@@ -90,7 +107,7 @@ struct BodyDigests: Sendable {
 
     /// The digest of the SHA-256s of all blocks so far.
     private var blockHashes: SHA256Digest {
-        var hashes = self.laterBlock?.earlierHashes ?? SHA256Digest()
+        var hashes = self.block?.earlierHashes ?? SHA256Digest()
         if let block = self.lastBlock { hashes.update(block.sha256) }
         return hashes
     }
@@ -98,12 +115,14 @@ struct BodyDigests: Sendable {
     // MARK: Results
 
     struct Finished: Sendable {
-        let sha256: [UInt8]
+        let sha256: [UInt8]?
         /// The MD5 in hexadecimal, which S3 clients expect as the ETag of a single-part upload.
         let etag: ObjectETag
         let checksums: [ObjectChecksum]
         let contentHash: [UInt8]?
         let sizeBytes: UInt64
+        /// The input of MD5 and SHA-256 together.
+        let hashedBytes: UInt64
     }
 
     /// Returns the digests, or throws if the body does not match `declared`.
@@ -111,7 +130,10 @@ struct BodyDigests: Sendable {
         if let size = declared.sizeBytes, size != self.sizeBytes {
             throw AccessError.bodyIncomplete
         }
-        let (md5, sha256) = self.whole.finish()
+        let both = self.both?.finish()
+        let md5: [UInt8] = both?.md5 ?? self.md5?.finish() ?? []
+        var sha256 = both?.sha256
+        if let block = self.block, block.start == 0 { sha256 = block.digest.finish() }
         if let wanted = declared.sha256, wanted != sha256 {
             throw AccessError.bodyMismatch(.sha256)
         }
@@ -134,7 +156,7 @@ struct BodyDigests: Sendable {
         return Finished(
             sha256: sha256, etag: tag, checksums: checksums,
             contentHash: self.hashesBlocks ? self.blockHashes.finish() : nil,
-            sizeBytes: self.sizeBytes)
+            sizeBytes: self.sizeBytes, hashedBytes: self.hashedBytes)
     }
 
     private static func bigEndian(_ value: UInt32) -> [UInt8] {

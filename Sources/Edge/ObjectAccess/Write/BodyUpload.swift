@@ -209,7 +209,7 @@ struct BodyUpload {
             let digest = declared.flatMap { $0.verify(plain.joined) }
             var digests = before
             let chunk = plain.seal(
-                name, bucketKey: key, isCompressing: isCompressing, digests: &digests)
+                name, bucketKey: key, isCompressing: isCompressing, hash: { digests.update($0) })
             return (chunk, digest, digests)
         }
         self.writer.counters.bytesSaved.add(UInt64(sealed.savedBytes))

@@ -79,12 +79,18 @@ package struct BodyWriter: Sendable {
         try await self.admit(declared, to: destination.bucket.bucket, deadline: deadline)
         var upload = BodyUpload(self, destination, declared, on: loop)
         let (content, digests) = try await upload.run(source, waitingUntil: deadline)
+        return self.written(content, digests, source.verifiedChecksums, deadline: deadline)
+    }
+
+    func written(
+        _ content: WrittenBody.Content, _ digests: BodyDigests.Finished,
+        _ verified: [ObjectChecksum], deadline: Instant
+    ) -> WrittenBody {
+        self.counters.bytesHashed.add(digests.hashedBytes)
         return WrittenBody(
             content: content, sizeBytes: digests.sizeBytes, sha256: digests.sha256,
-            etag: digests.etag,
-            checksums: digests.checksums + source.verifiedChecksums,
-            contentHash: digests.contentHash,
-            commitDeadline: max(deadline, self.callDeadline))
+            etag: digests.etag, checksums: digests.checksums + verified,
+            contentHash: digests.contentHash, commitDeadline: max(deadline, self.callDeadline))
     }
 
     /// Stores each array as a chunk of its own. As with a body, a command must then reference them.

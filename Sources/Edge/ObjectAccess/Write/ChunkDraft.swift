@@ -120,18 +120,11 @@ package struct ChunkDraft: Sendable {
     // MARK: Sealing
 
     /// Seals all frames in place. Leaves an empty draft.
+    ///
+    /// - Parameter hash: Gets each frame's plaintext, while that is in the processor's cache.
     package mutating func seal(
-        _ name: ChunkName, bucketKey: SymmetricKey, isCompressing: Bool
-    ) -> SealedChunk {
-        var digests = BodyDigests(for: DeclaredBody())
-        return self.seal(
-            name, bucketKey: bucketKey, isCompressing: isCompressing, digests: &digests)
-    }
-
-    /// Updates `digests` with each frame and seals it in place, in one pass. Leaves an empty draft.
-    mutating func seal(
         _ name: ChunkName, bucketKey: SymmetricKey, isCompressing: Bool,
-        digests: inout BodyDigests
+        hash: (UnsafeRawBufferPointer) -> Void = { _ in }
     ) -> SealedChunk {
         guard let layout = SealedLayout(plainBytes: self.plainBytes) else {
             brokenInvariant("a chunk has 1 byte to 16 MiB, not \(self.plainBytes)")
@@ -141,11 +134,11 @@ package struct ChunkDraft: Sendable {
             compressor: FrameCompressor(isEnabled: isCompressing), frameCount: layout.frameCount)
         for piece in self.pieces.indices {
             let plainBytes = self.pieces[piece].count / Self.strideBytes * Self.frameBytes
-            sealer.seal(&self.pieces[piece], holding: plainBytes, &digests)
+            sealer.seal(&self.pieces[piece], holding: plainBytes, hash)
         }
         var pieces = self.pieces
         if self.currentBytes > 0 {
-            sealer.seal(&self.current, holding: self.currentBytes, &digests)
+            sealer.seal(&self.current, holding: self.currentBytes, hash)
             pieces.append(self.current)
         }
         let plainBytes = self.plainBytes
@@ -172,7 +165,7 @@ private struct FrameSealer {
     /// Seals a buffer's frames in place. Frames move toward the start when earlier ones compress,
     /// and the buffer is truncated after the last.
     mutating func seal(
-        _ piece: inout [UInt8], holding plainBytes: Int, _ digests: inout BodyDigests
+        _ piece: inout [UInt8], holding plainBytes: Int, _ hash: (UnsafeRawBufferPointer) -> Void
     ) {
         let used = piece.withUnsafeMutableBytes { bytes in
             withUnsafeTemporaryAllocation(
@@ -182,7 +175,7 @@ private struct FrameSealer {
                 while left > 0 {
                     let count = min(left, SealedLayout.frameBytes)
                     let plain = UnsafeRawBufferPointer(rebasing: bytes[start..<start + count])
-                    digests.update(plain)
+                    hash(plain)
                     let output = UnsafeMutableRawBufferPointer(
                         rebasing: bytes[end..<end + count + SealedLayout.tagBytes])
                     let size = self.codec.seal(

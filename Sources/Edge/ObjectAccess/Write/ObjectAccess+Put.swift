@@ -20,7 +20,7 @@ package struct PutOptions: Sendable {
     package let version: VersionID
     package let modified: Timestamp
     package let etag: ObjectETag
-    package let sha256: [UInt8]
+    package let sha256: [UInt8]?
     package let checksums: [ObjectChecksum]
     package let sizeBytes: UInt64
 }

@@ -16,7 +16,7 @@ package struct StoredPart: Equatable, Sendable {
     package let number: PartNumber
     package let modified: Timestamp
     package let etag: ObjectETag
-    package let sha256: [UInt8]
+    package let sha256: [UInt8]?
     package let checksums: [ObjectChecksum]
     package let sizeBytes: UInt64
 }

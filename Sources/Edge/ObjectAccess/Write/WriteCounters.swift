@@ -4,6 +4,7 @@ import Telemetry
 package final class WriteCounters: Sendable {
     package let objectsPut: Counter
     package let bytesPut: Counter
+    package let bytesHashed: Counter
     package let partsPut: Counter
     package let objectsCopied: Counter
     package let bytesSaved: Counter
@@ -23,6 +24,9 @@ package final class WriteCounters: Sendable {
             "holdfast_access_objects_put_total", help: "Objects stored.")
         self.bytesPut = registry.counter(
             "holdfast_access_bytes_put_total", help: "Object bytes stored.")
+        self.bytesHashed = registry.counter(
+            "holdfast_access_bytes_hashed_total",
+            help: "Bytes of stored bodies, once for each pass of MD5 or SHA-256 over them.")
         self.partsPut = registry.counter(
             "holdfast_access_parts_put_total", help: "Parts of multipart uploads stored.")
         self.objectsCopied = registry.counter(

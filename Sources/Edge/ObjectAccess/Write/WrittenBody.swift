@@ -27,7 +27,8 @@ package struct WrittenBody: Sendable {
 
     package let content: Content
     package let sizeBytes: UInt64
-    package let sha256: [UInt8]
+    /// `nil` unless it was declared or wanted, or the body is a single block of a drive.
+    package let sha256: [UInt8]?
     /// The MD5 in hexadecimal.
     package let etag: ObjectETag
     /// The checksums that were verified.

@@ -70,7 +70,7 @@ package enum ObjectOperations {
         } catch AccessError.bodyMismatch(.sha256) { throw put.wrongSHA256 }
         var headers = request.exchange.makeHeaders()
         headers.add(etag: stored.etag)
-        headers.addChecked("x-holdfast-sha256", Hex.encode(stored.sha256))
+        if let hash = stored.sha256 { headers.addChecked("x-holdfast-sha256", Hex.encode(hash)) }
         headers.add(version: stored.version)
         stored.checksums.add(to: &headers)
         await request.exchange.respond(.ok, headers)

@@ -150,7 +150,7 @@ package struct PutRequest: Sendable {
             throw self.wrongSHA256
         }
         let isRight =
-            (declared.md5 ?? MD5.hash(body)) == MD5.hash(body)
+            (declared.md5 == nil || declared.md5 == MD5.hash(body))
             && (declared.crc32 ?? []).elementsEqual(
                 declared.crc32 == nil ? [] : BodyChecksum.of(body, .crc32))
             && (declared.crc32c ?? []).elementsEqual(
