@@ -48,7 +48,7 @@ package enum CallTable {
             Row(
                 callers: .edge,
                 kinds: [
-                    StoreCallKind.putChunk, StoreCallKind.readChunk,
+                    StoreCallKind.putChunks, StoreCallKind.readChunks,
                     EdgeMessageKind.clientUsage.rawValue, EdgeMessageKind.passwordGuess.rawValue,
                     EdgeMessageKind.cacheReport.rawValue, MetaCallKind.forwardedApplication,
                 ],
@@ -87,7 +87,7 @@ package enum CallTable {
             Row(callers: .operator, commands: CommandTable.commands(proposedBy: .operator)),
             // Restoring a backup.
             Row(
-                callers: .operator, kinds: [StoreCallKind.putChunk],
+                callers: .operator, kinds: [StoreCallKind.putChunks],
                 commands: [ClearImport.self, ImportRows.self, AdoptSlots.self]),
         ]
     }

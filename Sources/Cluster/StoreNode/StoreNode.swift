@@ -33,18 +33,20 @@ package struct StoreNode: Sendable {
     package func answer(_ request: PeerRequest, from peer: NodeID) async -> PeerReply {
         do throws(FormatError) {
             switch request.kind {
-            case StoreCallKind.putChunk:
-                let put = try PutChunkRequest(decoding: request.head)
+            case StoreCallKind.putChunks:
+                let puts = try PutChunksRequest(decoding: request.head).chunks
+                let sizes = puts.map(\.sealedBytes)
                 let sent = request.body.reduce(0) { $0 + $1.count }
-                guard sent == put.sealedBytes else {
+                guard sent == sizes.reduce(0, +) else {
                     throw .invalid(field: "body of \(sent) bytes", offset: 0)
                 }
-                let answer = await self.store.put(put, request.body)
-                return .response(PeerResponse(head: answer.encoded))
-            case StoreCallKind.readChunk:
-                let read = try ReadChunkRequest(decoding: request.head)
-                let (answer, frames) = await self.store.read(read)
-                return .response(Self.response(answer.encoded, frames))
+                let answers = await self.store.put(all: puts, request.body.divided(into: sizes))
+                return .response(PeerResponse(head: PutChunksResponse(chunks: answers).encoded))
+            case StoreCallKind.readChunks:
+                let reads = try ReadChunksRequest(decoding: request.head).chunks
+                let found = await self.store.read(all: reads)
+                let head = ReadChunksResponse(chunks: found.map { $0.0 }).encoded
+                return .response(Self.response(head, found.map { $0.1 }.concatenated))
             case StoreCallKind.copyChunk:
                 let copy = try CopyChunkRequest(decoding: request.head)
                 let (answer, frames) = await self.store.copy(of: copy.name)

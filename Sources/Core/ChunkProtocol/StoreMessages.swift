@@ -8,8 +8,8 @@ import Wire
 
 /// The kinds of calls that a store serves. The values must never change.
 public enum StoreCallKind {
-    public static let putChunk: UInt16 = 0x0201
-    public static let readChunk: UInt16 = 0x0202
+    public static let putChunks: UInt16 = 0x0201
+    public static let readChunks: UInt16 = 0x0202
     public static let status: UInt16 = 0x0204
     public static let copyChunk: UInt16 = 0x0205
     /// Returns a `ScrubStatus`. The head `[1]` starts a scrub first.
@@ -21,15 +21,32 @@ public enum StoreCallKind {
     public static let throttle: UInt16 = 0x0212
 }
 
-/// A request to store a chunk, whose encrypted frames follow as the call's body. The store verifies
-/// each checksum before writing, and responds once the chunk is durable.
+/// A call to store chunks, whose encrypted frames follow as its body. Each chunk succeeds or fails
+/// independently. Together they have no more frames than a single chunk may have.
+@Wire public struct PutChunksRequest: WireMessage, Equatable {
+    public static let maxChunks = 128
+
+    @Limit(1...PutChunksRequest.maxChunks) public let chunks: [PutChunkRequest]
+
+    private var isWellFormed: Bool {
+        self.chunks.reduce(0) { $0 + $1.frames.count } <= SegmentFormat.maxFrames
+    }
+}
+
+/// The response to a `PutChunksRequest`, in its order.
+@Wire public struct PutChunksResponse: WireMessage, Equatable {
+    @Limit(PutChunksRequest.maxChunks) public let chunks: [PutChunkResponse]
+}
+
+/// A request to store a chunk. The store verifies each checksum before writing, and responds once
+/// the chunk is durable.
 @Wire public struct PutChunkRequest: WireMessage, Equatable {
     public let name: ChunkName
     /// The slot of the chunk's bucket, which the store records in order to find the chunk's group.
     public let slot: Slot
     @Limit(1...SegmentFormat.maxFrames) public let frames: [SealedFrame]
 
-    /// The length of the body.
+    /// The length of its part of the body.
     public var sealedBytes: Int { self.frames.sealedBytes }
 }
 
@@ -45,6 +62,22 @@ public enum StoreCallKind {
     @Tag(4) case overloaded
     /// The disk failed, with the given error message.
     @Tag(5) @Limit(4096) case device(String)
+}
+
+/// A call to read frames of several chunks, at most as many as a single chunk may have.
+@Wire public struct ReadChunksRequest: WireMessage, Equatable {
+    public static let maxChunks = 128
+
+    @Limit(1...ReadChunksRequest.maxChunks) public let chunks: [ReadChunkRequest]
+
+    private var isWellFormed: Bool {
+        self.chunks.reduce(0) { $0 + $1.frames.count } <= SegmentFormat.maxFrames
+    }
+}
+
+/// The response to a `ReadChunksRequest`, in its order. Its body is the frames, concatenated.
+@Wire public struct ReadChunksResponse: WireMessage, Equatable {
+    @Limit(ReadChunksRequest.maxChunks) public let chunks: [ReadChunkResponse]
 }
 
 /// A request for a range of a chunk's frames.
@@ -66,7 +99,7 @@ public enum StoreCallKind {
     private var isWellFormed: Bool { self.frames.upperBound <= SegmentFormat.maxFrames }
 }
 
-/// The response to a `ReadChunkRequest`. With `.found`, the encrypted frames follow as its body.
+/// The response to a `ReadChunkRequest`. With `.found`, the encrypted frames are in the body.
 @Wire public enum ReadChunkResponse: WireMessage, Equatable {
     /// The encrypted size of the whole chunk and of each requested frame. A frame that failed its
     /// checksum has length 0 and is omitted from the body.
@@ -74,6 +107,12 @@ public enum StoreCallKind {
     case found(chunkSealedBytes: UInt32, frameLengths: [UInt32])
     @Tag(2) case missing
     @Tag(3) @Limit(4096) case device(String)
+
+    /// The length of its part of the body.
+    public var sealedBytes: Int {
+        guard case .found(_, let lengths) = self else { return 0 }
+        return lengths.reduce(0) { $0 + Int($1) }
+    }
 
     private var isWellFormed: Bool {
         guard case .found(_, let lengths) = self else { return true }
@@ -121,6 +160,25 @@ public enum StoreCallKind {
     public var diskBytes: UInt64
     /// Whether all chunks that the groups expect of the store are on disks that are online.
     public var isComplete = true
+}
+
+/// The body of a call for several chunks.
+extension [[UInt8]] {
+    /// The pieces as one buffer.
+    public var concatenated: [UInt8] {
+        self.count == 1 ? self[0] : self.reduce(into: [UInt8]()) { $0 += $1 }
+    }
+
+    /// Returns each chunk's part. If the body is too short, so are the last parts. A single chunk
+    /// gets all of it, without a copy.
+    public func divided(into sizes: [Int]) -> [[[UInt8]]] {
+        guard sizes.count != 1 else { return [self] }
+        var rest = self.concatenated[...]
+        return sizes.map { size -> [[UInt8]] in
+            defer { rest = rest.dropFirst(size) }
+            return [[UInt8](rest.prefix(size))]
+        }
+    }
 }
 
 extension PutChunkResponse: CustomStringConvertible {

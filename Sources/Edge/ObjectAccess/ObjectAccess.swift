@@ -64,7 +64,8 @@ package final class ObjectAccess: ObjectStore {
     }
 
     /// Reads frames from the store in this process.
-    package typealias LocalRead = @Sendable (ReadChunkRequest) async -> (ReadChunkResponse, [UInt8])
+    package typealias LocalRead =
+        @Sendable ([ReadChunkRequest]) async -> [(ReadChunkResponse, [UInt8])]
 
     /// Reads this node's own copies without a call from now on.
     package func useLocalStore(_ read: @escaping LocalRead) {

@@ -89,7 +89,7 @@ package final class Node: Sendable {
         }
 
         let maintenance = store.map { startup.makeMaintenance($0, cluster) }
-        if let store { access.useLocalStore { await store.read($0) } }
+        if let store { access.useLocalStore { await store.read(all: $0) } }
         router.serve(
             meta: meta, store: store.map { StoreNode(store: $0, maintenance: maintenance) },
             cluster: cluster)

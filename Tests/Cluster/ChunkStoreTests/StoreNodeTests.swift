@@ -17,22 +17,57 @@ struct StoreNodeTests {
         return response.head
     }
 
+    private static func put(_ chunks: [TestChunk]) -> [UInt8] {
+        PutChunksRequest(chunks: chunks.map { $0.request }).encoded
+    }
+
+    @Test func `a corrupt or missing chunk fails alone in its call`() {
+        let machine = StoreMachine()
+        machine.runDisks { store in
+            let node = StoreNode(store: store)
+            let chunks = [TestChunk(1), TestChunk(2), TestChunk(3, plainBytes: 100_000)]
+            var body: [UInt8] = chunks.flatMap { $0.sealed }
+            body[chunks[0].sealed.count] ^= 1
+            let put = PeerRequest(
+                kind: StoreCallKind.putChunks, head: Self.put(chunks),
+                body: [Array(body[..<7]), Array(body[7...])])
+            let stored = await node.answer(put, from: self.peer)
+            let answers = try PutChunksResponse(decoding: self.head(stored)).chunks
+            #expect(answers == [.stored, .checksumMismatch(frame: 0), .stored])
+
+            let wanted = chunks.map { ReadChunkRequest(name: $0.name, frames: 0..<$0.frameCount) }
+            let read = PeerRequest(
+                kind: StoreCallKind.readChunks, head: ReadChunksRequest(chunks: wanted).encoded)
+            let found = ReadChunksResponse(chunks: [chunks[0].found(), .missing, chunks[2].found()])
+            let expected = PeerResponse(
+                head: found.encoded, body: [chunks[0].sealed + chunks[2].sealed], isSealed: true)
+            let isFound = await node.answer(read, from: self.peer) == .response(expected)
+            #expect(isFound)
+        }
+    }
+
+    @Test func `a call for more frames than a chunk may have is malformed`() {
+        let read = ReadChunkRequest(name: TestChunk(1).name, frames: 0..<SegmentFormat.maxFrames)
+        let head = ReadChunksRequest(chunks: [read, read]).encoded
+        #expect(throws: FormatError.self) { try ReadChunksRequest(decoding: head) }
+    }
+
     @Test func `a chunk can be stored and read through calls`() {
         let machine = StoreMachine()
         machine.runDisks { store in
             let node = StoreNode(store: store)
             let chunk = TestChunk(1, plainBytes: 100_000)
             let put = PeerRequest(
-                kind: StoreCallKind.putChunk, head: chunk.request.encoded, body: chunk.body)
+                kind: StoreCallKind.putChunks, head: Self.put([chunk]), body: chunk.body)
             let stored = await node.answer(put, from: self.peer)
-            #expect(try self.head(stored) == PutChunkResponse.stored.encoded)
+            #expect(try self.head(stored) == PutChunksResponse(chunks: [.stored]).encoded)
 
             let read = PeerRequest(
-                kind: StoreCallKind.readChunk,
-                head: ReadChunkRequest(name: chunk.name, frames: 1..<2).encoded)
+                kind: StoreCallKind.readChunks,
+                head: ReadChunksRequest(chunks: [.init(name: chunk.name, frames: 1..<2)]).encoded)
             let found = await node.answer(read, from: self.peer)
             let expected = PeerResponse(
-                head: chunk.found(frames: 1..<2).encoded,
+                head: ReadChunksResponse(chunks: [chunk.found(frames: 1..<2)]).encoded,
                 body: [chunk.sealed(frames: 1..<2)], isSealed: true)
             let isFound = found == .response(expected)
             #expect(isFound)
@@ -60,7 +95,7 @@ struct StoreNodeTests {
             let node = StoreNode(store: store)
             let chunk = TestChunk(1)
             let short = PeerRequest(
-                kind: StoreCallKind.putChunk, head: chunk.request.encoded,
+                kind: StoreCallKind.putChunks, head: Self.put([chunk]),
                 body: [Array(chunk.sealed.dropLast())])
             guard
                 case .refused(StoreNode.Refusal.malformed, _) =
@@ -81,15 +116,15 @@ struct StoreNodeTests {
             var generator = SeededGenerator(seed: 5)
             let chunk = TestChunk(1)
             let kinds = [
-                StoreCallKind.putChunk, StoreCallKind.readChunk, StoreCallKind.copyChunk,
+                StoreCallKind.putChunks, StoreCallKind.readChunks, StoreCallKind.copyChunk,
             ]
             for round in 0..<1500 {
-                var head = chunk.request.encoded
+                var head = Self.put([chunk])
                 if round % 2 == 0 {
-                    // Mutate everything but the slot (bytes 17 and 18), which the body cannot
+                    // Mutate everything but the slot (bytes 22 and 23), which the body cannot
                     // verify.
                     let position = generator.below(head.count - 2)
-                    head[position < 17 ? position : position + 2] ^=
+                    head[position < 22 ? position : position + 2] ^=
                         UInt8(1 + generator.below(255))
                 } else {
                     head = generator.bytes(generator.below(60))

@@ -367,6 +367,10 @@ enum DriveSamples {
         AnyQuery(FilesQuery(in: .root, of: drive, for: subject, after: [1])),
         AnyQuery(ContentsQuery([.init(.root, version: revision)], in: drive, for: subject)),
         AnyQuery(UploadPreflightQuery(for: 5, at: deep, in: drive, by: subject)),
+        AnyQuery(
+            BatchPreflightQuery(
+                [.init(5, deep, .absent)], in: drive, by: subject,
+                at: Timestamp(milliseconds: 5))),
         AnyQuery(FileUploadQuery(UploadName(bucket: drive, id: UploadID(rawValue: 7)))),
         AnyQuery(FileUploadsQuery(of: ada, in: drive)),
         AnyQuery(
@@ -439,6 +443,10 @@ enum DriveSamples {
                     ContentsQuery(
                         (1...4).map { .init(ItemNumber(rawValue: $0)) }, in: world.drive, for: ada)),
                 AnyQuery(UploadPreflightQuery(for: 5, at: path("x"), in: world.drive, by: ada)),
+                AnyQuery(
+                    BatchPreflightQuery(
+                        [.init(5, path("Ä/b"), .absent)],
+                        in: world.drive, by: ada, at: world.group.time)),
                 AnyQuery(FileUploadQuery(UploadName(bucket: world.drive, id: upload.id))),
                 AnyQuery(FileUploadsQuery(of: ada, in: world.drive)),
                 AnyQuery(LocksQuery(path("Ä"), in: world.drive, for: ada, at: world.group.time)),

@@ -63,6 +63,24 @@ import Testing
         }
     }
 
+    @Test func `a file with a wrong checksum fails alone, and the others keep theirs`() throws {
+        try DAVClient.run(.nextcloud) { dora, _ in
+            let (body, wrong) = (content(20_000), String(repeating: "0", count: 32))
+            let parts = [
+                Self.part("/a", body), Self.part("/b", body, md5: wrong), Self.part("/c", []),
+                Self.part("/d", content(300_000), md5: wrong),
+            ]
+            try await Self.post(parts, by: dora).has([
+                "/a": ["error": false], "/b": ["error": true], "/c": ["error": false],
+                "/d": ["error": true],
+            ])
+            let download = try await dora.expectFile("a", body: body)
+            expectEqual(
+                download.requiredHeader("oc-checksum"), "SHA1:\(Hex.encode(SHA1.hash(body)))")
+            try await dora.expect(404, "GET b")
+        }
+    }
+
     @Test func `a wrong checksum, a missing folder or a taken name fails its file`() throws {
         try DAVClient.run(.nextcloud) { dora, _ in
             try await dora.create("ä 1", "ä 2")

@@ -27,6 +27,8 @@ enum StoreBehavior: Sendable, Equatable {
     case badChecksum
     /// Has lost its copies.
     case empty
+    /// Fails the first chunk of every write.
+    case failsFirst
 }
 
 /// Five fake nodes that act as stores and groups, and record the calls in order. It is `@unchecked
@@ -47,6 +49,8 @@ final class FakeCluster: Peers, @unchecked Sendable {
     /// Whether completing an upload is refused because the group's disks are full.
     var isFullOnCompletion = false
     private(set) var copies: [NodeID: [ChunkName: Copy]] = [:]
+    /// The store of each call for chunks.
+    private(set) var storeCalls: [NodeID] = []
     private(set) var commits: [PutObject] = []
     /// The number of holders of each chunk at the time of each commit.
     private(set) var holdersAtCommit: [[Int]] = []
@@ -120,6 +124,7 @@ extension FakeCluster {
         _ node: NodeID, _ request: PeerRequest
     ) async throws(CallError) -> PeerResponse {
         let behavior = self.behaviors[node] ?? .healthy
+        self.storeCalls.append(node)
         if behavior == .unreachable { throw .unreachable(node) }
         var delay: Duration?
         if case .slow(let span) = behavior { delay = span }
@@ -131,28 +136,37 @@ extension FakeCluster {
             do { try await self.loop.sleep(for: span) } catch { throw .cancelled(mayHaveRun: true) }
         }
         do throws(FormatError) {
-            if request.kind == StoreCallKind.putChunk {
-                let put = try PutChunkRequest(decoding: request.head)
-                if behavior == .overloaded {
-                    return PeerResponse(head: PutChunkResponse.overloaded.encoded)
+            if request.kind == StoreCallKind.putChunks {
+                let puts = try PutChunksRequest(decoding: request.head).chunks
+                let bodies = request.body.divided(into: puts.map { $0.sealedBytes })
+                let answers = zip(puts, bodies).map { put, body -> PutChunkResponse in
+                    if behavior == .overloaded { return .overloaded }
+                    if behavior == .full { return .full }
+                    if behavior == .failsFirst, put == puts[0] { return .device("EIO") }
+                    self.copies[node, default: [:]][put.name] = Copy(
+                        request: put, sealed: body.concatenated)
+                    return .stored
                 }
-                if behavior == .full { return PeerResponse(head: PutChunkResponse.full.encoded) }
-                self.copies[node, default: [:]][put.name] = Copy(
-                    request: put, sealed: request.body.reduce(into: []) { $0 += $1 })
-                return PeerResponse(head: PutChunkResponse.stored.encoded)
+                return PeerResponse(head: PutChunksResponse(chunks: answers).encoded)
             }
-            return self.read(try ReadChunkRequest(decoding: request.head), from: node, behavior)
+            let reads = try ReadChunksRequest(decoding: request.head).chunks
+            let found = reads.map { self.read($0, from: node, behavior) }
+            let frames: [UInt8] = found.flatMap { $0.1 }
+            let half = frames.count / 2
+            return PeerResponse(
+                head: ReadChunksResponse(chunks: found.map { $0.0 }).encoded,
+                body: [Array(frames[..<half]), Array(frames[half...])])
         } catch { throw .malformed(error) }
     }
 
     private func read(
         _ request: ReadChunkRequest, from node: NodeID, _ behavior: StoreBehavior
-    ) -> PeerResponse {
+    ) -> (ReadChunkResponse, [UInt8]) {
         self.chunkReads.append(node)
         self.frameReads.append(request.frames)
         guard behavior != .empty, let copy = self.copies[node]?[request.name],
             request.frames.upperBound <= copy.request.frames.count
-        else { return PeerResponse(head: ReadChunkResponse.missing.encoded) }
+        else { return (.missing, []) }
         var lengths = copy.request.frames[request.frames].map(\.sealedBytes)
         var frames: [UInt8] = []
         for frame in request.frames {
@@ -164,12 +178,13 @@ extension FakeCluster {
             }
         }
         if behavior == .corrupt { frames[frames.count - 1] ^= 1 }
-        let half = frames.count / 2
-        return PeerResponse(
-            head: ReadChunkResponse.found(
-                chunkSealedBytes: UInt32(copy.request.sealedBytes), frameLengths: lengths
-            ).encoded,
-            body: [Array(frames[..<half]), Array(frames[half...])])
+        let size = UInt32(copy.request.sealedBytes)
+        return (.found(chunkSealedBytes: size, frameLengths: lengths), frames)
+    }
+
+    /// Removes every copy of a chunk.
+    func lose(_ chunk: ChunkName) {
+        for node in Self.nodes { self.copies[node]?[chunk] = nil }
     }
 
     var reported: [ReportBadCopy] {

@@ -171,11 +171,11 @@ struct FrameReadTests {
         let world = try AccessWorld()
         let body = someBytes(24 * AccessWorld.chunkBytes)
         let reads = Atomic(0)
-        world.access.useLocalStore { _ in
+        world.access.useLocalStore { requests in
             reads.add(1, ordering: .relaxed)
             await world.loop.spawn { try? await world.loop.sleep(for: .seconds(seconds)) }
                 .finished()
-            return (.missing, [])
+            return requests.map { _ in (ReadChunkResponse.missing, [UInt8]()) }
         }
         world.run {
             _ = try await world.put("k", body)

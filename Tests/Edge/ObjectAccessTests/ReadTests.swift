@@ -67,7 +67,7 @@ struct ReadTests {
             case .corrupt: #expect(counters.framesRefused.value > 0)
             case .badChecksum: #expect(counters.framesCorrupt.value > 0)
             case .slow: #expect(counters.hedgedReads.value > 0)
-            case .empty, .unreachable, .healthy, .full, .overloaded, .throttled:
+            case .empty, .unreachable, .healthy, .full, .overloaded, .throttled, .failsFirst:
                 #expect(counters.copiesFailed.value > 0)
             }
             #expect(

@@ -112,7 +112,7 @@ struct BatchScenarioTests {
         }
     }
 
-    @Test func `a batch whose chunks find no free space stores none of its files`() throws {
+    @Test func `a file whose chunks find no free space fails, but not the rest of its batch`() throws {
         var settings = SimulatedClusterSettings()
         settings.buckets.append(try #require(UserName("ada")).drive)
         try Testbed(seed: 334, settings).run(within: .seconds(900)) { testbed in
@@ -122,8 +122,8 @@ struct BatchScenarioTests {
                 machine.disk.capacityBytes = machine.disk.usedBytes + 900 << 10
             }
             let sizes: [UInt64] = [10, 200_000, 20]
-            try await drive.storeBatch(sizes, storing: 0)
-            try await drive.checkUploads(0)
+            try await drive.storeBatch(sizes, storing: 2)
+            try await drive.checkBatch([10])
             for machine in testbed.cluster.machines { machine.disk.capacityBytes = 64 << 30 }
             try await drive.storeBatch(sizes)
             try await drive.checkBatch(sizes)

@@ -39,6 +39,7 @@ public enum QueryTable {
         FilesQuery.self,
         ContentsQuery.self,
         UploadPreflightQuery.self,
+        BatchPreflightQuery.self,
         UploadReceiptQuery.self,
         PathsQuery.self,
         ItemChangesQuery.self,

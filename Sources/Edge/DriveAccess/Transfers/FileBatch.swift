@@ -3,8 +3,9 @@ import Cryptography
 import IORuntime
 import ObjectAccess
 import Primitives
+import Wire
 
-/// Small files that are stored in one drive by a single command.
+/// Small files that are stored in one drive by one query, one call per store and one command.
 package struct FileBatch: Sendable {
     package struct File: Sendable {
         package var path: ItemPath
@@ -13,6 +14,7 @@ package struct FileBatch: Sendable {
         package var details = FileDetails()
         /// Checksums of `bytes` to record in addition to the usual ones.
         package var checksums: [ObjectChecksum] = []
+        package var declared: DeclaredBody
         package var precondition = ItemPrecondition.none
         /// See `PutFiles.File.mayBeAtomicSave`.
         package var mayBeAtomicSave = false
@@ -20,6 +22,7 @@ package struct FileBatch: Sendable {
         package init(_ bytes: [UInt8], to path: ItemPath) {
             self.path = path
             self.bytes = bytes
+            self.declared = DeclaredBody(sizeBytes: UInt64(bytes.count))
         }
     }
 
@@ -34,10 +37,10 @@ package struct FileBatch: Sendable {
     /// The number of batches that one request stores concurrently.
     static let maxConcurrency = 16
     /// The size up to which a file gains from being in a batch.
-    package static let largestFileBytes = 256 << 10
+    package static let largestFileBytes = BodyWriter.largestBatchedBytes
     /// Limits the total size, since the content stays in memory until the command completes.
     private static let maxBytes = 512 << 10
-    /// Limits the total size of the files that are inlined in the command.
+    /// Limits the size of the paths and inline files. The paths must fit into the head of a call.
     private static let maxCarriedBytes = 128 << 10
 
     /// Limits the path components that differ from the previous file's. Each may be a new folder,
@@ -66,14 +69,12 @@ package struct FileBatch: Sendable {
         self.distinctNames += file.path.names.count - shared.count
         self.files.append(file)
         self.sizeBytes += file.bytes.count
+        self.carriedBytes += file.path.encoded.count
         if file.bytes.count <= self.inlineBytes { self.carriedBytes += file.bytes.count }
     }
 }
 
 extension DriveAccess {
-    /// The number of a batch's files that are written to the stores concurrently.
-    private static let maxConcurrentWrites = 8
-
     /// Stores small files with as few commands as possible, creating missing folders.
     ///
     /// - Returns: Each file's outcome or error, in order.
@@ -110,10 +111,21 @@ extension DriveAccess {
     ) async throws -> [Result<FileBatch.Outcome, any Error>] {
         let bucket = try await self.open(drive, deadline: deadline)
         let subject = try await sender.current(deadline: deadline)
-        let known = await self.preflight(batch.files, in: drive, by: subject, deadline: deadline)
-        let files = zip(batch.files, known).filter { $1 == nil }.map(\.0)
+        var known = await self.preflight(batch.files, in: drive, by: subject, deadline: deadline)
+        let wanted = known.indices.filter { known[$0] == nil }
+        let written = try await self.write(
+            wanted.map { batch.files[$0] }, in: bucket, on: loop, deadline: deadline)
+        var (sent, files) = ([FileBatch.File](), [PutFiles.File]())
+        for (index, result) in zip(wanted, written) {
+            switch result {
+            case .success(let file):
+                sent.append(batch.files[index])
+                files.append(file)
+            case .failure(let error): known[index] = .failure(error)
+            }
+        }
         var results = try await self.commit(
-            files, in: bucket, by: sender, on: loop, deadline: deadline)[...]
+            sent, as: files, in: bucket, by: sender, deadline: deadline)[...]
         return known.map { $0 ?? results.removeFirst() }
     }
 
@@ -122,43 +134,44 @@ extension DriveAccess {
     private func preflight(
         _ files: [FileBatch.File], in drive: BucketName, by subject: Subject, deadline: Instant
     ) async -> [Result<FileBatch.Outcome, any Error>?] {
-        let chunked = files.indices.filter {
-            files[$0].bytes.count > self.objects.bodies.inlineBytes
-        }
-        let checks = await Self.concurrently(chunked.map { files[$0] }) {
-            (file) async throws -> FileBatch.Outcome? in
-            var upload = Upload(to: file.path, in: drive, by: subject)
-            upload.declared.sizeBytes = UInt64(file.bytes.count)
-            upload.precondition = file.precondition
-            upload.createsParents = true
-            do {
-                try await self.preflight(for: upload, deadline: deadline)
-                return nil
-            } catch DriveRefusal.changed {
-                // Only a file of a single block is recognized.
-                let hash = SHA256.hash(SHA256.hash(file.bytes))
-                return try await self.findSame(file, hash, in: drive, for: subject, by: deadline)
-                    .get()
-            }
-        }
         var results = [Result<FileBatch.Outcome, any Error>?](repeating: nil, count: files.count)
-        for (index, check) in zip(chunked, checks) {
-            switch check {
-            case .success(let outcome): results[index] = outcome.map { .success($0) }
-            case .failure(let error): results[index] = .failure(error)
+        let inlineBytes = self.objects.bodies.inlineBytes
+        var rest = ArraySlice(files.indices.filter { files[$0].bytes.count > inlineBytes })
+        var changed: [Int] = []
+        do {
+            while !rest.isEmpty {
+                let asked = rest.map { files[$0] }.map {
+                    BatchPreflightQuery.File(UInt64($0.bytes.count), $0.path, $0.precondition)
+                }
+                let query = BatchPreflightQuery(asked, in: drive, by: subject, at: self.clusterTime)
+                let answers = try await self.query(query, deadline: deadline).files
+                for (index, answer) in zip(rest, answers) {
+                    guard let refusal = answer.refusal else { continue }
+                    results[index] = .failure(refusal)
+                    if refusal == .changed { changed.append(index) }
+                }
+                rest = rest.dropFirst(answers.count)
             }
+        } catch {
+            for index in rest { results[index] = .failure(error) }
         }
+        let repeated = await Self.concurrently(changed.map { files[$0] }) {
+            (file) async throws -> FileBatch.Outcome in
+            // Only a file of a single block is recognized.
+            let hash = SHA256.hash(SHA256.hash(file.bytes))
+            return try await self.findSame(file, hash, in: drive, for: subject, by: deadline).get()
+        }
+        for (index, result) in zip(changed, repeated) { results[index] = result }
         return results
     }
 
-    /// Writes the files' content, and stores them with one command.
+    /// Stores files whose content is written, with one command.
     private func commit(
-        _ sent: [FileBatch.File], in bucket: OpenBucket, by sender: LiveSubject,
-        on loop: any EventLoop, deadline: Instant
+        _ sent: [FileBatch.File], as files: [PutFiles.File], in bucket: OpenBucket,
+        by sender: LiveSubject, deadline: Instant
     ) async throws -> [Result<FileBatch.Outcome, any Error>] {
         guard !sent.isEmpty else { return [] }
         let drive = bucket.bucket.name
-        let files = try await self.write(sent, in: bucket, on: loop, deadline: deadline)
         var unused = files.map { $0.file.size > self.objects.bodies.inlineBytes ? $0.file.size : 0 }
         defer { self.objects.bodies.discard(unused.reduce(0, +), sentTo: bucket.bucket.owner) }
         let subject = try await sender.current(deadline: deadline)
@@ -210,22 +223,25 @@ extension DriveAccess {
         }
     }
 
-    /// Stores the files' content, and returns their entries for the command, in order.
+    /// Stores the files' content, and returns each one's entry for the command, or its error.
     private func write(
         _ files: [FileBatch.File], in bucket: OpenBucket, on loop: any EventLoop, deadline: Instant
-    ) async throws -> [PutFiles.File] {
-        let results = await Self.concurrently(files, limit: Self.maxConcurrentWrites) {
-            (file) async throws -> PutFiles.File in
-            var (new, body) = try await self.write(
-                BytesSource(file.bytes), DeclaredBody(sizeBytes: UInt64(file.bytes.count)),
-                file.attributes, file.details, in: bucket, on: loop, deadline: deadline)
-            new.checksums += file.checksums
-            // A body this small becomes a multipart upload only after a long wait for memory.
-            guard case .row(let row) = body.content else { throw OverloadError(.uploadMemory) }
-            return PutFiles.File(
-                new, row.content(in: bucket), to: file.path, precondition: file.precondition,
-                mayBeAtomicSave: file.mayBeAtomicSave)
+    ) async throws -> [Result<PutFiles.File, any Error>] {
+        let bodies = try await self.objects.bodies.write(
+            all: files.map { (bytes: $0.bytes, declared: $0.declared) },
+            for: BodyDestination(key: OpenFileUpload.key, bucket: bucket), on: loop,
+            deadline: deadline)
+        return zip(files, bodies).map { file, written in
+            Result { () throws -> PutFiles.File in
+                let body = try written.get()
+                // A body this small becomes a multipart upload only after a long wait for memory.
+                guard case .row(let row) = body.content else { throw OverloadError(.uploadMemory) }
+                var new = NewFile(body, attributes: file.attributes, details: file.details)
+                new.checksums += file.checksums
+                return PutFiles.File(
+                    new, row.content(in: bucket), to: file.path, precondition: file.precondition,
+                    mayBeAtomicSave: file.mayBeAtomicSave)
+            }
         }
-        return try results.map { result in try result.get() }
     }
 }

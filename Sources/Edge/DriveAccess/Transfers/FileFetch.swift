@@ -5,8 +5,8 @@ import Primitives
 
 /// Reads many files of one drive, or byte ranges of them, in order and in bounded memory.
 ///
-/// Files are looked up a page at a time. Small ones are read ahead concurrently, and large ones are
-/// streamed.
+/// Files are looked up a page at a time. Small ones are read ahead with one call per store, and
+/// large ones are streamed.
 package final class FileFetch {
     /// A version of a file, and which of its bytes to read.
     package struct File: Sendable {
@@ -34,6 +34,7 @@ package final class FileFetch {
         let ranges: [Range<UInt64>]
 
         var lengthBytes: UInt64 { self.ranges.reduce(0) { $0 + $1.upperBound - $1.lowerBound } }
+        var isWhole: Bool { self.ranges == [0..<(self.object?.head.size ?? 0)] }
     }
 
     /// The most content to read ahead. A file with more is streamed.
@@ -87,19 +88,25 @@ package final class FileFetch {
         }
         self.found.removeFirst(files.count)
         let (drives, drive, loop) = (self.drives, self.drive, self.loop)
-        let results = await DriveAccess.concurrently(
-            Array(files), limit: SmallFiles.maxConcurrency
-        ) { (file) async throws -> [Part] in
+        let known = await drives.objects.read(
+            small: files.map { $0.isWhole ? $0.object : nil }, in: drive, on: loop)
+        let others: [Found] = zip(files, known).filter { $0.1 == nil }.map { $0.0 }
+        let results = await DriveAccess.concurrently(others, limit: SmallFiles.maxConcurrency) {
+            (file) async throws -> [UInt8] in
             guard let object = file.object else { throw DriveRefusal.noSuchItem }
             let reader = try await RangeReader(object, file.ranges, in: drive, drives, on: loop)
             var content: [UInt8] = []
             while let bytes = try await reader.next() { content += bytes }
-            return [.start(object.head, lengthBytes: file.lengthBytes), .bytes(content[...])]
+            return content
         }
+        var rest = results[...]
         self.ready = []
-        for result in results {
-            switch result {
-            case .success(let parts): self.ready += parts
+        for (file, result) in zip(files, known) {
+            switch result ?? rest.removeFirst() {
+            case .success(let content):
+                guard let head = file.object?.head else { brokenInvariant("content has a head") }
+                self.ready.append(.start(head, lengthBytes: file.lengthBytes))
+                self.ready.append(.bytes(content[...]))
             case .failure(let error): self.ready.append(.failure(error))
             }
         }

@@ -34,33 +34,21 @@ import Primitives
     func read(
         _ sources: [ZipDownload.Source], at places: Range<Int>
     ) async throws -> [Int: [UInt8]] {
-        var contents: [Int: [UInt8]] = [:]
-        var failure: (any Error)?
-        func take(_ place: Int, _ result: Result<[UInt8], any Error>) {
-            switch result {
-            case .success(let bytes): contents[place] = bytes
-            case .failure(let error): failure = failure ?? error
+        let small = places.filter { place -> Bool in
+            switch sources[place] {
+            case .none: return false
+            case .object(let object): return object.head.size <= Self.maxBytes
+            case .version: return true
             }
         }
-        await withTaskGroup(of: (Int, Result<[UInt8], any Error>).self) { group in
-            var running = 0
-            for place in places {
-                let source = sources[place]
-                if case .none = source { continue }
-                if case .object(let object) = source, object.head.size > Self.maxBytes {
-                    continue
-                }
-                if running == Self.maxConcurrency, let (place, result) = await group.next() {
-                    take(place, result)
-                    running -= 1
-                }
-                running += 1
-                group.addTask { (place, await self.read(source)) }
-            }
-            while let (place, result) = await group.next() { take(place, result) }
+        let results = await DriveAccess.concurrently(small, limit: Self.maxConcurrency) {
+            (place) async throws -> [UInt8] in
+            let reader = try await self.open(try await self.object(of: sources[place]))
+            var bytes: [UInt8] = []
+            while let next = try await reader.next() { bytes += next }
+            return bytes
         }
-        if let failure { throw failure }
-        return contents
+        return Dictionary(uniqueKeysWithValues: zip(small, try results.map { try $0.get() }))
     }
 
     private func object(of source: ZipDownload.Source) async throws -> FoundObject {
@@ -76,14 +64,5 @@ import Primitives
         case .none: break
         }
         throw AccessError.broken("a folder has no content to read")
-    }
-
-    private func read(_ source: ZipDownload.Source) async -> Result<[UInt8], any Error> {
-        do {
-            let reader = try await self.open(try await self.object(of: source))
-            var bytes: [UInt8] = []
-            while let next = try await reader.next() { bytes += next }
-            return .success(bytes)
-        } catch { return .failure(error) }
     }
 }

@@ -161,15 +161,13 @@ struct BulkUpload {
         }
         content.details.modifiedNanoseconds = try FileMethods.modified(
             part.headers["x-file-mtime"])
-        let (md5, sha1) = try await self.request.drives.environment.process(part.bytes) {
-            (MD5.hash($0), SHA1.hash($0))
-        }
+        let sha1 = try await self.request.drives.environment.process(part.bytes) { SHA1.hash($0) }
         if let sum = part.headers["x-file-md5"], !sum.isEmpty {
             let digits = sum.split(separator: ":").last.map(String.init) ?? ""
             guard let digest = Hex.decode(digits), digest.count == 16 else {
                 throw DAVProblem.malformed("X-File-MD5 is not a valid MD5 digest")
             }
-            guard digest == md5 else { throw AccessError.bodyMismatch(.md5) }
+            content.declared.md5 = digest
         }
         content.checksums = [ObjectChecksum(algorithm: .sha1, value: sha1)]
         return File(path: path, place: place, drive: drive, existing: existing, content: content)

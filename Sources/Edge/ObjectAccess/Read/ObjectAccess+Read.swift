@@ -1,6 +1,8 @@
 import Catalog
+import ChunkProtocol
 import IORuntime
 import Primitives
+import Telemetry
 
 extension ObjectAccess {
     /// Returns the head of a version.
@@ -53,6 +55,48 @@ extension ObjectAccess {
     ) async throws -> ObjectReader {
         let object = try await self.currentObjects.open(version, in: bucket, deadline: deadline)
         return try await self.read(object, in: bucket, on: loop, deadline: deadline)
+    }
+
+    /// Reads whole versions of at most 1 MiB together, with one call per store.
+    ///
+    /// - Returns: Each one's content or error, or `nil` if it needs an `ObjectReader`: it has
+    ///   several chunks, the disk tier may have it, or memory is low.
+    package func read(
+        small versions: [FoundObject?], in bucket: BucketName, on loop: any EventLoop
+    ) async -> [Result<[UInt8], any Error>?] {
+        let deadline = self.callDeadline
+        var results = [Result<[UInt8], any Error>?](repeating: nil, count: versions.count)
+        var wanted: [(index: Int, request: FrameRequest)] = []
+        for (index, version) in versions.enumerated() {
+            guard let version else { continue }
+            do {
+                let reader = try await self.read(version, in: bucket, on: loop, deadline: deadline)
+                switch reader.content {
+                case .inline(let bytes): results[index] = .success(bytes)
+                case .chunks(let source):
+                    guard !reader.usesCache, wanted.count < ReadChunksRequest.maxChunks,
+                        let request = source.onlyRun?.wholeRequest,
+                        UInt64(request.chunk.plainLength) == version.head.size
+                    else { continue }
+                    wanted.append((index, request))
+                }
+            } catch { results[index] = .failure(error) }
+        }
+        let size = wanted.reduce(0) { $0 + Int($1.request.chunk.plainLength) }
+        if size > 0, let ticket = self.blocks.budget.takeNow(size) {
+            defer { self.blocks.budget.release(ticket) }
+            let found = await self.chunkReader.read(
+                all: wanted.map { $0.request }, in: bucket.slot, on: loop, deadline: deadline)
+            for (chunk, frames) in zip(wanted, found) {
+                results[chunk.index] = frames.map { $0.plain }
+                self.blocks.counters.blockMisses.add()
+                self.blocks.counters.count(Int(chunk.request.chunk.plainLength), from: nil)
+            }
+        }
+        for case .success(let bytes)? in results {
+            self.blocks.counters.bytesRead.add(UInt64(bytes.count))
+        }
+        return results
     }
 
     /// Opens parts of an upload for reading, as the object that they would make.

@@ -10,13 +10,15 @@ import Telemetry
 import Wire
 
 /// Fetches frames from stores. This is the I/O shell of the `ChunkRead` state machine.
+///
+/// Each chunk has its own state machine. The requests that are due at one store share a call.
 final class ChunkReader: Sendable {
     private let environment: any Environment
     private let cluster: ClusterClient
     private let badCopies: BadCopyReporter
     private let counters: StoreCounters
-    /// The read latency of each store.
-    private let scores = StoreScores()
+    /// The read latency of each store. Batches have their own, or they would all seem late.
+    private let scores = (single: StoreScores(), batches: StoreScores())
     private let hedges = Mutex(HedgeBudget())
     let localStore = Mutex(LocalStore())
 
@@ -29,13 +31,36 @@ final class ChunkReader: Sendable {
         self.counters = counters
     }
 
+    /// A store's response for one chunk, and the frames.
+    private typealias Answer = (ReadChunkResponse, [[UInt8]])
+
     private enum Event: Sendable {
-        /// The encrypted size of each requested frame, and their bytes.
-        case answered(NodeID, lengths: [Int], body: [[UInt8]])
-        case failed(NodeID, ChunkError, isStoreFailure: Bool)
+        case answered(call: Int, Result<[Answer], any Error>)
         /// The store has exceeded its 95th percentile latency.
-        case late(NodeID)
-        case overdue(NodeID)
+        case late(call: Int)
+        case overdue(call: Int)
+    }
+
+    private struct RunningRead {
+        let chunk: ChunkReference
+        var read: ChunkRead
+        var assembly: FrameAssembly
+        var unsent: ChunkRead.Request?
+    }
+
+    private struct Call: Sendable {
+        let node: NodeID
+        let began: Instant
+        /// What is asked, and the position of each part's read.
+        var parts: [(place: Int, chunk: ChunkReference, frames: Range<Int>)] = []
+        var isAnswered = false
+
+        /// Returns the positions of the reads that still wait for this call.
+        func waiting(among reads: [RunningRead]) -> [Int] {
+            self.parts.map { $0.place }.filter {
+                reads[$0].read.outcome == .undecided && reads[$0].read.isWaiting(for: self.node)
+            }
+        }
     }
 
     /// Reads and authenticates consecutive frames, each from the first copy that responds. Tries
@@ -45,19 +70,31 @@ final class ChunkReader: Sendable {
     func read(
         _ wanted: FrameRequest, in slot: Slot, on loop: any EventLoop, deadline: Instant
     ) async throws -> VerifiedFrames {
-        let key = ChunkKey(slot: slot, name: wanted.chunk.name)
-        let copies = self.rankedCopies(of: wanted.chunk)
-        do {
-            return try await self.read(wanted, key, from: copies, on: loop, deadline: deadline)
-        } catch {
-            guard case AccessError.unreadable = error else { throw error }
+        try await self.read(all: [wanted], in: slot, on: loop, deadline: deadline)[0].get()
+    }
+
+    /// Does the same for requests that fit into a `ReadChunksRequest`, each with its own result.
+    func read(
+        all wanted: [FrameRequest], in slot: Slot, on loop: any EventLoop, deadline: Instant
+    ) async -> [Result<VerifiedFrames, any Error>] {
+        let scores = wanted.count > 1 ? self.scores.batches : self.scores.single
+        let copies = wanted.map { self.rankedCopies(of: $0.chunk, by: scores) }
+        var results = await self.run(wanted, from: copies, in: slot, scores, loop, deadline)
+        for (index, result) in results.enumerated() {
+            guard case .failure(let error) = result, case AccessError.unreadable = error else {
+                continue
+            }
+            let key = ChunkKey(slot: slot, name: wanted[index].chunk.name)
             let others = await self.holders(of: key, deadline: deadline)
-                .filter { !copies.contains($0) }
-            guard !others.isEmpty else { throw error }
+                .filter { !copies[index].contains($0) }
+            guard !others.isEmpty else { continue }
             self.counters.chunksFoundByRow.add()
-            return try await self.read(
-                wanted, key, from: self.ranked(others) + copies, on: loop, deadline: deadline)
+            let all = self.ranked(others, by: scores) + copies[index]
+            let again = await self.run(
+                [wanted[index]], from: [all], in: slot, scores, loop, deadline)
+            results[index] = again[0]
         }
+        return results
     }
 
     /// Returns the holders in the chunk's row, or none if metadata is unavailable.
@@ -69,102 +106,149 @@ final class ChunkReader: Sendable {
         } catch { return [] }
     }
 
-    private func read(
-        _ wanted: FrameRequest, _ key: ChunkKey, from copies: [NodeID], on loop: any EventLoop,
-        deadline: Instant
-    ) async throws -> VerifiedFrames {
-        let chunk = wanted.chunk
-        var read = ChunkRead(wanted.frames, copies: copies)
-        var assembly = FrameAssembly(wanted)
-        /// Each request to a store, with the time it was sent.
-        var asked: [(ask: ChunkRead.Request, at: Instant)] = []
+    /// Makes calls until every read is decided.
+    private func run(
+        _ wanted: [FrameRequest], from copies: [[NodeID]], in slot: Slot, _ scores: StoreScores,
+        _ loop: any EventLoop, _ deadline: Instant
+    ) async -> [Result<VerifiedFrames, any Error>] {
+        var reads = zip(wanted, copies).map { request, nodes -> RunningRead in
+            var read = ChunkRead(request.frames, copies: nodes)
+            let first = read.start()
+            return RunningRead(
+                chunk: request.chunk, read: read, assembly: FrameAssembly(request), unsent: first)
+        }
+        var calls: [Call] = []
         self.hedges.withLock { $0.requestBegan() }
         await withTaskGroup(of: Event.self) { group in
-            func ask(_ next: ChunkRead.Request?) {
-                guard let next else { return }
-                asked.append((next, self.environment.now))
-                group.addTask { await self.ask(next, of: chunk, on: loop, by: deadline) }
-                let timeout = self.scores.readTimeout(with: next.node)
+            func schedule(_ event: Event, after span: Duration) {
                 group.addTask {
-                    do { try await loop.sleep(for: timeout.hedge) } catch {}
-                    return .late(next.node)
+                    do { try await loop.sleep(for: span) } catch {}
+                    return event
                 }
             }
-            ask(read.start())
-            while read.outcome == .undecided, let event = await group.next() {
-                switch event {
-                case .answered(let node, let lengths, let body):
-                    guard let entry = asked.first(where: { $0.ask.node == node }) else { continue }
-                    let now = self.environment.now
-                    self.scores.observe(node, now - entry.at, at: now)
-                    let bad = assembly.take(entry.ask.frames, lengths: lengths, body: body)
-                    self.note(bad)
-                    ask(read.answered(by: node, bad: bad))
-                case .failed(let node, let error, let isStoreFailure):
-                    self.counters.copiesFailed.add()
-                    if isStoreFailure {
-                        self.scores.markSuspect(by: node, at: self.environment.now)
-                    }
-                    ask(read.failed(node, error))
-                case .late(let node):
-                    guard read.isWaiting(for: node) else { continue }
-                    ask(self.hedge(node, &read))
-                    let timeout = self.scores.readTimeout(with: node)
+            while reads.contains(where: { $0.read.outcome == .undecided }) {
+                for call in self.takeCalls(from: &reads) {
+                    let number = calls.count
+                    calls.append(call)
                     group.addTask {
-                        do { try await loop.sleep(for: timeout.overdue - timeout.hedge) } catch {}
-                        return .overdue(node)
+                        do {
+                            let answers = try await self.send(call, on: loop, by: deadline)
+                            return .answered(call: number, .success(answers))
+                        } catch { return .answered(call: number, .failure(error)) }
                     }
-                case .overdue(let node):
-                    guard read.isWaiting(for: node) else { continue }
-                    self.scores.markSuspect(by: node, at: self.environment.now)
-                    self.counters.copiesOverdue.add()
-                    ask(read.markOverdue(node))
+                    schedule(.late(call: number), after: scores.readTimeout(with: call.node).hedge)
+                }
+                guard let event = await group.next() else { break }
+                switch event {
+                case .answered(let number, let answers):
+                    calls[number].isAnswered = true
+                    self.take(answers, to: calls[number], &reads, scores)
+                case .late(let number):
+                    let (node, waiting) = (calls[number].node, calls[number].waiting(among: reads))
+                    guard !waiting.isEmpty else { continue }
+                    self.hedge(node, for: waiting, &reads)
+                    let timeout = scores.readTimeout(with: node)
+                    schedule(.overdue(call: number), after: timeout.overdue - timeout.hedge)
+                case .overdue(let number):
+                    let node = calls[number].node
+                    for place in calls[number].waiting(among: reads) {
+                        scores.markSuspect(by: node, at: self.environment.now)
+                        self.counters.copiesOverdue.add()
+                        reads[place].unsent = reads[place].read.markOverdue(node)
+                    }
                 }
             }
             group.cancelAll()
         }
-        self.report(read.badCopies, of: key, on: loop)
-        try self.conclude(read, of: chunk.name, asked)
-        return assembly.finish()
+        let now = self.environment.now
+        for call in calls where !call.isAnswered {
+            scores.outpaced(call.node, after: now - call.began, at: now)
+        }
+        return reads.map { self.conclude($0, in: slot, on: loop) }
     }
 
-    private func report(_ nodes: [NodeID], of key: ChunkKey, on loop: any EventLoop) {
-        for node in nodes {
+    /// Groups the unsent requests by store.
+    private func takeCalls(from reads: inout [RunningRead]) -> [Call] {
+        var calls: [Call] = []
+        for place in reads.indices {
+            guard let ask = reads[place].unsent.take() else { continue }
+            let call = calls.firstIndex { $0.node == ask.node } ?? calls.count
+            if call == calls.count {
+                calls.append(Call(node: ask.node, began: self.environment.now))
+            }
+            calls[call].parts.append((place, reads[place].chunk, ask.frames))
+        }
+        return calls
+    }
+
+    private func take(
+        _ answers: Result<[Answer], any Error>, to call: Call, _ reads: inout [RunningRead],
+        _ scores: StoreScores
+    ) {
+        let (node, now) = (call.node, self.environment.now)
+        var isObserved = false
+        for (index, part) in call.parts.enumerated() {
+            let (place, chunk, frames) = part
+            guard reads[place].read.outcome == .undecided else { continue }
+            let failure: ChunkError
+            switch answers.map({ $0[index] }) {
+            case .success((.found(let size, let lengths), let body))
+            where size == chunk.sealedLength:
+                if !isObserved { scores.observe(node, now - call.began, at: now) }
+                isObserved = true
+                let sizes = lengths.map { Int($0) }
+                let bad = reads[place].assembly.take(frames, lengths: sizes, body: body)
+                self.note(bad)
+                reads[place].unsent = reads[place].read.answered(by: node, bad: bad)
+                continue
+            case .success((.found, _)):
+                failure = .notAuthentic(chunk.name, frame: frames.lowerBound)
+            case .success((.missing, _)): failure = .missing(chunk.name)
+            case .success((.device(let reason), _)):
+                failure = .device(chunk.name, reason: reason)
+                scores.markSuspect(by: node, at: now)
+            case .failure(let error):
+                failure = .unreachable(chunk.name, node)
+                if (error as? CallError)?.isLocal != true { scores.markSuspect(by: node, at: now) }
+            }
+            self.counters.copiesFailed.add()
+            reads[place].unsent = reads[place].read.failed(node, failure)
+        }
+    }
+
+    /// Reports a read's bad copies, and returns its frames if all have arrived.
+    private func conclude(
+        _ state: RunningRead, in slot: Slot, on loop: any EventLoop
+    ) -> Result<VerifiedFrames, any Error> {
+        let name = state.chunk.name
+        for node in state.read.badCopies {
             self.counters.copiesNeedingRepair.add()
+            let key = ChunkKey(slot: slot, name: name)
             self.badCopies.report(.init(chunk: key, node: node), on: loop)
         }
-    }
-
-    /// Throws unless every frame has arrived. Updates the latency of stores that haven't responded.
-    private func conclude(
-        _ read: ChunkRead, of name: ChunkName, _ asked: [(ask: ChunkRead.Request, at: Instant)]
-    ) throws {
-        switch read.outcome {
-        case .complete:
-            let now = self.environment.now
-            for (ask, began) in asked where read.isWaiting(for: ask.node) {
-                self.scores.outpaced(ask.node, after: now - began, at: now)
-            }
+        switch state.read.outcome {
+        case .complete: return .success(state.assembly.finish())
         case .undecided:
-            throw AccessError.unavailable("the read of chunk \(name) was cancelled")
+            return .failure(AccessError.unavailable("the read of chunk \(name) was cancelled"))
         case .unreadable(let errors):
             let reasons = errors.sorted { $0.key < $1.key }.map { "node \($0): \($1)" }
-            throw AccessError.unreadable(
-                "no copy of chunk \(name) can be read: " + reasons.joined(separator: "; "))
+            return .failure(
+                AccessError.unreadable(
+                    "no copy of chunk \(name) can be read: " + reasons.joined(separator: "; ")))
         }
     }
 
-    /// Returns a hedged request for a late store, or `nil` if no other store has a copy or the
-    /// hedge budget is exhausted.
-    private func hedge(_ node: NodeID, _ read: inout ChunkRead) -> ChunkRead.Request? {
-        guard read.canHedge else { return nil }
+    /// Asks other copies for what a late call lacks, unless the hedge budget is exhausted.
+    private func hedge(_ node: NodeID, for places: [Int], _ reads: inout [RunningRead]) {
+        guard places.contains(where: { reads[$0].read.canHedge }) else { return }
         guard self.hedges.withLock({ $0.takeHedge() }) else {
-            self.counters.hedgesDenied.add()
-            return nil
+            return self.counters.hedgesDenied.add()
         }
-        guard let ask = read.markLate(node) else { return nil }
-        self.counters.hedgedReads.add()
-        return ask
+        for place in places {
+            guard let ask = reads[place].read.markLate(node) else { continue }
+            self.counters.hedgedReads.add()
+            reads[place].unsent = ask
+        }
     }
 
     private func note(_ bad: [(frame: Int, error: ChunkError)]) {
@@ -179,61 +263,49 @@ final class ChunkReader: Sendable {
         }
     }
 
-    private func ask(
-        _ ask: ChunkRead.Request, of chunk: ChunkReference, on loop: any EventLoop,
-        by deadline: Instant
-    ) async -> Event {
-        let (name, node) = (chunk.name, ask.node)
-        let request = ReadChunkRequest(name: name, frames: ask.frames)
-        do {
-            switch try await self.send(request, to: node, on: loop, by: deadline) {
-            case (.found(chunk.sealedLength, let lengths), let body):
-                return .answered(node, lengths: lengths.map { Int($0) }, body: body)
-            case (.found, _):
-                let failure = ChunkError.notAuthentic(name, frame: ask.frames.lowerBound)
-                return .failed(node, failure, isStoreFailure: false)
-            case (.missing, _): return .failed(node, .missing(name), isStoreFailure: false)
-            case (.device(let reason), _):
-                return .failed(node, .device(name, reason: reason), isStoreFailure: true)
-            }
-        } catch {
-            let isLocal = (error as? CallError)?.isLocal == true
-            return .failed(node, .unreachable(name, node), isStoreFailure: !isLocal)
-        }
-    }
-
-    private func send(
-        _ request: ReadChunkRequest, to node: NodeID, on loop: any EventLoop, by deadline: Instant
-    ) async throws -> (ReadChunkResponse, [[UInt8]]) {
+    /// Makes a call, and returns an answer for each of its parts.
+    private func send(_ call: Call, on loop: any EventLoop, by deadline: Instant) async throws
+        -> [Answer]
+    {
+        let node = call.node
+        let requests = call.parts.map { ReadChunkRequest(name: $0.chunk.name, frames: $0.frames) }
+        self.counters.calls.add()
         guard node == self.cluster.node, let read = self.localStore.withLock({ $0.read }) else {
+            let head = ReadChunksRequest(chunks: requests).encoded
             let response = try await self.cluster.peers.call(
-                node, PeerRequest(kind: StoreCallKind.readChunk, head: request.encoded),
-                lane: .bulk, deadline: deadline)
-            return (try ReadChunkResponse(decoding: response.head), response.body)
+                node, PeerRequest(kind: StoreCallKind.readChunks, head: head), lane: .bulk,
+                deadline: deadline)
+            let answers = try ReadChunksResponse(decoding: response.head).chunks
+            guard answers.count == requests.count else {
+                throw CallError.malformed(.invalid(field: "chunks", offset: 0))
+            }
+            return Array(zip(answers, response.body.divided(into: answers.map { $0.sealedBytes })))
         }
         // A system call can't be interrupted, so it runs in a task that a hedge can leave behind.
-        let result = OneShot<(ReadChunkResponse, [UInt8])>()
-        let task = loop.spawn { result.send(await read(request)) }
-        guard let (response, frames) = await result.receive(on: loop, by: deadline) else {
+        let result = OneShot<[(ReadChunkResponse, [UInt8])]>()
+        let task = loop.spawn { result.send(await read(requests)) }
+        guard let found = await result.receive(on: loop, by: deadline) else {
             task.cancel()
             throw Task.isCancelled
                 ? CallError.cancelled(mayHaveRun: true) : .deadlineExceeded(mayHaveRun: true)
         }
-        return (response, [frames])
+        return found.map { ($0.0, [$0.1]) }
     }
 
     /// Returns the nodes that should have a copy according to the layout and the manifest, best
     /// first.
-    private func rankedCopies(of chunk: ChunkReference) -> [NodeID] {
+    private func rankedCopies(of chunk: ChunkReference, by scores: StoreScores) -> [NodeID] {
         let homes = self.cluster.layout?.homes(of: chunk.name) ?? []
         let candidates = homes + chunk.holders.filter { !homes.contains($0) }
-        return self.ranked(candidates) { homes.contains($0) && chunk.holders.contains($0) }
+        return self.ranked(candidates, by: scores) {
+            homes.contains($0) && chunk.holders.contains($0)
+        }
     }
 
     private func ranked(
-        _ candidates: [NodeID], isLikely: (NodeID) -> Bool = { _ in true }
+        _ candidates: [NodeID], by scores: StoreScores, isLikely: (NodeID) -> Bool = { _ in true }
     ) -> [NodeID] {
-        var standings = self.scores.standings(of: candidates, at: self.environment.now)
+        var standings = scores.standings(of: candidates, at: self.environment.now)
         for place in standings.indices {
             let node = standings[place].node
             standings[place].isLocal = node == self.cluster.node

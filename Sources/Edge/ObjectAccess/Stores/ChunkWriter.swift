@@ -10,6 +10,8 @@ import Telemetry
 import Wire
 
 /// Sends chunks to stores. This is the I/O shell of the `ChunkWrite` state machine.
+///
+/// Each chunk has its own state machine. The copies that are due at one store share a call.
 package final class ChunkWriter: Sendable {
     private let environment: any Environment
     private let cluster: ClusterClient
@@ -41,10 +43,6 @@ package final class ChunkWriter: Sendable {
         }
     }
 
-    private func scores(of chunk: PutChunkRequest) -> StoreScores {
-        self.scores[SizeClass(sealedBytes: chunk.sealedBytes).rawValue]
-    }
-
     package init(
         environment: any Environment, cluster: ClusterClient, counters: StoreCounters
     ) {
@@ -53,57 +51,68 @@ package final class ChunkWriter: Sendable {
         self.counters = counters
     }
 
+    /// The holders of a chunk, and the layout version, or `.none` if a home has no copy yet.
+    package typealias Placed = (holders: [NodeID], placedBy: LayoutVersion)
+    typealias Payload = (request: PutChunkRequest, sealed: [[UInt8]])
+
     private enum SendOutcome: Sendable {
         case stored(NodeID)
         case failed(NodeID, String)
         case full(NodeID)
         case overloaded(NodeID)
-        case late(NodeID)
+        case late(NodeID, StoreScores)
+    }
+
+    private enum Event: Sendable {
+        /// What became of the copies in one call, and the positions of their writes.
+        case outcomes([SendOutcome], of: [Int])
         case retry
     }
 
     /// A write, and what its stores have answered.
     private struct RunningWrite {
+        /// The chunk's position in the attempt.
+        let index: Int
+        let homes: [NodeID]
+        let zones: ZoneRule
         var write: ChunkWrite
         var attempt: ExtraCopies.Attempt
+        var unsent: ChunkWrite.Sends = []
         var holders: [NodeID] = []
         var reasons: [String] = []
         /// The stores that are late or overloaded, and not replaced yet. `write` waits for them.
         var lagging: [NodeID] = []
         var overloaded: [NodeID] = []
-        var isRetryScheduled = false
+        var isOpen = true
     }
 
     /// Writes a chunk to as many stores as the layout requires, and returns once it is durable on
-    /// all of them. `placedBy` is the layout version, or `.none` if a home has no copy yet.
-    func write(
-        _ chunk: SealedChunk, slot: Slot, on loop: any EventLoop, deadline: Instant
-    ) async throws -> (reference: ChunkReference, placedBy: LayoutVersion) {
-        let put = PutChunkRequest(name: chunk.name, slot: slot, frames: chunk.frames)
-        let stored = try await self.store(put, chunk.sealed, on: loop, deadline: deadline)
-        let reference = ChunkReference(
-            name: chunk.name, plainLength: UInt32(chunk.plainBytes),
-            sealedLength: UInt32(chunk.sealedBytes), checksum: chunk.frames.checksum,
-            holders: stored.holders)
-        return (reference, stored.placedBy)
-    }
-
-    /// Like `write`, for a chunk of which only the sealed frames are known.
+    /// all of them.
     package func store(
         _ chunk: PutChunkRequest, _ sealed: [[UInt8]], on loop: any EventLoop, deadline: Instant
-    ) async throws -> (holders: [NodeID], placedBy: LayoutVersion) {
-        while true {
-            if let stored = try await self.attempt(chunk, sealed, on: loop, deadline: deadline) {
-                return stored
-            }
-            guard self.environment.now + Self.zoneInterval < deadline else {
-                throw AccessError.unavailable("no store in a second zone accepted a chunk")
-            }
+    ) async throws -> Placed {
+        try await self.store(all: [(chunk, sealed)], on: loop, deadline: deadline)[0].get()
+    }
+
+    /// Does the same for chunks that fit into a `PutChunksRequest`, each with its own result.
+    func store(
+        all chunks: [Payload], on loop: any EventLoop, deadline: Instant
+    ) async -> [Result<Placed, any Error>] {
+        var results = await self.attempt(chunks, on: loop, deadline: deadline)
+        var reason = "no store in a second zone accepted a chunk"
+        while results.contains(where: { $0 == nil }),
+            self.environment.now + Self.zoneInterval < deadline
+        {
             self.refreshZones()
             do { try await loop.sleep(for: Self.zoneInterval) } catch {
-                throw AccessError.unavailable("the request was cancelled")
+                reason = "the request was cancelled"
+                break
             }
+            let rest = results.indices.filter { results[$0] == nil }
+            let again = await self.attempt(rest.map { chunks[$0] }, on: loop, deadline: deadline)
+            for (index, result) in zip(rest, again) { results[index] = result }
         }
+        return results.map { $0 ?? .failure(AccessError.unavailable(reason)) }
     }
 
     private func zones(of layout: Layout) -> ZoneRule {
@@ -126,51 +135,78 @@ package final class ChunkWriter: Sendable {
         }
     }
 
-    /// Returns `nil` if only one zone could store the chunk.
+    /// Returns `nil` for a chunk that only one zone could store.
     private func attempt(
-        _ chunk: PutChunkRequest, _ sealed: [[UInt8]], on loop: any EventLoop, deadline: Instant
-    ) async throws -> (holders: [NodeID], placedBy: LayoutVersion)? {
-        let (layout, partition, set) = try self.place(chunk)
-        let (zones, began) = (self.zones(of: layout), self.environment.now)
-        guard zones.allows(set.nodes) else { return nil }
-        let homes = layout.homes(of: partition)
-        let scores = self.scores(of: chunk)
-        var state = RunningWrite(
-            write: ChunkWrite(set, homes: homes, zones: zones),
-            attempt: .init(at: self.environment.now))
-        self.extraCopies.withLock { $0.writeBegan() }
-        await withTaskGroup(of: SendOutcome.self) { group in
-            func send(to nodes: [NodeID]) {
-                for node in nodes {
-                    if !homes.contains(node) { self.counters.handoffWrites.add() }
-                    group.addTask { await self.send(chunk, sealed, to: node, deadline: deadline) }
+        _ chunks: [Payload], on loop: any EventLoop, deadline: Instant
+    ) async -> [Result<Placed, any Error>?] {
+        guard let layout = self.cluster.layout else {
+            let error = AccessError.unavailable("this node has not loaded the layout yet")
+            return chunks.map { _ in .failure(error) }
+        }
+        let zones = self.zones(of: layout)
+        var results = [Result<Placed, any Error>?](repeating: nil, count: chunks.count)
+        var writes: [RunningWrite] = []
+        for (index, chunk) in chunks.enumerated() {
+            do {
+                let (homes, set) = try self.place(chunk.request, in: layout, zones)
+                guard zones.allows(set.nodes) else { continue }
+                var state = RunningWrite(
+                    index: index, homes: homes, zones: zones,
+                    write: ChunkWrite(set, homes: homes, zones: zones),
+                    attempt: .init(at: self.environment.now))
+                state.unsent = state.write.start()
+                self.extraCopies.withLock { $0.writeBegan() }
+                writes.append(state)
+            } catch { results[index] = .failure(error) }
+        }
+        for state in await self.run(writes, of: chunks, in: layout, on: loop, deadline: deadline) {
+            do {
+                guard let placed = try self.result(of: state, in: layout) else { continue }
+                results[state.index] = .success(placed)
+            } catch { results[state.index] = .failure(error) }
+        }
+        return results
+    }
+
+    /// Makes calls until no write is open, and returns their last states.
+    private func run(
+        _ started: [RunningWrite], of chunks: [Payload], in layout: Layout, on loop: any EventLoop,
+        deadline: Instant
+    ) async -> [RunningWrite] {
+        let began = self.environment.now
+        return await withTaskGroup(of: Event.self) { group -> [RunningWrite] in
+            var (writes, isRetryScheduled) = (started, false)
+            while writes.contains(where: { $0.isOpen }) {
+                for (node, places) in self.takeCalls(from: &writes) {
+                    let sent = places.map { chunks[writes[$0].index] }
+                    let size = sent.reduce(0) { $0 + $1.request.sealedBytes }
+                    let scores = self.scores[SizeClass(sealedBytes: size).rawValue]
+                    group.addTask {
+                        .outcomes(await self.send(sent, to: node, scores, by: deadline), of: places)
+                    }
                     let timeout =
                         self.cluster.isSuspect(node) || RarePath.lateChunkWrite.isForced
                         ? .zero : scores.timeout(with: node, at: self.environment.now)
                     group.addTask {
                         do { try await loop.sleep(for: timeout) } catch {}
-                        return .late(node)
+                        return .outcomes(places.map { _ in .late(node, scores) }, of: places)
                     }
                 }
-            }
-            send(to: state.write.start())
-            while Self.isOpen(state, in: layout), let outcome = await group.next() {
-                send(to: self.apply(outcome, to: &state, scores))
-                send(to: self.replaceLagging(in: &state))
-                if self.environment.now - began >= Self.zoneInterval, state.holders.count > 1,
-                    !zones.allows(state.holders)
-                {
-                    self.refreshZones()
-                    state.write.zonesChanged(to: self.zones(of: layout))
+                guard let event = await group.next() else { break }
+                switch event {
+                case .retry: isRetryScheduled = false
+                case .outcomes(let outcomes, let places):
+                    for (place, outcome) in zip(places, outcomes) where writes[place].isOpen {
+                        let sends = self.apply(outcome, to: &writes[place])
+                        writes[place].unsent += sends
+                    }
                 }
-                // Three stores have no stand-in, so repair creates the copy of one that is stuck.
-                let maySettle = state.holders.count >= layout.minCopies && !state.write.lacksZone
-                if maySettle, self.awaitsOnlyStuckStores(state) { break }
-                let mustPoll = maySettle || !state.lagging.isEmpty || state.write.lacksZone
-                guard mustPoll, !state.isRetryScheduled, !Task.isCancelled else {
-                    continue
+                var mustPoll = false
+                for place in writes.indices where writes[place].isOpen {
+                    if self.advance(&writes[place], in: layout, since: began) { mustPoll = true }
                 }
-                state.isRetryScheduled = true
+                guard mustPoll, !isRetryScheduled, !Task.isCancelled else { continue }
+                isRetryScheduled = true
                 group.addTask {
                     do { try await loop.sleep(for: Self.retryInterval) } catch {}
                     return .retry
@@ -178,13 +214,42 @@ package final class ChunkWriter: Sendable {
             }
             // Stores that haven't responded may end up with a surplus copy, which is harmless.
             group.cancelAll()
+            return writes
         }
-        return try self.result(of: state, in: layout)
     }
 
-    private func result(
-        of state: RunningWrite, in layout: Layout
-    ) throws -> (holders: [NodeID], placedBy: LayoutVersion)? {
+    /// Groups the unsent copies by store. `places` are the positions of their writes.
+    private func takeCalls(from writes: inout [RunningWrite]) -> [(node: NodeID, places: [Int])] {
+        var calls: [NodeID: [Int]] = [:]
+        for place in writes.indices where writes[place].isOpen {
+            for node in exchange(&writes[place].unsent, with: []) {
+                if !writes[place].homes.contains(node) { self.counters.handoffWrites.add() }
+                calls[node, default: []].append(place)
+            }
+        }
+        return calls.sorted { $0.key < $1.key }.map { (node: $0.key, places: $0.value) }
+    }
+
+    /// Replaces a write's lagging stores, or ends it. Returns whether time alone can advance it.
+    private func advance(
+        _ state: inout RunningWrite, in layout: Layout, since began: Instant
+    ) -> Bool {
+        let sends = self.replaceLagging(in: &state)
+        state.unsent += sends
+        if self.environment.now - began >= Self.zoneInterval, state.holders.count > 1,
+            !state.zones.allows(state.holders)
+        {
+            self.refreshZones()
+            state.write.zonesChanged(to: self.zones(of: layout))
+        }
+        // Three stores have no stand-in, so repair creates the copy of one that is stuck.
+        let maySettle = state.holders.count >= layout.minCopies && !state.write.lacksZone
+        let settles = maySettle && self.awaitsOnlyStuckStores(state)
+        state.isOpen = !settles && Self.isOpen(state, in: layout)
+        return state.isOpen && (maySettle || !state.lagging.isEmpty || state.write.lacksZone)
+    }
+
+    private func result(of state: RunningWrite, in layout: Layout) throws -> Placed? {
         let reason = state.reasons.joined(separator: "; ")
         switch state.write.outcome {
         case .durable(let holders, let exceptions):
@@ -206,9 +271,7 @@ package final class ChunkWriter: Sendable {
         }
     }
 
-    private func apply(
-        _ outcome: SendOutcome, to state: inout RunningWrite, _ scores: StoreScores
-    ) -> ChunkWrite.Sends {
+    private func apply(_ outcome: SendOutcome, to state: inout RunningWrite) -> ChunkWrite.Sends {
         switch outcome {
         case .stored(let node):
             state.holders.append(node)
@@ -224,13 +287,12 @@ package final class ChunkWriter: Sendable {
             state.reasons.append("node \(node): overloaded")
             state.overloaded.append(node)
             state.lagging.append(node)
-        case .late(let node):
+        case .late(let node, let scores):
             guard state.write.waiting.contains(node), !state.lagging.contains(node) else { break }
             scores.markSuspect(by: node, at: self.environment.now)
             // A node that answers no calls at all isn't just busy.
             if self.cluster.isSuspect(node) { return state.write.markLate(node) }
             state.lagging.append(node)
-        case .retry: state.isRetryScheduled = false
         }
         return []
     }
@@ -276,53 +338,61 @@ package final class ChunkWriter: Sendable {
     }
 
     /// Chooses a chunk's stores. Fails early if they are too few, or nothing could be committed.
-    private func place(_ chunk: PutChunkRequest) throws -> (Layout, Partition, WriteSet) {
-        guard let layout = self.cluster.layout else {
-            throw AccessError.unavailable("this node has not loaded the layout yet")
-        }
+    private func place(
+        _ chunk: PutChunkRequest, in layout: Layout, _ zones: ZoneRule
+    ) throws -> (homes: [NodeID], set: WriteSet) {
         if let group = self.cluster.group(owning: chunk.slot), self.cluster.isCutOff(from: group) {
             throw AccessError.unavailable("cannot reach a leader of group \(group)")
         }
         let partition = chunk.name.partition(partitionBits: layout.partitionBits)
-        let down = self.zones(of: layout).down
+        let down = zones.down
         let isLive = { (node: NodeID) in self.cluster.isLive(node) && !down.contains(node) }
         switch layout.chooseWriteSet(for: partition, isLive: isLive) {
-        case .write(let set): return (layout, partition, set)
+        case .write(let set): return (layout.homes(of: partition), set)
         case .refused(let live, let needed):
             throw AccessError.unavailable(
                 "only \(live) stores are reachable; \(needed) are required")
         }
     }
 
+    /// Makes one call, and returns the outcome for each chunk.
     private func send(
-        _ chunk: PutChunkRequest, _ sealed: [[UInt8]], to node: NodeID, deadline: Instant
-    ) async -> SendOutcome {
+        _ chunks: [Payload], to node: NodeID, _ scores: StoreScores, by deadline: Instant
+    ) async -> [SendOutcome] {
+        let pieces: [[UInt8]] = chunks.flatMap { $0.sealed }
         let request = PeerRequest(
-            kind: StoreCallKind.putChunk, head: chunk.encoded, body: sealed, isSealed: true)
+            kind: StoreCallKind.putChunks,
+            head: PutChunksRequest(chunks: chunks.map { $0.request }).encoded,
+            body: chunks.count == 1 ? pieces : [pieces.concatenated], isSealed: true)
         let begun = self.environment.now
         self.extraCopies.withLock { $0.sent(to: node, at: begun) }
-        let response: PeerResponse
-        do throws(CallError) {
-            response = try await self.cluster.peers.call(
+        self.counters.calls.add()
+        let answers: [PutChunkResponse]
+        do {
+            let response = try await self.cluster.peers.call(
                 node, request, lane: .bulk, deadline: deadline)
+            answers = try PutChunksResponse(decoding: response.head).chunks
+            guard answers.count == chunks.count else {
+                throw CallError.malformed(.invalid(field: "chunks", offset: 0))
+            }
         } catch {
-            return error == .overloaded ? .overloaded(node) : .failed(node, "\(error)")
+            let outcome: SendOutcome =
+                error as? CallError == .overloaded ? .overloaded(node) : .failed(node, "\(error)")
+            return chunks.map { _ in outcome }
         }
-        do throws(FormatError) {
-            let answer = try PutChunkResponse(decoding: response.head)
+        if answers.contains(.stored) {
+            let now = self.environment.now
+            scores.observe(node, now - begun, at: now)
+            self.extraCopies.withLock { $0.stored(by: node) }
+        }
+        return answers.map { answer -> SendOutcome in
             switch answer {
-            case .stored: break
+            case .stored: return .stored(node)
             case .full: return .full(node)
             case .overloaded: return .overloaded(node)
             case .checksumMismatch: return .failed(node, "checksum mismatch in transit")
             case .device(let reason): return .failed(node, "device error: \(reason)")
             }
-        } catch {
-            return .failed(node, "malformed response: \(error)")
         }
-        let now = self.environment.now
-        self.scores(of: chunk).observe(node, now - begun, at: now)
-        self.extraCopies.withLock { $0.stored(by: node) }
-        return .stored(node)
     }
 }

@@ -2,6 +2,7 @@ import Telemetry
 
 /// Metrics for an edge's calls to stores.
 package struct StoreCounters: Sendable {
+    package let calls: Counter
     package let handoffWrites: Counter
     package let refusedFull: Counter
     package let hedgedReads: Counter
@@ -16,6 +17,9 @@ package struct StoreCounters: Sendable {
     package let badCopiesNotReported: Counter
 
     package init(_ registry: MetricsRegistry) {
+        self.calls = registry.counter(
+            "holdfast_access_store_calls_total",
+            help: "Calls to stores, each of which writes or reads one or more chunks.")
         self.handoffWrites = registry.counter(
             "holdfast_access_handoff_writes_total",
             help: "Copies written to a fallback store instead of the assigned one.")

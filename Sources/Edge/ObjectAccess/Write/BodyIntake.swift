@@ -58,12 +58,7 @@ struct BodyIntake {
             try await self.expectEnd(of: source)
             return Arrived(draft: TakeOnce(draft), plainBytes: 0, ticket: nil, isLast: true)
         }
-        guard
-            let ticket = await self.writer.budget.take(first, on: self.loop, by: deadline)
-        else {
-            self.writer.counters.uploadsRefusedForMemory.add()
-            throw OverloadError(.uploadMemory)
-        }
+        let ticket = try await self.writer.takeMemory(first, on: self.loop, by: deadline)
         draft.grow(by: first)
         do {
             let isLast = try await self.fill(&draft, under: ticket, from: source)

@@ -58,6 +58,14 @@ package struct BodyWriter: Sendable {
         self.budget.isOverShare(tenant) || self.requestBudgets.bodies.isOverShare(tenant)
     }
 
+    func takeMemory(_ size: Int, on loop: any EventLoop, by deadline: Instant) async throws
+        -> FairBudget.Ticket
+    {
+        if let ticket = await self.budget.take(size, on: loop, by: deadline) { return ticket }
+        self.counters.uploadsRefusedForMemory.add()
+        throw OverloadError(.uploadMemory)
+    }
+
     // MARK: Bodies
 
     /// Throws `.bodyTooLarge` if the declared size exceeds the limit, so that the client is refused
@@ -173,9 +181,7 @@ package struct BodyWriter: Sendable {
         guard let layout = SealedLayout(plainBytes: size),
             let request = FrameRequest(0..<layout.frameCount, of: chunk.reference, key: oldKey)
         else { throw AccessError.broken("chunk \(chunk.reference.name) is empty") }
-        guard let ticket = await self.budget.take(size, on: loop, by: deadline) else {
-            throw OverloadError(.uploadMemory)
-        }
+        let ticket = try await self.takeMemory(size, on: loop, by: deadline)
         defer { self.budget.release(ticket) }
         let slot = bucket.bucket.name.slot
         let plain = try await self.chunkReader.read(
@@ -206,11 +212,31 @@ package struct BodyWriter: Sendable {
         _ chunk: SealedChunk, _ fingerprint: ChunkFingerprint?, in slot: Slot,
         on loop: any EventLoop, deadline: Instant
     ) async throws -> StoredChunk {
+        var stored = try await self.store(all: [chunk], in: slot, on: loop, by: deadline)[0].get()
+        stored.fingerprint = fingerprint
+        return stored
+    }
+
+    /// Sends sealed chunks to their stores, with one call per store.
+    func store(
+        all chunks: [SealedChunk], in slot: Slot, on loop: any EventLoop, by deadline: Instant
+    ) async -> [Result<StoredChunk, any Error>] {
         let (since, sealed) = (loop.now, self.cluster.clock.time)
-        let (reference, layout) = try await self.chunkWriter.write(
-            chunk, slot: slot, on: loop, deadline: deadline)
-        return StoredChunk(
-            reference: reference, origin: .stored(placedBy: layout, sealed: sealed),
-            fingerprint: fingerprint, since: since)
+        let payloads = chunks.map { chunk -> ChunkWriter.Payload in
+            (PutChunkRequest(name: chunk.name, slot: slot, frames: chunk.frames), chunk.sealed)
+        }
+        let results = await self.chunkWriter.store(all: payloads, on: loop, deadline: deadline)
+        return zip(chunks, results).map { chunk, result in
+            result.map { placed -> StoredChunk in
+                let reference = ChunkReference(
+                    name: chunk.name, plainLength: UInt32(chunk.plainBytes),
+                    sealedLength: UInt32(chunk.sealedBytes), checksum: chunk.frames.checksum,
+                    holders: placed.holders)
+                return StoredChunk(
+                    reference: reference,
+                    origin: .stored(placedBy: placed.placedBy, sealed: sealed), fingerprint: nil,
+                    since: since)
+            }
+        }
     }
 }

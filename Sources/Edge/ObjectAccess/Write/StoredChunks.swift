@@ -15,7 +15,7 @@ package struct StoredChunk: Sendable {
     var reference: ChunkReference
     let origin: Origin
     /// The fingerprint, or `nil` if the client declared no hash.
-    let fingerprint: ChunkFingerprint?
+    var fingerprint: ChunkFingerprint?
     /// When the chunk was sealed or found. It may stay uncommitted only for a limited time.
     let since: Instant
 
