@@ -112,7 +112,7 @@ struct BatchScenarioTests {
         }
     }
 
-    @Test func `a file whose chunks find no free space fails, but not the rest of its batch`() throws {
+    @Test func `a file whose chunks find no free space fails alone`() throws {
         var settings = SimulatedClusterSettings()
         settings.buckets.append(try #require(UserName("ada")).drive)
         try Testbed(seed: 334, settings).run(within: .seconds(900)) { testbed in
