@@ -38,7 +38,7 @@ package final class RequestAuthenticator: Sendable {
         maxNegativeEntries: 0)
 
     /// Verified claims, by the checksum of their `repeatedBytes`. They only save parsing: every
-    /// request's key, time and signature are checked anew.
+    /// request's key, time and signature are still checked.
     private let recent = Mutex([SigV4Claim?](repeating: nil, count: 256))
 
     /// The cache lifetime. A disabled key may work for this long, and so long may a new key be
