@@ -381,12 +381,13 @@ import Wire
         try world.start()
         let operations = try (0..<60).map { try PlayedWorld.create("bucket-\($0)") }
         let results = try world.run { [environment = world.environment] client, cluster in
-            await withTaskGroup(of: Result<CommandResult, ClusterError>.self) { group in
+            await withTaskGroup(of: (Int, Result<CommandResult, ClusterError>).self) { group in
                 for (number, operation) in operations.enumerated() {
                     if number % 15 == 14 { cluster.pass(.seconds(4_000)) }
                     if number % 7 == 3 { cluster.bend(Self.data, [.failsAfterRunning(Self.lost)]) }
                     group.addTask {
-                        await client.tried(operation, deadline: environment.now + .seconds(20))
+                        let deadline = environment.now + .seconds(20)
+                        return (number, await client.tried(operation, deadline: deadline))
                     }
                     do { try await environment.loops[0].sleep(for: .milliseconds(1)) } catch {}
                 }
@@ -395,17 +396,16 @@ import Wire
         }.value
         // Each name is created by one command, so any other answer means a mixed-up result or a
         // duplicate.
-        var unavailableCount = 0
-        for result in results {
+        for (number, result) in results {
             switch result {
             case .success(bucketCreated), .failure(.outcomeUnknown): break
-            case .failure(.unavailable): unavailableCount += 1
+            case .failure(.unavailable):
+                // The losses hit the opening of its stream, so it must not have been applied.
+                #expect(try world.createBucket("bucket-\(number)").value == .success(bucketCreated))
             default: Issue.record("\(result)")
             }
         }
         let numbered = world.cluster.attempts(self.isCreate).compactMap(\.command)
-        // The losses can hit the opening of a stream instead, which ends its command.
-        #expect(unavailableCount <= 1)
         let byNumber = Dictionary(grouping: numbered) { $0.identity?.sequence ?? 0 }
         for (_, commands) in byNumber {
             #expect(
