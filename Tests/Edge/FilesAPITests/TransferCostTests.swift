@@ -110,6 +110,38 @@ extension APIClient {
         }
     }
 
+    @Test(arguments: [[8 << 20, 5 << 20], [5 << 20, 5 << 20, 3 << 20], [100]])
+    func `parts are hashed once per algorithm, wherever their blocks end`(sizes: [Int]) throws {
+        try APIClient.run(nodeCount: 1) { _, ben in
+            let content = [UInt8].large(sizes.reduce(0, +))
+            var rest = content[...]
+            let parts = sizes.map { size -> [UInt8] in
+                defer { rest = rest.dropFirst(size) }
+                return Array(rest.prefix(size))
+            }
+            let before = ben.total(Self.hashed)
+            try await ben.putMultipart("ben/a", parts)
+                .has(["content_hash": .text(content.contentHash)])
+            expectEqual(ben.total(Self.hashed) - before, 2 * content.count)
+        }
+    }
+
+    @Test func `a chunk that arrives in ranges is hashed once per algorithm`() throws {
+        try APIClient.run(nodeCount: 1) { _, ben in
+            let content = bytes(100_000)
+            let upload = try await Upload(ben, content, ["path": "ben/a"])
+            let before = ben.total(Self.hashed)
+            for range in [0..<30_000, 30_000..<60_000, 60_000..<100_000] {
+                try await ben.expect(
+                    200,
+                    "PUT uploads/\(upload.id)/chunks/1?offset=\(range.lowerBound)"
+                        + "&length=\(range.count)", body: Array(content[range]))
+            }
+            expectEqual(ben.total(Self.hashed) - before, 2 * content.count)
+            try await ben.get("files?path=ben/a").has(["content_hash": .text(content.contentHash)])
+        }
+    }
+
     @Test func `a declared SHA-256 of several blocks is verified and kept`() throws {
         try APIClient.run { _, ben in
             let content = [UInt8].large([UInt8].blockBytes + 1)

@@ -97,12 +97,13 @@ package struct FileUploads: Sendable {
         declared.sizeBytes = size
         // A client that resumes compares it with its file.
         declared.wantsSHA256 = true
+        let start = UInt64(chunk.rawValue - 1) * upload.plan.chunkBytes
         let stored: StoredPart
         var received: [UInt8]?
         do {
             stored = try await self.drives.objects.putPart(
                 chunk, of: name.id, of: OpenFileUpload.key, in: name.bucket, source,
-                declared: declared,
+                declared: declared, isAligned: start.isMultiple(of: CatalogLimits.blockBytes),
                 on: loop, deadline: deadline
             ) { received = $0 }
         } catch {

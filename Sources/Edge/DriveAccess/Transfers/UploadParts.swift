@@ -3,6 +3,7 @@ import Cryptography
 import IORuntime
 import ObjectAccess
 import Primitives
+import Telemetry
 import Wire
 
 /// The parts of a `FileUpload` that are to become its file.
@@ -45,6 +46,9 @@ package struct UploadParts {
             try await TenantContext.current.detached.run { () -> Hashes in
                 let blocks = FileBlocks(try await self.read(from: drives.objects, on: loop))
                 let content = try await blocks.contentHash(maxReads: SpanningBlocks.maxCount)
+                for block in blocks.spanning.all {
+                    drives.objects.counters.writes.bytesHashed.add(UInt64(block.digest.sizeBytes))
+                }
                 return (content, blocks.spanning)
             }
         }

@@ -14,16 +14,27 @@ import Primitives
     package var wantsSHA256: Bool = false
 }
 
+/// Where a body is in its file, which decides what is worth hashing while it arrives.
+package enum BodyPosition: Sendable {
+    /// It begins with a block.
+    case aligned
+    /// Its blocks are known only when the upload is completed, which hashes them.
+    case unknown
+    /// It is a range of a chunk, and is hashed when the chunk is rewritten as a whole.
+    case provisional
+}
+
 /// Computes the digests of a body in one pass: always its MD5, in a drive each block's SHA-256,
 /// and the SHA-256 of the whole only if the client declares or wants it.
 struct BodyDigests: Sendable {
-    /// The digests of the whole body. Exactly one of the two is set.
+    /// The digests of the whole body. At most one of the two is set.
     private var both: DualDigest?
     private var md5: MD5Digest?
     private var crc32: UInt32 = 0
     private var crc32c: UInt32 = 0
     private let wantsCRC32: Bool
     private let wantsCRC32C: Bool
+    private let hasBlocks: Bool
     private let hashesBlocks: Bool
     private(set) var sizeBytes: UInt64 = 0
     private var hashedBytes: UInt64 = 0
@@ -40,17 +51,20 @@ struct BodyDigests: Sendable {
         var digest = SHA256Digest()
     }
 
-    /// - Parameter hashesBlocks: Whether the body gets block hashes, and a CRC-32 for ZIP archives.
-    init(for declared: DeclaredBody, hashesBlocks: Bool = false) {
-        self.wantsCRC32 = hashesBlocks || declared.crc32 != nil
+    /// - Parameter hasBlocks: Whether the file gets block hashes, and a CRC-32 for ZIP archives.
+    init(for declared: DeclaredBody, hasBlocks: Bool = false, at position: BodyPosition = .aligned)
+    {
+        self.wantsCRC32 = hasBlocks || declared.crc32 != nil
         self.wantsCRC32C = declared.crc32c != nil
-        self.hashesBlocks = hashesBlocks
-        let isOneBlock = hashesBlocks && declared.sizeBytes ?? .max <= CatalogLimits.blockBytes
-        if isOneBlock || declared.sha256 != nil || declared.wantsSHA256 {
+        self.hasBlocks = hasBlocks
+        let isOneBlock = declared.sizeBytes ?? .max <= CatalogLimits.blockBytes
+        let wantsSHA256 = declared.sha256 != nil || declared.wantsSHA256
+        self.hashesBlocks = hasBlocks && (position == .aligned || (isOneBlock && wantsSHA256))
+        if wantsSHA256 || (self.hashesBlocks && isOneBlock) {
             self.both = DualDigest()
-        } else {
+        } else if position != .provisional || declared.md5 != nil {
             self.md5 = MD5Digest()
-            if hashesBlocks {
+            if self.hashesBlocks {
                 self.block = OpenBlock(start: 0, crc32Before: 0, earlierHashes: SHA256Digest())
             }
         }
@@ -69,7 +83,8 @@ struct BodyDigests: Sendable {
             self.both?.update(part)
             self.md5?.update(part)
             self.block?.digest.update(part)
-            let passes = (self.both == nil ? 1 : 2) + (self.block == nil ? 0 : 1)
+            let whole = self.both != nil ? 2 : self.md5 != nil ? 1 : 0
+            let passes = whole + (self.block == nil ? 0 : 1)
             self.hashedBytes += UInt64(passes * part.count)
             if self.wantsCRC32 { self.crc32 = CRC32.of(part, after: self.crc32) }
             if self.wantsCRC32C { self.crc32c = CRC32C.of(part, after: self.crc32c) }
@@ -83,14 +98,14 @@ struct BodyDigests: Sendable {
     /// How many more bytes end a block. A body that isn't a file has no such limit.
     var bytesToEndOfBlock: Int {
         let blockBytes = CatalogLimits.blockBytes
-        return self.hashesBlocks ? Int(blockBytes - self.sizeBytes % blockBytes) : .max
+        return self.hasBlocks ? Int(blockBytes - self.sizeBytes % blockBytes) : .max
     }
 
     var isAtEndOfBlock: Bool {
         self.sizeBytes > 0 && self.sizeBytes.isMultiple(of: CatalogLimits.blockBytes)
     }
 
-    /// The hashes of the last block as far as it has arrived, or `nil` if the body has no blocks.
+    /// The hashes of the last block as far as it has arrived, or `nil` if blocks aren't hashed.
     var lastBlock: BlockDigest? {
         guard self.hashesBlocks, self.sizeBytes > 0 else { return nil }
         guard let block = self.block else {
@@ -131,7 +146,7 @@ struct BodyDigests: Sendable {
             throw AccessError.bodyIncomplete
         }
         let both = self.both?.finish()
-        let md5: [UInt8] = both?.md5 ?? self.md5?.finish() ?? []
+        let md5: [UInt8] = both?.md5 ?? (self.md5 ?? MD5Digest()).finish()
         var sha256 = both?.sha256
         if let block = self.block, block.start == 0 { sha256 = block.digest.finish() }
         if let wanted = declared.sha256, wanted != sha256 {

@@ -30,7 +30,8 @@ struct BodyUpload {
         self.loop = loop
         self.intake = BodyIntake(writer, declared, quotaBytes: destination.quotaBytes, on: loop)
         self.digests = BodyDigests(
-            for: declared, hashesBlocks: destination.bucket.bucket.hasBlockDigests)
+            for: declared, hasBlocks: destination.bucket.bucket.hasBlockDigests,
+            at: destination.position)
     }
 
     private var bucket: OpenBucket { self.destination.bucket }

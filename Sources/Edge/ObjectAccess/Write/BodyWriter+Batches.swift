@@ -49,7 +49,7 @@ extension BodyWriter {
             () -> [Result<SealedBody, any Error>] in
             zip(bodies, names).map { body, name -> Result<SealedBody, any Error> in
                 var draft = ChunkDraft(body.bytes)
-                var digests = BodyDigests(for: body.declared, hashesBlocks: bucket.hasBlockDigests)
+                var digests = BodyDigests(for: body.declared, hasBlocks: bucket.hasBlockDigests)
                 let chunk = draft.seal(
                     name, bucketKey: open.key, isCompressing: self.settings.isCompressing,
                     hash: { digests.update($0) })

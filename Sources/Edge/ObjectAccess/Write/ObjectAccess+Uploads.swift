@@ -94,13 +94,14 @@ extension ObjectAccess {
     ///   - creditBytes: See `PutPart.creditBytes`.
     ///   - label: See `ManifestPart.label`. A conflict throws `.preconditionFailed`.
     ///   - offset: See `PutPart.offset`.
+    ///   - isAligned: Whether the part begins with a block of its file, if that is known.
     ///   - didRead: Receives the body's SHA-256 once the source is used up, before the commit.
     /// - Throws: `.noSuchUpload` if the upload isn't open, or the errors of `put`.
     package func putPart(
         _ number: PartNumber, of id: UploadID, of key: ObjectKey, in bucket: BucketName,
         _ source: any BodySource, declared: DeclaredBody, chunks: [DeclaredChunk] = [],
         freeBytes: UInt64? = nil, creditBytes: UInt64 = 0, label: UInt64? = nil,
-        offset: UInt64? = nil, on loop: any EventLoop, deadline: Instant,
+        offset: UInt64? = nil, isAligned: Bool? = nil, on loop: any EventLoop, deadline: Instant,
         didRead: ([UInt8]?) -> Void = { _ in }
     ) async throws -> StoredPart {
         try self.bodies.checkSize(declared)
@@ -116,8 +117,13 @@ extension ObjectAccess {
             creditBytes, min(freeBytes ?? .max, .max - progress.heldBytes) + progress.heldBytes)
         guard declared.sizeBytes ?? 0 <= quotaBytes else { throw AccessError.quotaExceeded }
         let open = try await self.buckets.open(bucket, deadline: deadline)
-        let destination = BodyDestination(
+        var destination = BodyDestination(
             key: key, bucket: open, allowsInline: false, chunks: chunks, quotaBytes: quotaBytes)
+        if offset != nil {
+            destination.position = .provisional
+        } else if !(isAligned ?? Self.looksAligned(declared.sizeBytes ?? 0)) {
+            destination.position = .unknown
+        }
         let body = try await self.bodies.write(
             source, declared, for: destination, on: loop, deadline: deadline)
         didRead(body.sha256)
@@ -165,6 +171,13 @@ extension ObjectAccess {
         try await self.putPart(
             number, of: id, of: object.key, in: object.bucket, source, declared: options.declared,
             chunks: options.declaredChunks, on: loop, deadline: deadline)
+    }
+
+    /// Guesses whether a part begins with a block. Clients give all parts but the last one size,
+    /// and completion reads only so many blocks.
+    private static func looksAligned(_ sizeBytes: UInt64) -> Bool {
+        sizeBytes.isMultiple(of: CatalogLimits.blockBytes)
+            || sizeBytes / CatalogLimits.blockBytes >= SpanningBlocks.maxCount
     }
 
     /// Returns the time at which a part was stored, or throws the error for its refusal.

@@ -13,6 +13,7 @@ import Primitives
     package private(set) var chunks: [DeclaredChunk] = []
     /// The size beyond which the body is cut off with `.quotaExceeded`.
     package private(set) var quotaBytes: UInt64 = .max
+    package var position: BodyPosition = .aligned
 }
 
 /// A body that is durable on enough stores. It becomes visible once a command references it.
