@@ -72,6 +72,18 @@ extension Engine {
         for id in approved + due.filter({ packed[$0] != nil }) { self.trees.approveDeletion(id) }
     }
 
+    /// Accepts what other users' patterns and moves hide, provided that it has been reported.
+    func acceptIgnored(isConfirmed: Bool) {
+        if isConfirmed || self.trees.position.acceptedRules == nil,
+            self.scanner.dismiss(.newlyIgnored)
+        {
+            self.trees.position.acceptedRules = nil
+        }
+        if isConfirmed, self.scanner.dismiss(.hiddenByMove) {
+            self.folder.former.rules.acceptHidden()
+        }
+    }
+
     // MARK: Planning
 
     func plan() {

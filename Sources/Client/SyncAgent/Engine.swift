@@ -158,9 +158,7 @@ final class Engine {
         }
         try self.scan()
         for result in round.arrivals.results { self.adoptPrefixes(result) }
-        if requests.decision == .confirm || self.trees.position.acceptedRules == nil {
-            self.scanner.acceptRules()
-        }
+        self.acceptIgnored(isConfirmed: requests.decision == .confirm)
         if requests.verifies || self.now >= self.nextExpiry {
             self.nextExpiry = self.now + Self.scanInterval
             self.folder.trashLimit.forgetAnswers(keepsDenials: false)

@@ -9,6 +9,7 @@ struct FormerRulesFile {
         let prefix: String
         let formerPrefix: String
         let hexPatterns: String?
+        let mayHide: Bool?
     }
 
     var rules: FormerRules
@@ -22,7 +23,8 @@ struct FormerRulesFile {
             try self.file.read().map { line in
                 FormerRules.Record(
                     line.hexPatterns.map { SyncRules(patterns: Hex.decode($0) ?? []) },
-                    at: Array(line.prefix.utf8), formerly: Array(line.formerPrefix.utf8))
+                    at: Array(line.prefix.utf8), formerly: Array(line.formerPrefix.utf8),
+                    mayHide: line.mayHide == true)
             })
         self.saved = self.rules
         if !self.rules.records.isEmpty { try tree.sync([self.file.path]) }
@@ -36,7 +38,8 @@ struct FormerRulesFile {
                 Line(
                     prefix: String(decoding: record.prefix, as: UTF8.self),
                     formerPrefix: String(decoding: record.formerPrefix, as: UTF8.self),
-                    hexPatterns: record.rules.map { Hex.encode($0.patterns) })
+                    hexPatterns: record.rules.map { Hex.encode($0.patterns) },
+                    mayHide: record.mayHide)
             })
         self.saved = self.rules
     }

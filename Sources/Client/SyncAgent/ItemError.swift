@@ -60,6 +60,10 @@ struct ItemError: Error, Equatable, Sendable {
         code: "newly-ignored",
         message: ".holdfastignore was changed elsewhere, so your edits stay on this device; "
             + "remove the pattern, or accept it with holdfast sync confirm")
+    static let hiddenByMove = ItemError(
+        code: Self.newlyIgnored.code,
+        message: "its folder was moved elsewhere, and now matches .holdfastignore, so your edits "
+            + "stay on this device; remove the pattern, or accept it with holdfast sync confirm")
     static let awaitsTrash = ItemError(
         code: "waiting", message: "it is waiting for space in the local trash")
     static let localTrashFull = ItemError(

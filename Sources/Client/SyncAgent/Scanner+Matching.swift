@@ -59,27 +59,32 @@ extension Scanner {
         for (place, status) in arrivals { self.identify(place, status, scope) }
     }
 
-    /// Counts an ignored item, and reports it if another user's pattern may be hiding an edit.
+    /// Counts an ignored item, and reports it if another user's change may be hiding an edit.
     private func ignore(_ item: FolderEntry, at place: Place, _ path: String) {
         guard !SyncRules.ownNames.contains(path) else { return }
         self.ignored[place.parent, default: []].insert(item.name)
         let (status, accepted) = (item.status, self.trees.position.acceptedRules)
-        guard accepted?.ignores(path, isFolder: status.kind == .directory) == false else { return }
+        let isFolder = status.kind == .directory
+        let isNew = accepted?.ignores(path, isFolder: isFolder) == false
+        guard
+            isNew
+                || self.folder.former.rules.hides(path, isFolder: isFolder, under: self.trees.rules)
+        else { return }
         let twin = self.trees.entry(at: place, on: .remote)
         if twin?.remote?.content?.sizeBytes != status.sizeBytes
             || twin?.remoteStamp?.modified != status.modifiedNanoseconds
         {
-            self.skip(item.name, in: place.parent, status, .newlyIgnored)
+            self.skip(item.name, in: place.parent, status, isNew ? .newlyIgnored : .hiddenByMove)
         }
     }
 
-    /// Accepts another user's ignore patterns, provided that they have been reported.
-    func acceptRules() {
-        for (folder, names) in self.skipped
-        where names.values.contains(where: { $0.error == .newlyIgnored }) {
-            self.trees.position.acceptedRules = nil
-            self.skipped[folder] = names.filter { $0.value.error != .newlyIgnored }
+    /// Stops listing the items with `error`, and returns whether there were any.
+    func dismiss(_ error: ItemError) -> Bool {
+        let listed = self.skipped.filter { $0.value.values.contains { $0.error == error } }
+        for (folder, names) in listed {
+            self.skipped[folder] = names.filter { $0.value.error != error }
         }
+        return !listed.isEmpty
     }
 
     private func skip(
@@ -100,6 +105,7 @@ extension Scanner {
         let isFolder = status.kind == .directory
         let owner = self.owner(of: place, isFolder: isFolder)
         var entry = isFolder || owner == nil ? self.movedEntry(status) : nil
+        if entry == nil, owner == nil, isFolder { entry = self.folderMovedAside(to: place) }
         if let moved = entry, let old = moved.local?.place, self.contains(moved.id, place.parent) {
             // The tree is outdated, since a folder can't be inside itself.
             self.stall(place.parent, .names([name]))
@@ -168,6 +174,16 @@ extension Scanner {
             if old.identity != status.identity { self.visitLater(place) }
             return nil
         } catch { return nil }
+    }
+
+    /// Returns the missing folder that the agent gave this temporary name just before a crash.
+    private func folderMovedAside(to place: Place) -> SyncEntry? {
+        guard let entry = Planner.entry(movedAsideAs: place.name).flatMap({ self.trees[$0] }),
+            entry.isFolder, entry.local?.place.parent == .detached,
+            entry.synced?.place.parent == place.parent, entry.remote?.place != entry.synced?.place,
+            self.trees.entry(at: place, on: .remote) == nil
+        else { return nil }
+        return entry
     }
 
     /// Returns whether `id` is `folder` or below it in the local tree.

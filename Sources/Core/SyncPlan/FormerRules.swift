@@ -11,13 +11,32 @@ public struct FormerRules: Equatable, Sendable {
         public let formerPrefix: [UInt8]
         /// `nil` for a confirmation, which exempts `prefix` from all earlier records.
         public let rules: SyncRules?
+        /// Whether the folder was moved elsewhere, and the user hasn't accepted what that hides.
+        public fileprivate(set) var mayHide: Bool
 
-        public init(_ rules: SyncRules?, at prefix: [UInt8] = [], formerly: [UInt8] = []) {
+        public init(
+            _ rules: SyncRules?, at prefix: [UInt8] = [], formerly: [UInt8] = [],
+            mayHide: Bool = false
+        ) {
             (self.rules, self.prefix, self.formerPrefix) = (rules, prefix, formerly)
+            self.mayHide = mayHide
         }
 
         fileprivate func formerPath(of path: [UInt8]) -> [UInt8]? {
             path.starts(with: self.prefix) ? self.formerPrefix + path[self.prefix.count...] : nil
+        }
+
+        /// Returns whether `rules` ignore a former path, or a folder between it and the prefix.
+        fileprivate func matches(
+            _ former: [UInt8], isFolder: Bool, _ rules: SyncRules, _ budget: inout Int
+        ) -> Bool {
+            for end in self.formerPrefix.count..<former.count where former[end] == former.last {
+                let part = String(decoding: former[..<end], as: UTF8.self)
+                let isFolder = isFolder || end < former.count - 1
+                budget -= end
+                if rules.ignores(part, isFolder: isFolder, budget: &budget) { return true }
+            }
+            return false
         }
     }
 
@@ -45,14 +64,16 @@ public struct FormerRules: Equatable, Sendable {
     /// - Parameter rules: The current rules, or `nil` if the user has moved the folder.
     public mutating func move(_ from: String, to: String, under rules: SyncRules?) {
         let (from, to) = (Self.prefix(from), Self.prefix(to))
-        for record in self.records + [Record(rules)] {
+        for record in self.records + [Record(rules, mayHide: true)] {
             guard let rules = record.rules else { continue }
             if let former = record.formerPath(of: from) {
                 if rules.ignored.isSame(below: former, and: to) { continue }
-                self.add(Record(rules, at: to, formerly: former))
+                self.add(Record(rules, at: to, formerly: former, mayHide: record.mayHide))
             } else if record.prefix.starts(with: from) {
                 let prefix = to + record.prefix[from.count...]
-                self.add(Record(rules, at: prefix, formerly: record.formerPrefix))
+                self.add(
+                    Record(
+                        rules, at: prefix, formerly: record.formerPrefix, mayHide: record.mayHide))
             }
         }
     }
@@ -76,14 +97,25 @@ public struct FormerRules: Equatable, Sendable {
         for record in self.records.reversed() {
             guard let former = record.formerPath(of: path) else { continue }
             guard let rules = record.rules else { return false }
-            for end in record.formerPrefix.count..<former.count where former[end] == path.last {
-                let part = String(decoding: former[..<end], as: UTF8.self)
-                let isFolder = isFolder || end < former.count - 1
-                budget -= end
-                if rules.ignores(part, isFolder: isFolder, budget: &budget) { return true }
-            }
+            if record.matches(former, isFolder: isFolder, rules, &budget) { return true }
         }
         return self.isFull
+    }
+
+    /// Returns whether `current` ignores `path` only because its folder was moved elsewhere.
+    public func hides(_ path: String, isFolder: Bool, under current: SyncRules) -> Bool {
+        var budget = 4 * IgnoreRules.maxSteps
+        return self.records.contains { record in
+            guard record.mayHide, let former = record.formerPath(of: Self.prefix(path)) else {
+                return false
+            }
+            return !record.matches(former, isFolder: isFolder, current, &budget) || budget < 0
+        }
+    }
+
+    /// Records that the user accepts what the moves so far hide.
+    public mutating func acceptHidden() {
+        for index in self.records.indices { self.records[index].mayHide = false }
     }
 
     private static func prefix(_ path: String) -> [UInt8] { Array("\(path)/".utf8) }

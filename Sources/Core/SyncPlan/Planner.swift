@@ -101,8 +101,7 @@ public struct Planner {
     /// changes that were sent. A temporary name is never the user's.
     public static func recordAgreements(in trees: SyncTrees) {
         for id in trees.openIDs where trees[id]?.isMoved(on: .local) == true {
-            guard let place = trees[id]?.local?.place,
-                place.name.contains("(" + Self.temporaryLabel(id))
+            guard let place = trees[id]?.local?.place, Self.entry(movedAsideAs: place.name) == id
             else { continue }
             trees.didMoveLocal(id, to: place, isAside: false)
         }
@@ -224,6 +223,13 @@ public struct Planner {
     }
 
     private static func temporaryLabel(_ id: EntryID) -> String { "moving \(id.rawValue)-" }
+
+    /// Returns the entry whose temporary name this is, unless another device has chosen it.
+    public static func entry(movedAsideAs name: String) -> EntryID? {
+        let label = name.splitBytes(separator: "(").last { $0.hasPrefix("moving ") }
+        let number = label.flatMap { UInt64($0.dropFirst("moving ".count).prefix { $0 != "-" }) }
+        return number.map { EntryID(rawValue: $0) }
+    }
 
     /// Returns the first of the numbered names that is free on both sides, or that `accepts` takes.
     func freePlace(

@@ -7,6 +7,12 @@ extension SyncTrees {
     /// Notes what an operation on the server is about to change. Commit before sending it.
     public func willSend(_ step: Step) -> SentChange? {
         guard let entry = self[step.id] else { return nil }
+        if let old = entry.synced?.content, old != entry.local?.content,
+            self.displaced.count < Self.maxDisplaced,
+            step.operation == .upload || step.operation == .delete(.remote)
+        {
+            self.displaced[old] = step.id
+        }
         var change = SentChange()
         switch step.operation {
         case .createFolder, .upload:
@@ -73,6 +79,7 @@ extension SyncTrees {
             newer.contains(where: { $0.hash == ours.hash })
         else { return }
         // So is moving a conflict copy over the file, or it would be left only as a version.
+        guard self.displaced[ours] ?? id == id else { return }
         let isMovedIn = self.openIDs.contains { other in
             guard other != id, let entry = self[other] else { return false }
             return entry.synced?.content == ours && entry.local?.content != ours

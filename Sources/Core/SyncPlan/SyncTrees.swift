@@ -14,6 +14,7 @@ public final class SyncTrees {
     /// The maximum depth of a path. It is twice what a drive allows.
     public static let maxDepth = 128
     static let maxSentChanges = 4
+    static let maxDisplaced = 16_384
     private static let maxCachedEntries = 16_384
 
     private typealias Format = SyncStateFormat
@@ -34,6 +35,9 @@ public final class SyncTrees {
     /// Whether the store has children of a folder, which saves most lookups in a new one.
     private var hasStoredChildren: [EntryID: Bool] = [:]
     private var conflicts: Set<EntryID> = []
+    /// The contents that this device has replaced or deleted on the server since all was settled,
+    /// with their files. The user may have moved them to another file.
+    var displaced: [Content: EntryID] = [:]
     private var failure: StoreError?
     /// Whether a local item has become excluded since the last commit. Commit before removing it,
     /// or a crash could make that look like the user's deletion.
@@ -231,6 +235,7 @@ public final class SyncTrees {
             throw error
         }
         (self.changed, self.hasStoredChildren) = ([:], [:])
+        if self.open.isEmpty { self.displaced = [:] }
         self.hasNewExclusions = false
         self.storedHeader = self.header
         if self.open.isEmpty {

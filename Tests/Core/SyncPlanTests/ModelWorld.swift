@@ -85,14 +85,16 @@ final class ModelWorld {
         self.hasFaults = false
         for _ in 0..<Self.maxTurns {
             let order = (devices ?? self.devices).shuffled(using: &self.random)
-            if try order.map(self.turn).allSatisfy({ $0.steps.isEmpty }) { return }
+            if try order.map({ try self.turn($0) }).allSatisfy({ $0.steps.isEmpty }) { return }
         }
         throw Violation("syncing doesn't terminate")
     }
 
     /// Lets a device look at both sides, plan, and run the steps in a random order.
     @discardableResult
-    func turn(_ device: ModelDevice) throws -> Plan {
+    func turn(_ device: ModelDevice, holding isHeld: (EntryID) -> Bool = { _ in false }) throws
+        -> Plan
+    {
         let trees = device.trees
         if !self.fault(50) {
             for (id, change, stamp) in device.responses { trees.didSend(id, change, stamp: stamp) }
@@ -108,7 +110,7 @@ final class ModelWorld {
         for id in trees.openIDs where trees[id]?.awaitsApproval == true && !self.fault(20) {
             trees.approveDeletion(id)
         }
-        let held = Set(trees.openIDs.filter { _ in self.fault(10) })
+        let held = Set(trees.openIDs.filter { self.fault(10) || isHeld($0) })
         let planner = Planner(
             trees,
             Planner.Context(

@@ -142,6 +142,23 @@ struct PlannerTests {
         #expect(world.server.items.values.count { $0.value == 3 || $0.value == 4 } == 2)
     }
 
+    @Test func `a swapped content stays, even if the other half of the swap is sent first`() throws
+    {
+        let world = try self.world()
+        let device = world.devices[0]
+        world.edit(nil, "write g 3")
+        try world.settle()
+        world.edit(nil, "write f 3; write f 4")
+        world.edit(device, "write f 3; write g 1")
+        device.scan()
+        let entry = try #require(device.trees.entry(at: Place(.root, "g"), on: .local))
+        for _ in 0..<5 where !world.server.items.values.allSatisfy({ $0.value != 3 }) {
+            try world.turn(device) { $0 != entry.id }
+        }
+        _ = try self.result(world)
+        #expect(world.server.items.values.count { $0.value == 3 || $0.value == 4 } == 2)
+    }
+
     @Test func `an upload that a crash kept from being recorded is not repeated`() throws {
         let world = try self.world()
         world.edit(world.devices[0], "write f 3")

@@ -108,6 +108,21 @@ struct ServerChangeTests {
         }
     }
 
+    @Test func `edits that a folder's new name hides are listed until that is accepted`() throws {
+        try SyncStory.run { story in
+            for name in ["edited.pdf", "same.pdf"] { try await story.put("docs/\(name)", "old") }
+            try await story.put(".holdfastignore", "out/*.pdf\n*.o")
+            await story.sync()
+            try await story.move("docs", to: "out")
+            #expect(await story.sync() == [])
+            for name in ["edited.pdf", "new.pdf", "a.o"] { try story.write("out/\(name)", "new") }
+            let hidden = ["edited.pdf", "new.pdf"].map { "out/\($0): newly-ignored" }
+            #expect(await story.sync() == hidden)
+            #expect(await story.sync(confirms: true) == [])
+            #expect(await story.sync() == [])
+        }
+    }
+
     @Test func `an exclusion follows its folder, wherever that is renamed`() throws {
         try SyncStory.run { story in
             story.options.excludedPaths = ["a/videos"]
