@@ -184,6 +184,17 @@ package final class LocalTrash {
     /// Writes the record of a file that is about to be added.
     func describe(_ id: String, _ record: Record) throws(FileError) {
         do { try self.tree.createFolder(Array(StatePath.trash.utf8)) } catch .exists {}
+        // Two versions can have one size, time and inode number, if the last two are unreliable.
+        if let old = self.items[id], old.record.hash != record.hash,
+            try self.tree.status(Self.path(id)) != nil
+        {
+            let free = Self.id(.root, "\(id) \(old.record.hash ?? "")")
+            try self.recordFile(free).append(old.record)
+            try self.tree.sync([self.recordFile(free).path])
+            do { try self.tree.rename(Self.path(id), to: Self.path(free)) } catch .exists {}
+            self.count(free, sizeBytes: old.sizeBytes, old.record)
+            try self.remove(id)
+        }
         try self.recordFile(id).append(record)
     }
 
