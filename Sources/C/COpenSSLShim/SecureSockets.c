@@ -76,6 +76,20 @@ void holdfast_ssl_ctx_offer_http2(SSL_CTX *context) {
     SSL_CTX_set_alpn_select_cb(context, choose_protocol, NULL);
 }
 
+static int switch_by_name(SSL *ssl, int *alert, void *named) {
+    (void)alert;
+    const char *name = SSL_get_servername(ssl, TLSEXT_NAMETYPE_host_name);
+    if (!name || X509_check_host(SSL_CTX_get0_certificate(named), name, 0, 0, NULL) != 1) {
+        return SSL_TLSEXT_ERR_NOACK;
+    }
+    return SSL_set_SSL_CTX(ssl, named) ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_ALERT_FATAL;
+}
+
+void holdfast_ssl_ctx_switch_by_name(SSL_CTX *context, SSL_CTX *named) {
+    SSL_CTX_set_tlsext_servername_callback(context, switch_by_name);
+    SSL_CTX_set_tlsext_servername_arg(context, named);
+}
+
 int holdfast_ssl_uses_http2(const SSL *ssl) {
     const unsigned char *name;
     unsigned count;

@@ -171,7 +171,7 @@ public struct CertificateAuthority: Sendable {
 
     /// Formats names in OpenSSL's configuration syntax. The characters are restricted, because a
     /// comma would inject another name.
-    private static func alternativeNames(_ names: [String]) throws(CertificateError) -> [String] {
+    static func alternativeNames(_ names: [String]) throws(CertificateError) -> [String] {
         var texts: [String] = []
         for name in names {
             let isNumeric =

@@ -30,6 +30,14 @@ public struct CertificateChain: Sendable {
         return X509_verify(self.certificates.last?.pointer, X509_get0_pubkey(root.first)) == 1
     }
 
+    /// Whether each certificate is signed with the key of the next one.
+    public var isLinked: Bool {
+        defer { OpenSSLErrors.clear() }
+        return zip(self.certificates, self.certificates.dropFirst()).allSatisfy {
+            X509_verify($0.pointer, X509_get0_pubkey($1.pointer)) == 1
+        }
+    }
+
     /// Returns whether the certificate lists exactly this host name. Wildcards don't match.
     public func contains(_ host: String) -> Bool {
         X509_check_host(

@@ -72,16 +72,17 @@ public struct TLSChannelSecurity: ChannelSecurity {
     ///
     /// - Parameters:
     ///   - certificate: The server's certificate and key, or `nil` for a client.
+    ///   - named: A certificate that takes its place for clients that ask for one of its names.
     ///   - trust: The authorities that a client trusts.
     /// - Throws: `CertificateError` if a certificate or key is unreadable or they don't match.
     public static func https(
-        certificate: CertifiedKey? = nil, trust: Trust = .system
+        certificate: CertifiedKey? = nil, named: CertifiedKey? = nil, trust: Trust = .system
     ) throws(CertificateError) -> TLSChannelSecurity {
         var server: TLSContext?
-        if let certificate {
+        for case let identity? in [named, certificate] {
             server = try TLSContext(
-                .server(requiresClientCertificate: false), identity: certificate, trust: nil,
-                allowsTLS12: true)
+                .server(requiresClientCertificate: false), identity: identity, trust: nil,
+                allowsTLS12: true, named: server)
         }
         return TLSChannelSecurity(
             purpose: .https, server: server,
@@ -184,6 +185,8 @@ final class TLSContext: @unchecked Sendable {
 
     let pointer: OpaquePointer
     let isServer: Bool
+    /// The context for clients that ask for a name in its certificate (SNI, RFC 6066 §3).
+    private let named: TLSContext?
 
     /// The handshake messages, including later key updates, after which a client's input ends.
     private static let maxMessages = 32
@@ -191,8 +194,9 @@ final class TLSContext: @unchecked Sendable {
 
     init(
         _ side: Side, identity: CertifiedKey?, trust: TLSChannelSecurity.Trust?,
-        allowsTLS12: Bool = false
+        allowsTLS12: Bool = false, named: TLSContext? = nil
     ) throws(CertificateError) {
+        self.named = named
         let method: OpaquePointer?
         switch side {
         case .server:
@@ -227,6 +231,7 @@ final class TLSContext: @unchecked Sendable {
         }
         if let identity { try self.use(identity) }
         if let trust { try self.trust(trust) }
+        if let named { holdfast_ssl_ctx_switch_by_name(pointer, named.pointer) }
     }
 
     deinit { SSL_CTX_free(self.pointer) }

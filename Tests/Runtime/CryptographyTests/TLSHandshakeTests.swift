@@ -153,6 +153,24 @@ import Testing
         if isKnown { #expect(try handshake.server.get().peer == .anonymous) }
     }
 
+    @Test(arguments: [
+        ("files.example", true), ("FILES.example", true), ("node1", false), ("127.0.0.1", false),
+    ])
+    func `a server chooses its certificate by the name that the client asks for`(
+        host: String, isNamed: Bool
+    ) throws {
+        let (now, other) = (TLSFixture.today, try TLSFixture(clusterByte: 9).authority)
+        let server = try TLSChannelSecurity.https(
+            certificate: try self.ours.authority.issueServer(
+                names: ["127.0.0.1", "node1"], now: now),
+            named: try other.createIntermediate(now: now).issueServer(
+                names: ["files.example"], now: now))
+        let root = isNamed ? other : self.ours.authority
+        let client = try TLSChannelSecurity.https(trust: .authorities(root.pem.certificatePEM))
+        let handshake = Handshake(client, as: .clientOfHost(host), with: server)
+        #expect(handshake.clientError == nil, "\(handshake.reasons)")
+    }
+
     @Test func `the system's trust store does not trust the cluster CA`() throws {
         let certificate = try self.ours.authority.issueServer(
             names: ["localhost"], now: TLSFixture.today)

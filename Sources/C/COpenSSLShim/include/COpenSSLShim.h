@@ -60,6 +60,9 @@ BIO *holdfast_tls_bio(holdfast_tls_buffers *buffers);
 
 /// Makes a server choose "h2" by ALPN if the client offers it, and otherwise "http/1.1".
 void holdfast_ssl_ctx_offer_http2(SSL_CTX *context);
+/// Makes a server use `named`, which must outlive `context`, for clients that ask for a name in its
+/// certificate.
+void holdfast_ssl_ctx_switch_by_name(SSL_CTX *context, SSL_CTX *named);
 /// Returns 1 if the handshake has chosen "h2".
 int holdfast_ssl_uses_http2(const SSL *ssl);
 
