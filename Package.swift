@@ -115,7 +115,7 @@ let all: [Target] = [
 
     module("Sources/Core/APIDocuments", "Formats Primitives"),
     module("Sources/Core/CachePolicy", "Primitives Wire"),
-    module("Sources/Core/Catalog", "OrderedStorage Placement Primitives Signing Wire"),
+    module("Sources/Core/Catalog", "HTTPSyntax OrderedStorage Placement Primitives Signing Wire"),
     module("Sources/Core/ChunkProtocol", "Placement Primitives Wire"),
     module("Sources/Core/Consensus", "Primitives Wire"),
     module("Sources/Core/Delta", "CChecksum Primitives"),
@@ -141,14 +141,15 @@ let all: [Target] = [
     module(
         "Sources/Cluster/ClusterClient",
         """
-        CachePolicy Catalog ChunkProtocol Health IORuntime OrderedStorage PeerTransport Placement
-        Primitives Signing Telemetry Wire
+        CachePolicy Catalog ChunkProtocol HTTPTransport Health IORuntime OrderedStorage
+        PeerTransport Placement Primitives Signing Telemetry Wire
         """),
     module(
         "Sources/Cluster/MetaNode",
         """
-        CachePolicy Catalog ChunkProtocol ClusterClient Consensus Cryptography Health IORuntime
-        OrderedStorage PeerTransport Placement Primitives Signing Telemetry Wire
+        CachePolicy Catalog ChunkProtocol ClusterClient Consensus Cryptography HTTPSyntax
+        HTTPTransport Health IORuntime OrderedStorage PeerTransport Placement Primitives Signing
+        Telemetry Wire
         """),
     module(
         "Sources/Cluster/StoreNode",
@@ -318,8 +319,8 @@ let all: [Target] = [
     module(
         "Tests/Support/SimulatedAPI",
         """
-        APITesting Catalog ClusterClient Cryptography DriveAccess Formats HTTPSyntax IORuntime
-        MetaNode Node ObjectAccess Primitives Signing SimulatedRuntime Simulation Wire
+        APITesting Catalog ClusterClient Cryptography DriveAccess Formats HTTPSyntax HTTPTransport
+        IORuntime MetaNode Node ObjectAccess Primitives Signing SimulatedRuntime Simulation Wire
         """),
     module("Tests/Support/MemoryIO", "IORuntime Primitives"),
     module("Tests/Support/StoreContract", "OrderedStorage Primitives"),

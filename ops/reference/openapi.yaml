@@ -2237,7 +2237,7 @@ paths:
                              linkDeleted, linkChanged, linkCopied, signedIn, passwordChanged, userChanged, userRemoved,
                              twoFactorChanged, passwordReset, accessKeyCreated, accessKeyDeleted, memberAdded,
                              memberRemoved, driveTransferred, versionsDeleted, lockBroken, renamed, restored,
-                             signInFailed]
+                             signInFailed, configChanged]
                         username: {type: string}
                         name: {type: string, description: The name of the file or account at that time}
                         description: {type: string, example: Shared “photos” with anna as editor}

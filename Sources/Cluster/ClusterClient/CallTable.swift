@@ -41,7 +41,7 @@ package enum CallTable {
                     MetaCallKind.signURL, MetaCallKind.generateBucketKey,
                     MetaCallKind.generateCredential, MetaCallKind.signIn, MetaCallKind.userCommand,
                     MetaCallKind.follow, MetaCallKind.readIndex, MetaCallKind.syncNotes,
-                    MetaCallKind.proposeShared,
+                    MetaCallKind.proposeShared, MetaCallKind.testConfig,
                 ],
                 commands: CommandTable.commands(proposedBy: .edge), queries: QueryTable.queries),
 
@@ -75,6 +75,7 @@ package enum CallTable {
                     MetaCallKind.snapshotWanted, MetaCallKind.forwarded,
                     MetaCallKind.heldMasterKeys, EdgeMessageKind.resumeJobs.rawValue,
                     EdgeMessageKind.assignWork.rawValue, StoreCallKind.holdings,
+                    MetaCallKind.configSecrets,
                 ],
                 commands: CommandTable.commands(proposedBy: .metaNode)),
 

@@ -18,8 +18,8 @@ import Wire
     @Tag(1) case accessKey(AccessKeyID)
     /// An Ed25519 key pair.
     @Tag(2) @Limit(CatalogLimits.urlKeyIDBytes.upperBound) case urlKey(id: String)
-    /// An existing secret to wrap, from an authenticator app or a backup.
-    @Tag(3) @Limit(64) case existing(SecretLocation, secret: [UInt8])
+    /// An existing secret to wrap, from an authenticator app, the configuration or a backup.
+    @Tag(3) @Limit(2_048) case existing(SecretLocation, secret: [UInt8])
 }
 
 /// A new credential: its wrapped secret, and the part that the caller may see.

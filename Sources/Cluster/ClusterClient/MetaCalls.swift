@@ -42,6 +42,8 @@ package enum MetaCallKind {
     /// The two hops of a `ForwardedCall`.
     package static let forward: UInt16 = 0x0155
     package static let forwarded: UInt16 = 0x0156
+    package static let configSecrets: UInt16 = 0x0160
+    package static let testConfig: UInt16 = 0x0161
 }
 
 /// The codes with which a meta node refuses a call. The values are part of the wire protocol.

@@ -81,6 +81,7 @@ package actor MetaNode {
     nonisolated var stores: any StoreFactory { self.services.stores }
     nonisolated var peers: any Peers { self.services.peers }
     nonisolated var secrets: MetaSecrets { self.services.secrets }
+    nonisolated var config: MetaConfig { self.services.config }
     nonisolated var cluster: ClusterClient { self.services.cluster }
     package nonisolated var clock: ClockView { self.services.clock }
     nonisolated var logger: Logger { self.services.logger }
@@ -150,7 +151,7 @@ package actor MetaNode {
     package static func open(
         _ settings: MetaSettings, in environment: any Environment, loop: any EventLoop,
         stores: any StoreFactory, peers: any Peers, secrets: MetaSecrets,
-        end: @escaping FatalExit, cluster: ClusterClient,
+        end: @escaping FatalExit, cluster: ClusterClient, config: MetaConfig = MetaConfig(),
         layout: @escaping @Sendable () -> Layout?,
         groupTable: @escaping @Sendable () -> GroupTable? = { nil }, clock: ClockView,
         registry: MetricsRegistry, logger: Logger
@@ -162,7 +163,8 @@ package actor MetaNode {
         let services = MetaServices(
             environment: environment, loop: loop, stores: stores, peers: peers, secrets: secrets,
             end: end, cluster: cluster, layout: layout, groupTable: groupTable, clock: clock,
-            logger: logger, queries: QueryLanes(searchIndexBytes: settings.searchIndexBytes))
+            logger: logger, queries: QueryLanes(searchIndexBytes: settings.searchIndexBytes),
+            config: config)
         let node = MetaNode(opened, settings, services, registry)
         opened.reportDamage(to: node.counters, logger)
         await node.countRecovering()

@@ -23,4 +23,5 @@ struct MetaServices: Sendable {
     let clock: ClockView
     let logger: Logger
     let queries: QueryLanes
+    let config: MetaConfig
 }

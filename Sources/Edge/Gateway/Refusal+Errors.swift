@@ -19,6 +19,12 @@ extension DriveRefusal: RefusalConvertible { package var refusal: Refusal { Refu
 extension OverloadError: RefusalConvertible { package var refusal: Refusal { .init(.overloaded) } }
 extension SigV4Refusal: RefusalConvertible { package var refusal: Refusal { Refusal(of: self) } }
 
+extension ConfigProblem: RefusalConvertible {
+    package var refusal: Refusal {
+        Refusal(.badRequest, code: "invalid", self.message, field: self.field)
+    }
+}
+
 extension DriveObjectError: RefusalConvertible {
     package var refusal: Refusal {
         switch self {

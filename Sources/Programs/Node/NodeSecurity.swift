@@ -1,4 +1,5 @@
 import Cryptography
+import HTTPTransport
 import IORuntime
 import Primitives
 
@@ -13,16 +14,19 @@ package struct NodeSecurity: Sendable {
     let serverCertificate: ServerCertificate?
     /// The other nodes, including those whose certificates `peers` rejects.
     package let known: KnownNodes
+    /// The security of calls to servers outside the cluster.
+    package let outbound: OutboundNetwork
 
     package init(
         peers: any ChannelSecurity, https: (any ChannelSecurity)?,
-        known: KnownNodes = KnownNodes()
+        known: KnownNodes = KnownNodes(), outbound: OutboundNetwork = OutboundNetwork()
     ) {
         self.peers = peers
         self.https = https
         self.credentials = peers as? NodeCredentials
         self.serverCertificate = https as? ServerCertificate
         self.known = known
+        self.outbound = outbound
     }
 
     /// Sets up TLS with the certificates of an identity.

@@ -3,6 +3,7 @@ import Catalog
 import ChunkStore
 import ClusterClient
 import EdgeNode
+import Gateway
 import HTTPTransport
 import IORuntime
 import MetaNode
@@ -42,11 +43,13 @@ extension NodeStartup {
         settings.placement = self.options.placement
         settings.disk = self.options.disk
         settings.searchIndexBytes = self.options.searchIndexBytes
+        let config = MetaConfig(
+            publicURL: self.options.edge.publicURL?.description, network: self.security.outbound)
         do throws(MetaError) {
             return try await MetaNode.open(
                 settings, in: self.environment, loop: self.loop, stores: self.stores,
                 peers: peers, secrets: MetaSecrets(keys), end: self.end,
-                cluster: cluster,
+                cluster: cluster, config: config,
                 layout: { cluster.layout }, groupTable: { cluster.groupTable },
                 clock: cluster.clock, registry: self.registry,
                 logger: self.logger.component("meta"))

@@ -60,6 +60,7 @@ struct Subcommand: Sendable {
         KeyCommand.subcommand,
         UserCommand.subcommand,
         TeamCommand.subcommand,
+        ConfigCommand.subcommand,
         AuditCommand.subcommand,
         BackupCommand.subcommand,
         ExportCommand.subcommand,

@@ -62,8 +62,8 @@ enum UserCommand {
             help: "show or change the rules for all users", run: Self.policy),
     ]
 
-    /// The summary of `user`, `team` and `audit`, which share a row in the command list.
-    static let summary = "manage users and teams, and show the audit log"
+    /// The summary of `user`, `team`, `config` and `audit`, which share a row in the command list.
+    static let summary = "manage users, teams and settings; audit log"
 
     private static func add(_ call: Invocation) async throws {
         var user = Accounts.NewUser(try Self.name(call.operands[0]))

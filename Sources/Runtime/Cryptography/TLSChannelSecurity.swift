@@ -13,6 +13,8 @@ public struct TLSChannelSecurity: ChannelSecurity {
         case system
         /// The given CA certificates, in PEM.
         case authorities(String)
+        /// Both. The text may be empty.
+        case systemAnd(String)
     }
 
     private enum Purpose: Sendable {
@@ -288,6 +290,9 @@ final class TLSContext: @unchecked Sendable {
             guard SSL_CTX_set_default_verify_paths(self.pointer) == 1 else {
                 throw .lastError(from: "SSL_CTX_set_default_verify_paths")
             }
+        case .systemAnd(let text):
+            try self.trust(.system)
+            if !text.isEmpty { try self.trust(.authorities(text)) }
         case .authorities(let text):
             let store = SSL_CTX_get_cert_store(self.pointer)
             for certificate in try PEM.certificates(in: text) {

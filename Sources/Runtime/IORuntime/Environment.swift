@@ -50,6 +50,13 @@ public protocol Environment: AnyObject, Sendable {
         to address: SocketAddress, on loop: any EventLoop, deadline: Instant
     ) async throws(StreamError) -> any ByteStream
 
+    /// Returns the IP addresses of a host name, or an address in its canonical form.
+    ///
+    /// - Throws: `StreamError.unknownHost` or `.deadlineExceeded` if that fails.
+    func resolve(
+        _ host: String, on loop: any EventLoop, deadline: Instant
+    ) async throws(StreamError) -> [String]
+
     /// Listens for TCP connections on `loop`. Several loops may listen on one address, and the
     /// kernel distributes connections among them. Port 0 picks a free port.
     ///

@@ -109,6 +109,16 @@ extension RealEnvironment {
         }
     }
 
+    public func resolve(
+        _ host: String, on loop: any EventLoop, deadline: Instant
+    ) async throws(StreamError) -> [String] {
+        let (loop, name) = (self.ours(loop), SocketAddress(host: host, port: 0))
+        if let numeric = NumericAddress(name) { return [numeric.text.host] }
+        return try await loop.run { () async throws(StreamError) -> [String] in
+            try await NameLookup.addresses(of: name, on: loop, deadline: deadline).map(\.text.host)
+        }
+    }
+
     /// Listens on an IP address. Host names are rejected, because resolving one could block or
     /// yield several addresses.
     public func listen(

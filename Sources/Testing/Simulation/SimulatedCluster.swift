@@ -9,6 +9,7 @@ import ClusterClient
 import Consensus
 import Cryptography
 import EdgeNode
+import HTTPTransport
 import IORuntime
 import MetaNode
 import Node
@@ -207,7 +208,8 @@ package final class SimulatedCluster: Sendable {
         let peer = PeerIdentity.node(
             configuration.node, cluster: configuration.cluster, roles: configuration.roles)
         return NodeSecurity(
-            peers: PlaintextChannelSecurity(identity: peer, requiresNode: true), https: nil)
+            peers: PlaintextChannelSecurity(identity: peer, requiresNode: true), https: nil,
+            outbound: OutboundNetwork { _ in PlaintextChannelSecurity(identity: .anonymous) })
     }
 
     private func runNode(_ machine: SimulatedNode, in environment: SimulatedEnvironment) async {

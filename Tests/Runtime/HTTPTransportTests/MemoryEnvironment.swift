@@ -43,6 +43,8 @@ final class MemoryEnvironment: Environment, @unchecked Sendable {
         to address: SocketAddress, on loop: any EventLoop, deadline: Instant
     ) async throws(StreamError) -> any ByteStream { try self.connectNow(to: address) }
 
+    func resolve(_ host: String, on loop: any EventLoop, deadline: Instant) -> [String] { [host] }
+
     func connectNow(to address: SocketAddress) throws(StreamError) -> MemoryStream {
         guard let listener = self.listeners[address.port] else { throw .refused(address) }
         let (client, server) = MemoryStream.pair(self.memoryLoop, capacity: self.capacity)

@@ -53,6 +53,8 @@ extension MetaNode {
                 }
             case MetaCallKind.userCommand:
                 return try await request.serve(UserCommandCalls(self).answer)
+            case MetaCallKind.configSecrets, MetaCallKind.testConfig:
+                return try await self.config.answer(request, from: caller, on: self)
             case MetaCallKind.syncNotes:
                 return try await request.serve { try await SyncNoteCalls.answer($0, on: self) }
             case MetaCallKind.view:

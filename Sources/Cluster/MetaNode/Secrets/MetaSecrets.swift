@@ -28,6 +28,7 @@ package final class MetaSecrets: Sendable {
             case .accessKey(let id), .firstAccessKey(let id): Self.accessKey(id)
             case .urlKey(let id): Self.urlKey(id)
             case .twoFactor(let user): Self.twoFactor(of: user)
+            case .config(let section): "secret of configuration \(section)"
             }
         }
     }

@@ -35,7 +35,8 @@ struct UserCommandCalls: Sendable {
         return .decided(result)
     }
 
-    private func proof(by text: String) async throws(ClusterError) -> VerifiedCredential? {
+    /// Verifies a token. Returns `nil` if it is invalid, or its session is restricted.
+    func proof(by text: String) async throws(ClusterError) -> VerifiedCredential? {
         guard let secret = BearerToken(text),
             let token = TokenHash(sha256: SHA256.hash(Array(text.utf8)))
         else { return nil }

@@ -16,7 +16,8 @@ import Wire
         case folder = 6
         /// The name of the file that a move has overwritten.
         case replaced = 7
-        /// What changed in a file, if not its content: `metadata` or `properties`.
+        /// What changed in a file, if not its content: `metadata` or `properties`. Or the names
+        /// of the changed settings.
         case changed = 8
         /// A link's label.
         case label = 9

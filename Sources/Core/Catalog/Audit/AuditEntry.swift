@@ -66,6 +66,8 @@ public enum AuditAction: UInt8, CaseIterable, WireMessage {
     case driveTransferred = 42
     /// Somebody failed to sign in as the entry's user.
     case signInFailed = 43
+    /// An administrator changed the named `ConfigSection`.
+    case configChanged = 44
 }
 
 extension OpenEntry {

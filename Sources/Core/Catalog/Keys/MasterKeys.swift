@@ -81,6 +81,7 @@ import Wire
     /// The cluster row of group 0, which holds the key until its data group has stored it.
     @Tag(4) case firstAccessKey(AccessKeyID)
     @Tag(5) case twoFactor(UserName)
+    @Tag(6) @Limit(ConfigSection.maxNameBytes) case config(String)
 }
 
 /// A wrapped secret and its location.
@@ -104,6 +105,7 @@ extension SecretLocation: CustomStringConvertible {
         case .accessKey(let id), .firstAccessKey(let id): "access key \(id)"
         case .urlKey(let id): "URL signing key \(id)"
         case .twoFactor(let user): "two-factor secret of \(user)"
+        case .config(let section): "secret of the \(section) settings"
         }
     }
 }

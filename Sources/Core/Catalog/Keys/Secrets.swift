@@ -59,6 +59,12 @@ struct Secrets {
                 factor.wrappedSecret == secret.old
             else { return false }
             entry.put(Tables.twoFactors[user], factor.with(wrappedSecret: secret.new))
+        case .config(let section):
+            let key = Tables.config(section)
+            guard let row = try entry.view.get(key), row.wrappedSecret == secret.old else {
+                return false
+            }
+            entry.put(key, row.with(wrappedSecret: secret.new))
         }
         return true
     }

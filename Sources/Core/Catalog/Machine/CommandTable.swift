@@ -66,6 +66,7 @@ public enum CommandTable {
         ClaimEmail.self,
         ChangeAccountPolicy.self,
         SetBranding.self,
+        ChangeConfig.self,
         InviteUser.self,
         AcceptInvitation.self,
         SetPassword.self,

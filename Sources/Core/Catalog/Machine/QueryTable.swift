@@ -23,6 +23,7 @@ public enum QueryTable {
         EmailClaimQuery.self,
         AccountPolicyQuery.self,
         BrandingQuery.self,
+        ConfigQuery.self,
         UserSessionQuery.self,
         UserSessionsQuery.self,
         LoginApprovalQuery.self,

@@ -63,6 +63,11 @@ public struct RestorePlan: Sendable {
             let user = try Tables.twoFactors.fields(ofKey: name.key)
             let secret = StoredSecret(place: .twoFactor(user), envelope: factor.wrappedSecret)
             return row(.secret(secret) { factor.with(wrappedSecret: $0).encoded })
+        case Tables.configSections.section:
+            let config = try ConfigRow(decoding: value)
+            let secret = try name.section.kind.indexEntries(of: name.key, value).secret
+            guard let secret else { return row(.value(value)) }
+            return row(.secret(secret) { config.with(wrappedSecret: $0).encoded })
         case Tables.chunks.section:
             let key = try Tables.chunks.fields(ofKey: name.key)
             return row(self.content(of: try ChunkRow(decoding: value), key))

@@ -34,7 +34,7 @@ public enum RowSchema {
         Tables.uploadsByBasis.kind, Tables.workCursors.kind, Tables.activeWork.kind,
         Tables.workTasks.kind, Tables.readyTasks.kind,
         // Users.
-        Tables.branding.kind,
+        Tables.branding.kind, Tables.configSections.kind,
         Tables.users.kind, Tables.teams.kind, Tables.accountPolicy.kind, Tables.emailClaims.kind,
         Tables.accessKeys.kind, Tables.twoFactors.kind, Tables.userSessions.kind,
         Tables.sessionsByUser.kind, Tables.loginApprovals.kind, Tables.shares.kind,

@@ -8,6 +8,16 @@ extension Tables {
     static let accountPolicy = Table<Slot, AccountPolicy>(0x84, section: 46)
     /// The one row is in `AccountPolicy.slot`.
     static let branding = Table<Slot, Branding>(0xb8, section: 51)
+    /// The rows are in `AccountPolicy.slot`, by the name of their `ConfigSection`.
+    static let configSections = Table<Key2<Slot, TrailingBytes>, ConfigRow>(
+        0xb9, section: 52,
+        secret: { key, row in
+            let name = String(decoding: key.1, as: UTF8.self)
+            return row.wrappedSecret.map { StoredSecret(place: .config(name), envelope: $0) }
+        })
+    static func config(_ section: String) -> RowKey<ConfigRow> {
+        Self.configSections[AccountPolicy.slot, Array(section.utf8)]
+    }
     /// The user who last claimed each email address. A claim counts only while that user's row has
     /// the address as its `confirmedEmail`, so it is never deleted, only replaced.
     static let emailClaims = Table<ByName<EmailAddress>, UserName>(0x83, section: 45)

@@ -10,7 +10,7 @@ public enum VerifiedCredential: Equatable, Sendable {
     case secret(TokenHash)
 
     /// Whether the user is an administrator and has recently entered the password.
-    var isAdministrator: Bool {
+    public var isAdministrator: Bool {
         guard case .session(let signedIn, _) = self else { return false }
         return signedIn.user.isAdministrator && self.isRecentlyAuthenticated(as: signedIn.user.name)
     }

@@ -66,6 +66,7 @@ struct AuditDescription {
         case .memberAdded: "Set the team role of \(name)" + self[.role, " to "]
         case .memberRemoved: "Removed the team member \(name)"
         case .driveTransferred: "Transferred the drive to \(name)"
+        case .configChanged: "Changed the \(name) settings" + self[.changed, ": "]
         }
     }
 

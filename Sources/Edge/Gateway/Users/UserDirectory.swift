@@ -5,7 +5,8 @@ import IORuntime
 import ObjectAccess
 import Primitives
 
-/// Finds users and teams by what someone has typed, and caches the account policy and the branding.
+/// Finds users and teams by what someone has typed, and caches the account policy, the branding and
+/// the configuration.
 ///
 /// All methods throw 503 if metadata is unavailable.
 package final class UserDirectory: Sendable {
@@ -62,6 +63,9 @@ package final class UserDirectory: Sendable {
     private let brands = TTLCache<Key, PageBrand>(
         lifetime: UserDirectory.lifetime, maxStaleAge: UserDirectory.maxPolicyAge, maxEntries: 1,
         maxNegativeEntries: 0)
+    private let configs = TTLCache<Key, ClusterConfig>(
+        lifetime: UserDirectory.lifetime, maxStaleAge: UserDirectory.maxPolicyAge, maxEntries: 1,
+        maxNegativeEntries: 0)
     private let entries = TTLCache<Key, [Entry]>(
         lifetime: UserDirectory.lifetime, refreshAge: UserDirectory.lifetime, maxEntries: 1,
         maxNegativeEntries: 0)
@@ -85,6 +89,16 @@ package final class UserDirectory: Sendable {
 
     /// Evicts the policy from this edge's cache after it has changed.
     package func forgetPolicy() { self.policies.forget(.all) }
+
+    /// Returns the configuration without its secrets. It is as fresh as the policy.
+    package func config(deadline: Instant? = nil) async throws -> ClusterConfig {
+        try await self.configs.valueOrStale(
+            .all, in: self.environment, deadline: deadline ?? self.deadline
+        ) { [cluster] in try await cluster.config(deadline: $0) } ?? ClusterConfig()
+    }
+
+    /// Evicts the configuration from this edge's cache after it has changed.
+    package func forgetConfig() { self.configs.forget(.all) }
 
     /// Returns the branding. Pages don't depend on metadata for it: without an answer, this soon
     /// returns the last one known, or else Holdfast's own.

@@ -147,6 +147,15 @@ package final class SimulatedEnvironment: Environment, @unchecked Sendable {
         return SimulatedStream(try result.get())
     }
 
+    package func resolve(
+        _ host: String, on loop: any EventLoop, deadline: Instant
+    ) async throws(StreamError) -> [String] {
+        self.simulator.confine()
+        if let addresses = self.simulator.network.names[host] { return addresses }
+        guard SocketAddress(host: host, port: 0).isNumeric else { throw .unknownHost(host) }
+        return [host]
+    }
+
     package func listen(
         on address: SocketAddress, loop: any EventLoop
     ) throws(StreamError) -> any Listener {

@@ -18,6 +18,9 @@ package final class SimulatedNetwork: @unchecked Sendable {
     /// The probability that a read or write transfers fewer bytes than it could (0...1).
     package var shortTransferProbability = 0.05
 
+    /// The addresses that `Environment.resolve` returns for each name.
+    package var names = ["localhost": ["127.0.0.1"]]
+
     /// The maximum length of a listener's accept queue. Further SYNs are dropped.
     package static let backlogLimit = 1024
 

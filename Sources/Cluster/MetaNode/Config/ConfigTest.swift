@@ -1,0 +1,32 @@
+import Catalog
+import ClusterClient
+import HTTPSyntax
+import HTTPTransport
+import IORuntime
+import Primitives
+
+/// One run of a section's Test button, on any meta node.
+struct ConfigTest: Sendable {
+    /// Returns what works and what doesn't, by the deadline. An error becomes the only finding.
+    typealias Function = @Sendable (ConfigTest) async throws -> [ConfigFinding]
+
+    /// The test of each section that has a `testHelp`.
+    static let all: [String: Function] = [
+        ConfigSection.network.name: Self.network
+    ]
+
+    let meta: MetaNode
+    let settings: UnlockedConfig
+    /// See `ConfigSection.testInput`. It may be empty.
+    let input: String
+    /// The administrator, or `nil` for the operator.
+    let user: User?
+    let deadline: Instant
+
+    private static func network(_ test: ConfigTest) async throws -> [ConfigFinding] {
+        guard let url = HTTPURL(test.input) else { return [.problem("Enter \(HTTPURL.rule)")] }
+        let response = try await test.settings.outbound.send(
+            .get, url, maxResponseBytes: 0, deadline: test.deadline)
+        return [.ok("\(url.origin) responded with status \(response.status.rawValue)")]
+    }
+}

@@ -1,0 +1,59 @@
+import Catalog
+import ClusterClient
+import IORuntime
+import Primitives
+
+/// The cluster's configuration.
+extension Accounts {
+    package func config() async throws -> ClusterConfig {
+        try await self.cluster.config(deadline: self.deadline)
+    }
+
+    /// Changes some fields of a section, all or none.
+    ///
+    /// - Parameter changes: The new values, including the secret in plain text. An empty one
+    ///   restores the default.
+    /// - Throws: `ConfigProblem` if a value, or the result, is invalid.
+    package func change(_ section: ConfigSection, _ changes: [String: String]) async throws {
+        // The command checks this too, but can't carry values that are too long.
+        if let problem = section.problem(with: changes) { throw problem }
+        let field = section.secretField?.name
+        let secret = field.flatMap { changes[$0] } ?? ""
+        var change = ChangeConfig(
+            section.name, values: changes.filter { $0.key != field || secret.isEmpty })
+        for _ in 0..<Self.wrappingAttempts {
+            if !secret.isEmpty {
+                change.wrappedSecret = try await self.cluster.generate(
+                    .existing(.config(section.name), secret: Array(secret.utf8)),
+                    deadline: self.deadline
+                ).wrapped
+            }
+            switch try await self.submit(change) {
+            case .configChanged:
+                guard let user, !changes.isEmpty else { return }
+                let names = changes.keys.sorted().joined(separator: ", ")
+                return try await self.audit(
+                    .configChanged, name: section.name, [.changed: names], in: [user.drive])
+            case .invalidConfig(let problem): throw problem
+            case .wrongMasterKey: continue
+            case .limitReached: throw AccountError.masterKeyRotating
+            }
+        }
+        throw AccountError.masterKeyRotating
+    }
+
+    /// Tests a section as it is saved. This takes up to `ConfigTestRequest.timeout` longer than the
+    /// deadline.
+    package func test(_ section: ConfigSection, input: String) async throws -> [ConfigFinding] {
+        guard input.utf8.count <= ConfigField.maxTextBytes else {
+            throw ConfigProblem("input", "At most \(ConfigField.maxTextBytes) bytes are allowed")
+        }
+        let token: String? =
+            if case .signedInUser(let secret) = self.credential { secret } else { nil }
+        let request = ConfigTestRequest(section: section.name, input: input, token: token)
+        switch try await self.cluster.test(request, deadline: self.deadline) {
+        case .findings(let findings): return findings
+        case .forbidden: throw AccountError.forbidden
+        }
+    }
+}

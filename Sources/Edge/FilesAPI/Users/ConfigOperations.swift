@@ -1,0 +1,75 @@
+import APIDocuments
+import Catalog
+import ClusterClient
+import DriveAccess
+import Formats
+import Gateway
+import HTTPSyntax
+import Primitives
+
+/// The cluster's configuration.
+enum ConfigOperations {
+    static func list(_ request: FilesRequest) async throws {
+        let config = try await request.accounts.config()
+        await request.respond(
+            .ok, DocumentList(ConfigSection.all.map { Self.document(config[$0]) }))
+    }
+
+    static func change(_ request: FilesRequest) async throws {
+        let section = try Self.section(of: request)
+        guard !section.isOperatorOnly else {
+            throw Refusal(
+                .forbidden, code: "forbidden",
+                "Only the operator can change this, with: holdfast config set \(section.name)")
+        }
+        let document = try await request.document()
+        try document.allow(only: section.fields.map(\.name))
+        var changes: [String: String] = [:]
+        for field in section.fields where document.has(field.name) {
+            changes[field.name] = try document.text(field.name, limitBytes: .max) ?? ""
+        }
+        try await request.accounts.change(section, changes)
+        let config = try await request.accounts.config()
+        request.users.directory.forgetConfig()
+        await request.respond(.ok, Self.document(config[section]))
+    }
+
+    static func test(_ request: FilesRequest) async throws {
+        let section = try Self.section(of: request)
+        let input = try await request.document().text("input") ?? ""
+        let findings = try await request.accounts.test(section, input: input)
+        await request.respond(
+            .ok, DocumentList(findings.map { ConfigFindingDocument(ok: $0.isOK, text: $0.text) }))
+    }
+
+    private static func section(of request: FilesRequest) throws -> ConfigSection {
+        guard let section = ConfigSection.named(request.captures[0]) else {
+            let names = ConfigSection.all.map(\.name).joined(separator: ", ")
+            throw Refusal(.notFound, code: "not-found", "The sections are \(names)")
+        }
+        return section
+    }
+
+    private static func document(_ values: ConfigValues) -> ConfigSectionDocument {
+        let section = values.section
+        let fields = section.fields.map { field in
+            let (kind, range, choices): (String, ClosedRange<Int>?, [String]) =
+                switch field.kind {
+                case .number(let range): ("number", range, [])
+                case .days(let range): ("days", range, [])
+                case .choice(let words): ("choice", nil, words)
+                case .text, .url, .flag, .lines, .secret: ("\(field.kind)", nil, [])
+                }
+            return ConfigSectionDocument.Field(
+                name: field.name, kind: kind, label: field.label, help: field.help,
+                value: values[field.name], defaultValue: field.defaultValue,
+                isSet: values.isSet(field), erasesSecret: field.erasesSecret, choices: choices,
+                min: range?.lowerBound, max: range?.upperBound)
+        }
+        return ConfigSectionDocument(
+            name: section.name, title: section.title, help: section.help,
+            operatorOnly: section.isOperatorOnly, testHelp: section.testHelp,
+            testInput: section.testInput, changedAt: values.row.changed.map { ISOTime.text($0) },
+            fields: fields)
+    }
+}
