@@ -462,6 +462,71 @@ paths:
       responses:
         "204": {description: The branding is replaced. All edges show it within seconds}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/config:
+    get:
+      summary: Get the cluster's configuration, without its secrets. Administrators only
+      responses:
+        "200":
+          description: All sections
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [sections]
+                properties:
+                  sections: {type: array, items: {$ref: "#/components/schemas/ConfigSection"}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/config/{section}:
+    patch:
+      summary: Change some fields of a section, all or none. Administrators only. Sensitive
+      parameters:
+        - {name: section, in: path, required: true, schema: {type: string}}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              description: The new values by field name. An empty string or null restores the default, or erases the secret
+              additionalProperties: {type: string, nullable: true}
+      responses:
+        "200":
+          description: The changed section. All nodes follow it within seconds
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/ConfigSection"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/config/{section}/test:
+    post:
+      summary: Try the saved values of a section, for up to 20 seconds. Administrators only. Sensitive
+      parameters:
+        - {name: section, in: path, required: true, schema: {type: string}}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                input: {type: string, description: What the section's test_input asks for}
+      responses:
+        "200":
+          description: What works, and what is wrong
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [findings]
+                properties:
+                  findings:
+                    type: array
+                    items:
+                      type: object
+                      required: [ok, text]
+                      properties:
+                        ok: {type: boolean}
+                        text: {type: string}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/policy:
     get:
       summary: Get the rules for all accounts. Administrators only
@@ -2749,6 +2814,34 @@ components:
         name: {type: string}
         color: {type: string, description: "As #rrggbb. Pages darken it until white text is legible on it"}
         logo: {type: string, description: "A PNG image of up to 96 KiB, in Base64"}
+    ConfigSection:
+      type: object
+      required: [name, title, help, operator_only, test_help, test_input, changed_at, fields]
+      properties:
+        name: {type: string}
+        title: {type: string}
+        help: {type: string}
+        operator_only: {type: boolean, description: Whether only holdfast config can change it}
+        test_help: {type: string, nullable: true, description: "What its test does, if it has one"}
+        test_input: {type: string, nullable: true, description: The label of the text that its test takes}
+        changed_at: {type: string, format: date-time, nullable: true}
+        fields:
+          type: array
+          items:
+            type: object
+            required: [name, kind, label, help, value, default_value, is_set, erases_secret, choices, min, max]
+            properties:
+              name: {type: string}
+              kind: {type: string, enum: [text, url, flag, number, days, choice, lines, secret]}
+              label: {type: string}
+              help: {type: string}
+              value: {type: string, description: "A flag is on or off, lines are separated by line feeds, and a secret is empty"}
+              default_value: {type: string}
+              is_set: {type: boolean}
+              erases_secret: {type: boolean, description: "Whether a change erases the secret, unless the request sets it too"}
+              choices: {type: array, items: {type: string}}
+              min: {type: integer, nullable: true}
+              max: {type: integer, nullable: true}
     Policy:
       type: object
       properties:

@@ -49,6 +49,9 @@ enum APISamples {
         PATCH /v1/users/ben||{"administrator":false,"disabled":false,"quota_bytes":8000}
         PATCH /v1/policy||{"directory":true}
         PUT /v1/branding||{"name":"F","color":"#9c3d1c","logo":"iVBORw0KGgo="}
+        GET /v1/config
+        PATCH /v1/config/network||{"allow":"a:1"}
+        POST /v1/config/network/test||{"input":"http://[::1]:80/a?b"}
         GET /ui/brand/9c3d1c.css
         GET /v1/directory?q=b
         PATCH /v1/teams/crew||{"display_name":"D"}

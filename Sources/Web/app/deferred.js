@@ -52,6 +52,8 @@ export {FileRequestsView, SharedByMeView} from "./views/shared-by-me.js";
 
 export {SharedWithMeView} from "./views/shared-with-me.js";
 
+export {SettingsView} from "./views/settings.js";
+
 export {TeamsView} from "./views/teams.js";
 
 export {TrashView} from "./views/trash.js";

@@ -65,7 +65,7 @@ import Wire
                 MetaCallKind.snapshotManifest, MetaCallKind.snapshotPiece,
                 MetaCallKind.snapshotWanted, MetaCallKind.forwarded, MetaCallKind.heldMasterKeys,
                 EdgeMessageKind.resumeJobs.rawValue, EdgeMessageKind.assignWork.rawValue,
-                StoreCallKind.holdings,
+                StoreCallKind.holdings, MetaCallKind.configSecrets,
             ])
     }
 

@@ -126,6 +126,7 @@ enum DriveSamples {
             AnyCommand(ClaimEmail(EmailTests.address, for: ada, replacing: nil)),
             AnyCommand(EmailTests.change(EmailTests.address.text, confirms: true)),
             AnyCommand(SetBranding(Branding(name: "Fernhill", color: 0x9c3d1c, logo: [1]))),
+            AnyCommand(ChangeConfig("network", values: ["allow": "mail:25"])),
             AnyCommand(ChangeAccountPolicy(hasDirectory: false, requiresTwoFactor: nil)),
             AnyCommand(SetTeamMember(ada, as: .manager, in: team)),
             AnyCommand(SetMembership(of: ada, in: team, as: .manager)),
@@ -334,7 +335,7 @@ enum DriveSamples {
         AnyQuery(UserSessionsQuery(of: ada)),
         AnyQuery(LoginApprovalQuery(LoginApprovalTests.login)),
         AnyQuery(EmailClaimQuery(EmailTests.address)), AnyQuery(AccountPolicyQuery()),
-        AnyQuery(BrandingQuery()),
+        AnyQuery(BrandingQuery()), AnyQuery(ConfigQuery()),
         AnyQuery(
             UploadReceiptQuery(of: path("a").names[0], in: DriveItem(.root, in: drive), for: ada)),
         AnyQuery(DriveQuery(drive, for: ada)),
@@ -436,7 +437,7 @@ enum DriveSamples {
                 AnyQuery(AllShareLinksQuery(in: world.drive, for: ada)),
                 AnyQuery(NestedShareLinksQuery(below: DriveItem(.root, in: world.drive), for: ada)),
                 AnyQuery(TwoFactorQuery(of: ada)), AnyQuery(TeamsQuery()),
-                AnyQuery(AccountPolicyQuery()), AnyQuery(BrandingQuery()),
+                AnyQuery(AccountPolicyQuery()), AnyQuery(BrandingQuery()), AnyQuery(ConfigQuery()),
                 AnyQuery(JobsQuery(of: ada)), AnyQuery(MountsQuery(of: ada)),
                 AnyQuery(FilesQuery(in: .root, of: world.drive, for: ada)),
                 AnyQuery(

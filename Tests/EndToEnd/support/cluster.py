@@ -178,12 +178,24 @@ class Cluster:
         return "\n".join(
             f"{log.parent.name}: {line}" for log in logs for line in log.read_text().splitlines()[-8:])
 
-    def admin(self, *arguments, fails=False):
+    def admin(self, *arguments, fails=False, input=None):
         """Runs an operator's command, such as `user add`. Returns its output, or its error if it `fails`."""
         result = subprocess.run(
-            [PROGRAM, *arguments, "--dir", self.directory], capture_output=True, text=True, timeout=60)
+            [PROGRAM, *arguments, "--dir", self.directory], input=input, capture_output=True, text=True, timeout=60)
         assert (result.returncode != 0) == fails, result
         return result.stderr if fails else result.stdout.strip()
+
+    def configure(self, section, **values):
+        """Changes a section of the configuration. Edges may use the old values for five more seconds."""
+        secret = next((name for name in values if name.endswith(("password", "secret"))
+                       and values[name] not in ("", "on", "off")), None)
+        changes = [name if name == secret else f"{name}={value}" for name, value in values.items()]
+        self.admin("config", "set", section, *changes, input=values.get(secret))
+
+    def allow(self, *servers, ca=None):
+        """Allows outbound calls to private servers, each `host:port`, and trusts a CA file."""
+        changes = [f"allow+={server}" for server in servers] + ([f"ca+=@{ca}"] if ca else [])
+        self.admin("config", "set", "network", *changes)
 
     def add_user(self, *options, prefix="user"):
         """Creates a user with a unique name, and signs them in. `options` go to `holdfast user add`."""

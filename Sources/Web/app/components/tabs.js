@@ -6,7 +6,7 @@ import {linkTo} from "../core/route.js";
 const groups = [
     {label: "Shared", views: {"shared": "Shared with me", "shared-by-me": "Shared by me"}},
     {label: "Recents", views: {recent: "Recent files", activity: "Activity"}},
-    {label: "Admin console", views: {users: "Users", teams: "Teams", cluster: "Status", setup: "Setup"}},
+    {label: "Admin console", views: {users: "Users", teams: "Teams", settings: "Configuration", cluster: "Status", setup: "Setup"}},
 ];
 
 export function tabs(current) {

@@ -20,7 +20,7 @@ const icons = {
     linkCreated: "link", linkDeleted: "link", linkChanged: "link", linkCopied: "link", lockBroken: "lock",
     signedIn: "user", signInFailed: "lock", userChanged: "user", userRemoved: "user", memberAdded: "user",
     memberRemoved: "user", passwordChanged: "key", passwordReset: "key", twoFactorChanged: "key",
-    accessKeyCreated: "key", accessKeyDeleted: "key", driveTransferred: "move",
+    accessKeyCreated: "key", accessKeyDeleted: "key", driveTransferred: "move", configChanged: "settings",
 };
 
 /** The colon keeps the key distinct from drive names. */

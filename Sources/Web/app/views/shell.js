@@ -53,6 +53,7 @@ const views = [
     {name: "notifications", title: "Notifications", View: "NotificationsView"},
     {name: "users", title: "Users", isForAdministrators: true, View: "UsersView"},
     {name: "teams", title: "Teams", isForAdministrators: true, View: "TeamsView"},
+    {name: "settings", title: "Configuration", isForAdministrators: true, View: "SettingsView"},
     {name: "cluster", title: "Status", isForAdministrators: true, View: "ClusterView"},
     {name: "setup", title: "Setup", isForAdministrators: true, View: "SetupView"},
     {name: "account", title: "Settings", View: "AccountView"},
