@@ -115,7 +115,9 @@ let all: [Target] = [
 
     module("Sources/Core/APIDocuments", "Formats Primitives"),
     module("Sources/Core/CachePolicy", "Primitives Wire"),
-    module("Sources/Core/Catalog", "HTTPSyntax OrderedStorage Placement Primitives Signing Wire"),
+    module(
+        "Sources/Core/Catalog",
+        "Formats HTTPSyntax OrderedStorage Placement Primitives Signing Wire"),
     module("Sources/Core/ChunkProtocol", "Placement Primitives Wire"),
     module("Sources/Core/Consensus", "Primitives Wire"),
     module("Sources/Core/Delta", "CChecksum Primitives"),
@@ -334,8 +336,8 @@ let all: [Target] = [
     tests(
         "Tests/Core/CatalogTests",
         """
-        Catalog CatalogSupport ClusterClient OrderedStorage PeerTransport Placement Primitives
-        Signing TestSupport Wire
+        Catalog CatalogSupport ClusterClient Formats OrderedStorage PeerTransport Placement
+        Primitives Signing TestSupport Wire
         """, data: ["Recordings"]),
     tests("Tests/Core/ChunkProtocolTests", "ChunkProtocol Placement Primitives Wire"),
     tests(

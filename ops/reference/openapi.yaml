@@ -319,6 +319,96 @@ paths:
       responses:
         "204": {description: The key is deleted}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/webhooks:
+    get:
+      summary: List the user's webhooks, with their recent deliveries
+      responses:
+        "200":
+          description: The webhooks, oldest first, without their secrets
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [webhooks]
+                properties:
+                  webhooks: {type: array, items: {$ref: "#/components/schemas/Webhook"}}
+        default: {$ref: "#/components/responses/Problem"}
+    post:
+      summary: Create a webhook on a drive or folder that the user can read. Sensitive
+      description: ops/guide/webhooks.md describes the messages.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [folder_id, url]
+              additionalProperties: false
+              properties:
+                folder_id: {type: string}
+                url: {type: string, maxLength: 1024}
+      responses:
+        "201":
+          description: The webhook. Its secret can't be retrieved later
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [id, secret]
+                properties:
+                  id: {type: string}
+                  secret: {type: string, description: "whsec_ and the key in Base64"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/webhooks/{id}:
+    delete:
+      summary: Delete one of the user's webhooks
+      parameters:
+        - {name: id, in: path, required: true, schema: {type: string}}
+      responses:
+        "204": {description: The webhook is deleted}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/webhooks/{id}/enable:
+    post:
+      summary: Resume a disabled webhook where it stopped, or retry now. Sensitive
+      parameters:
+        - {name: id, in: path, required: true, schema: {type: string}}
+      responses:
+        "204": {description: The webhook is enabled}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/webhooks/{id}/test:
+    post:
+      summary: Send a test message, and wait up to 20 seconds for the result
+      parameters:
+        - {name: id, in: path, required: true, schema: {type: string}}
+      responses:
+        "200":
+          description: The attempt, which may have failed
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/WebhookDelivery"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/cluster/webhooks:
+    get:
+      summary: List the webhooks of all users. Administrators only. Sensitive
+      responses:
+        "200":
+          description: The webhooks, oldest first, without their URLs and paths
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [webhooks]
+                properties:
+                  webhooks: {type: array, items: {$ref: "#/components/schemas/Webhook"}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/cluster/webhooks/{id}:
+    delete:
+      summary: Revoke any user's webhook. Administrators only. Sensitive
+      parameters:
+        - {name: id, in: path, required: true, schema: {type: string}}
+      responses:
+        "204": {description: The webhook is deleted}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/users:
     post:
       summary: Create a user and their drive. Administrators only. Sensitive
@@ -1691,7 +1781,8 @@ paths:
                         id: {type: string, description: Changes when another event is added}
                         kind:
                           type: string
-                          enum: [shared, filesReceived, addedToTeam, teamJoined, passwordReset, twoFactorReset, massChange]
+                          enum: [shared, filesReceived, addedToTeam, teamJoined, passwordReset, twoFactorReset, massChange,
+                                 webhookDisabled]
                         file_id: {type: string, description: The item or drive that it concerns}
                         name: {type: string, description: The item's name at the time}
                         actors:
@@ -2301,6 +2392,7 @@ paths:
                             [read, created, changed, moved, deleted, permanentlyDeleted, shared, unshared, linkCreated,
                              linkDeleted, linkChanged, linkCopied, signedIn, passwordChanged, userChanged, userRemoved,
                              twoFactorChanged, passwordReset, accessKeyCreated, accessKeyDeleted, memberAdded,
+                             webhookCreated, webhookDeleted,
                              memberRemoved, driveTransferred, versionsDeleted, lockBroken, renamed, restored,
                              signInFailed, configChanged]
                         username: {type: string}
@@ -2710,6 +2802,33 @@ components:
         application/problem+json:
           schema: {$ref: "#/components/schemas/Problem"}
   schemas:
+    Webhook:
+      type: object
+      required: [id, host, url, folder_id, path, created_by, created_at, status, detail, deliveries]
+      properties:
+        id: {type: string}
+        host: {type: string}
+        url: {type: string, nullable: true}
+        folder_id: {type: string}
+        path: {type: string, nullable: true, description: Also null while the folder is in the trash}
+        created_by: {type: string}
+        created_at: {type: string, format: date-time}
+        status: {type: string, enum: [active, retrying, suspended, disabled]}
+        detail: {type: string, nullable: true, description: Why it isn't active}
+        deliveries:
+          type: array
+          description: The last 20 attempts, newest first
+          items: {$ref: "#/components/schemas/WebhookDelivery"}
+    WebhookDelivery:
+      type: object
+      required: [id, test, time, succeeded, status, detail]
+      properties:
+        id: {type: string, description: The webhook-id header}
+        test: {type: boolean}
+        time: {type: string, format: date-time}
+        succeeded: {type: boolean}
+        status: {type: integer, nullable: true, description: Null if there was no response}
+        detail: {type: string}
     Problem:
       type: object
       required: [type, title, status, detail, request_id]

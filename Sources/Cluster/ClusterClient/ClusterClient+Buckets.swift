@@ -51,6 +51,16 @@ extension ClusterClient {
         return users.sorted { $0.user.name < $1.user.name }
     }
 
+    /// Returns a user's webhooks, or everybody's, oldest first.
+    package func webhooks(of user: UserName?, deadline: Instant) async throws(ClusterError)
+        -> [Webhook]
+    {
+        let webhooks = try await self.gather(deadline: deadline) {
+            WebhooksQuery(of: user, after: $0)
+        }
+        return webhooks.sorted { ($0.created, $0.id.number) < ($1.created, $1.id.number) }
+    }
+
     /// Returns all teams, sorted by name.
     package func teams(deadline: Instant) async throws(ClusterError) -> [Team] {
         let teams = try await self.gather(deadline: deadline) { TeamsQuery(after: $0) }

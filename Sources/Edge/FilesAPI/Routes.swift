@@ -42,6 +42,13 @@ extension FilesRoute {
         .init(.get, "access-keys", for: .users, AccessKeyOperations.list),
         .init(.post, "access-keys", for: .recentSignIn, AccessKeyOperations.create),
         .init(.delete, "access-keys/{}", for: .users, AccessKeyOperations.delete),
+        .init(.get, "webhooks", for: .users, WebhookOperations.list),
+        .init(.post, "webhooks", for: .recentSignIn, WebhookOperations.create),
+        .init(.delete, "webhooks/{}", for: .users, WebhookOperations.delete),
+        .init(.post, "webhooks/{}/enable", for: .recentSignIn, WebhookOperations.enable),
+        .init(.post, "webhooks/{}/test", for: .users, WebhookOperations.test),
+        .init(.get, "cluster/webhooks", for: .administrators, WebhookOperations.listAll),
+        .init(.delete, "cluster/webhooks/{}", for: .administrators, WebhookOperations.revoke),
 
         .init(.get, "cluster", for: .administrators, ClusterOperations.get),
         .init(.get, "cluster/health", for: .users, ClusterOperations.getHealth),

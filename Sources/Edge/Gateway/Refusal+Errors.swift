@@ -85,6 +85,8 @@ extension Refusal {
             case .forbidden: make(.forbidden, "forbidden")
             case .noSuchUser: make(.notFound, "no-such-user")
             case .noSuchKey: make(.notFound, "no-such-key")
+            case .noSuchWebhook: make(.notFound, "no-such-webhook")
+            case .tooManyWebhooks: make(.conflict, "too-many")
             case .noSuchTeam: make(.notFound, "no-such-team")
             case .noSuchDrive: make(.notFound, "no-such-drive")
             case .nameTaken, .nameReserved: make(.conflict, "name-taken", field: "username")

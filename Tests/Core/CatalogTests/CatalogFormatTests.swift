@@ -68,7 +68,7 @@ import Wire
             RetireMasterKey(key: MasterKeyTests.masterKey(6), tableVersion: 9),
         ]
         return commands.map(AnyCommand.init) + BackupTests.operations + EnrollmentTests.operations
-            + DeletionFormatTests.operations
+            + WebhookTests.samples.map(AnyCommand.init) + DeletionFormatTests.operations
             + RepairTests.operations + RestoreTests.operations
             + SlotMoveFormatTests.operations + VersionSamples.operations + DriveSamples.operations
     }
@@ -182,7 +182,7 @@ import Wire
     ]
     static let queries: [AnyQuery] =
         ownQueries.map(AnyQuery.init) + RestoreTests.queries + VersionSamples.queries
-        + DriveSamples.queries
+        + DriveSamples.queries + WebhookTests.queries.map(AnyQuery.init)
 
     static func answers() throws -> [CatalogAnswer] {
         let bootstrap = try SystemTests.bootstrap()

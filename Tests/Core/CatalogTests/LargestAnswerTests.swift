@@ -152,6 +152,8 @@ private final class LargestAnswers {
     func queryCluster() throws {
         let (limit, system) = (CatalogLimits.chunksPerSweep, self.rows.system)
         try self.page(UsersQuery(), hasMore: \.rows.hasMore)
+        try self.rows.world.send(WebhookTests.create(7, on: .root))
+        try self.page(WebhooksQuery(of: nil), hasMore: \.rows.hasMore)
         try self.page(TeamsQuery(), hasMore: \.rows.hasMore)
         try self.page(AccessKeysQuery(ListAccessKeys()), hasMore: \.rows.hasMore)
         try self.list(UserSessionsQuery(of: ada), limit: CatalogLimits.sessionsPerUser) { $0.count }
@@ -181,7 +183,7 @@ private final class LargestAnswers {
         DeduplicatedChunks Drive ShareLink EmailClaim Enrollment Favorites FileUpload GroupTable
         Inbox Item LoginApproval Manifest MasterKeys Mounts Object RepairLedger Restore
         Session Slot Team Thumbnail TwoFactor Upload UploadPreflight UploadReceipt User UserSession
-        Vacancy Version FormerLayout BatchPreflight Config
+        Vacancy Version FormerLayout BatchPreflight Config Webhook
         """.split(whereSeparator: \.isWhitespace).map { "\($0)Query" }
 
     @Test func `the largest answer to every query fits the transport`() throws {

@@ -205,6 +205,29 @@ import Testing
 
     private static func body(_ number: Int) -> [UInt8] { bytes(5_000, UInt64(number)) }
 
+    @Test func `a restored webhook keeps its secret, and sends nothing old`() throws {
+        let store = BackupStore()
+        let secret = try Self.cluster(nodes: 1, seed: 1) { testbed in
+            let ben = try await APIClient(testbed, "ben")
+            let secret = try await ben.addWebhook(on: "ben:1").string("secret")
+            try await ben.create("ben/in a message")
+            try await ben.wait(.seconds(2))
+            try await ben.create("ben/after the cursor")
+            try await store.backUp(testbed)
+            return secret
+        }
+        try Self.cluster(nodes: 1, seed: 2) { testbed in
+            let receiver = try await APIClient(testbed, "ben", token: "").receiver()
+            _ = try await store.restore(into: testbed).get()
+            try await testbed.simulator.loop.sleep(for: .seconds(20))
+            let ben = try await APIClient(testbed, "ben", token: "").signIn()
+            try await ben.create("ben/new")
+            try await ben.wait(.seconds(2))
+            expectEqual(receiver.paths, ["new"])
+            receiver.expectSigned(with: secret)
+        }
+    }
+
     private static func backUpFiles(count: Int) throws -> BackupStore {
         let store = BackupStore()
         try Self.cluster(nodes: 1, seed: 1) { testbed in

@@ -111,6 +111,10 @@ final class RoleFixture: Sendable {
             let id = try await manager.expect(201, "POST access-keys").string("id")
             expectTrue(try await manager.get("access-keys").rows("access_keys", "id").contains(id))
             return id
+        case "webhook":
+            let known = try await manager.get("webhooks").rows("webhooks", "id").first
+            if let known { return known }
+            return try await manager.addWebhook(on: "\(drive):1").string("id")
         case "upload":
             return try await manager.expect(201, "POST uploads", ["path": "\(newPath)", "size": 1])
                 .string("id")

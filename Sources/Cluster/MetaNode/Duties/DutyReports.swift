@@ -11,6 +11,7 @@ package final class DutyReports: Sendable {
     package let slotMoves: SlotMoveCounters
     package let recount: RecountCounters
     package let repair: RepairGauges
+    let webhooks: (delivered: Counter, failed: Counter)
     private let deletionBacklog: Gauge
     private let deletionBacklogs = Mutex<[GroupID: UInt64]>([:])
     private let pendingWork: Gauge
@@ -23,6 +24,13 @@ package final class DutyReports: Sendable {
         self.slotMoves = SlotMoveCounters(registry)
         self.recount = RecountCounters(registry)
         self.repair = RepairGauges(registry)
+        self.webhooks = (
+            registry.counter(
+                "holdfast_webhook_deliveries_total", help: "Webhook messages that were accepted."),
+            registry.counter(
+                "holdfast_webhook_failures_total",
+                help: "Failed attempts to send a webhook message.")
+        )
         self.deletionBacklog = registry.gauge(
             "holdfast_deletion_pending_bytes",
             help: "Disk space of chunks that await deletion, in the groups that this node leads.")

@@ -58,13 +58,13 @@ extension LeaderDuty {
 struct LeaderContext: Sendable {
     let group: GroupID
     let term: Term
-    private let meta: MetaNode
+    let meta: MetaNode
 
     /// The duties of a data group's leader. Add a new one here.
     private static let duties: [any LeaderDuty.Type] = [
         Sweeper.self, Placer.self, ReferenceRecount.self, VersionExpiry.self, RowExpiry.self,
         ShareDelivery.self, JobRecovery.self, SlotMover.self, BucketAccounting.self,
-        DeletionBacklog.self, WorkDispatch.self, HoldingsScan.self,
+        DeletionBacklog.self, WorkDispatch.self, HoldingsScan.self, WebhookDispatch.self,
     ]
 
     init(_ meta: MetaNode, _ group: GroupID, _ term: Term) {

@@ -29,6 +29,7 @@ package final class MetaSecrets: Sendable {
             case .urlKey(let id): Self.urlKey(id)
             case .twoFactor(let user): Self.twoFactor(of: user)
             case .config(let section): "secret of configuration \(section)"
+            case .webhook(let id): "secret of webhook \(id)"
             }
         }
     }

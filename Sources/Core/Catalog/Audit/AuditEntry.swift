@@ -58,6 +58,8 @@ public enum AuditAction: UInt8, CaseIterable, WireMessage {
     case passwordReset = 37
     case accessKeyCreated = 38
     case accessKeyDeleted = 39
+    case webhookCreated = 66
+    case webhookDeleted = 67
     /// A user was given a role in the team that owns the drive.
     case memberAdded = 40
     case memberRemoved = 41

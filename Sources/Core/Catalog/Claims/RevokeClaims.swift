@@ -21,6 +21,7 @@ import Wire
 
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let tree = try entry.tree(of: self.drive) else { return .claimsRevoked }
+        try tree.wakeAllWebhooks()
         try tree.locks.release(below: []) {
             $0.holder == self.holder && !self.remains($0.basis)
         }

@@ -7,7 +7,8 @@ import Wire
 @Memberwise public struct ConfigSection: Sendable {
     /// All sections, in the order in which they are shown.
     public static let all: [ConfigSection] = [
-        .network
+        .webhooks,
+        .network,
     ]
 
     public static let maxNameBytes = 40

@@ -43,6 +43,8 @@ import Wire
     var changes = RationedBudget()
     var audited = RationedBudget()
     var auxiliaryShares = AuxiliaryShares()
+    /// Whether the drive has a `Webhook`. If not, writes look for none.
+    var hasWebhooks = false
 
     /// Thumbnails may use as much space as the quota, and at least this.
     private static let minThumbnailBytes: UInt64 = 16 << 20

@@ -25,6 +25,8 @@ public final class DriveTree {
     private var newChange: VersionID?
     /// The kinds of background work that this entry may have caused.
     private var newWork: [WorkKind] = []
+    /// The folders in or below which something has changed, if the drive has webhooks.
+    private var changedFolders: Set<ItemNumber> = []
     private let folders: ChangedFolders
     private let grants: GrantCache
     /// The entries that are no longer the newest change of some folder. See `Tables.historyIDs`.
@@ -162,6 +164,11 @@ public final class DriveTree {
                 try DriveWork(kind, in: self.name).wake(at: change, in: self.entry)
             }
         }
+        // All files are stale if a grant has changed, or a folder was moved or deleted.
+        if self.staleFiles == nil { try self.wakeAllWebhooks() }
+        if !self.changedFolders.isEmpty {
+            try self.wakeWebhooks(on: exchange(&self.changedFolders, with: []))
+        }
         if self.isChanged { self.entry.invalidate(.drive(self.name)) }
         self.isChanged = false
         let stale = exchange(&self.staleFiles, with: [])?.sorted()
@@ -223,6 +230,7 @@ public final class DriveTree {
     private func writeRows(_ item: Item, _ before: Item?) {
         self.isChanged = true
         let entry = self.entry
+        if self.drive.hasWebhooks, item.isFolder { self.changedFolders.insert(item.number) }
         if let before, item.isFolder, before.change.entry != item.change.entry || !item.isPresent {
             self.superseded.insert(before.change.firstOfEntry)
         }

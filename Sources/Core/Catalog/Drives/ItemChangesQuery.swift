@@ -157,18 +157,22 @@ struct ChangeWalk {
     var positions: [ChangePosition]
     /// The unread busy children by depth, in descending order, or `nil` if there are too many.
     var busy: [Int: [ItemNumber]?] = [:]
+    /// The tombstone from which the last `.left` entry came.
+    private(set) var lastTombstone: ItemTombstone?
 
     /// Continues a pass at those positions of `start` that are still a path, or begins one.
+    ///
+    /// - Parameter hasArrived: Whether `top` itself counts as a folder that has arrived.
     init(
         below top: Item, since: VersionID, from start: [ChangePosition], _ view: DriveView,
-        includesArrivedContents: Bool = false
+        includesArrivedContents: Bool = false, hasArrived: Bool = false
     ) throws(StoreError) {
         let floor = includesArrivedContents ? VersionID(rawValue: 0) : since
         (self.view, self.top, self.since, self.floor) = (view, top, since, floor)
         let steps = try view.validDepth(start.lazy.map(\.folder), from: top.number)
         self.positions =
             steps == 0
-            ? [ChangePosition(entering: top, since: since)]
+            ? [ChangePosition(entering: top, since: hasArrived ? floor : since)]
             : start[..<steps].map { $0.notBefore(floor) }
     }
 
@@ -180,6 +184,7 @@ struct ChangeWalk {
                 let tombstone = try row.value()
                 self.advance(to: tombstone.change, tombstone.number)
                 guard !tombstone.isFromTrash else { return nil }
+                self.lastTombstone = tombstone
                 return try self.itemBelowTop(tombstone.number).map { .item($0) }
                     ?? .left(tombstone.number, from: position.folder)
             }

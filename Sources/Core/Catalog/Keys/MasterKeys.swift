@@ -82,6 +82,7 @@ import Wire
     @Tag(4) case firstAccessKey(AccessKeyID)
     @Tag(5) case twoFactor(UserName)
     @Tag(6) @Limit(ConfigSection.maxNameBytes) case config(String)
+    @Tag(15) case webhook(WebhookID)
 }
 
 /// A wrapped secret and its location.
@@ -106,6 +107,7 @@ extension SecretLocation: CustomStringConvertible {
         case .urlKey(let id): "URL signing key \(id)"
         case .twoFactor(let user): "two-factor secret of \(user)"
         case .config(let section): "secret of the \(section) settings"
+        case .webhook(let id): "secret of webhook \(id)"
         }
     }
 }

@@ -54,6 +54,10 @@ struct Secrets {
                 id: cluster.id, created: cluster.created,
                 firstAccessKey: key.with(wrappedSecret: secret.new))
             entry.put(Tables.cluster.key, row)
+        case .webhook(let id):
+            guard let webhook = try entry.view.get(id.key), webhook.wrappedSecret == secret.old
+            else { return false }
+            entry.put(id.key, webhook.with(wrappedSecret: secret.new))
         case .twoFactor(let user):
             guard let factor = try entry.view.users.twoFactor(of: user),
                 factor.wrappedSecret == secret.old

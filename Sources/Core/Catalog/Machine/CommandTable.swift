@@ -113,6 +113,12 @@ public enum CommandTable {
         MarkDrivesRestored.self,
         ExtendAllowance.self,
 
+        // Webhooks.
+        CreateWebhook.self,
+        ChangeWebhook.self,
+        AdvanceWebhook.self,
+        RecordWebhookDelivery.self,
+
         // Locks.
         LockItem.self,
         UnlockItem.self,
@@ -170,7 +176,7 @@ public enum CommandTable {
             RevokeSignedURL.rules, RaiseURLEpoch.rules, ChangeUser.rules, InviteUser.rules,
             AcceptInvitation.rules, SetPassword.rules, SetTwoFactor.rules, RemoveUser.rules,
             RevokeUserSession.rules, SetTeamMember.rules, SetMembership.rules, RemoveTeam.rules,
-            AllowMemberLinks.rules,
+            AllowMemberLinks.rules, ChangeWebhook.rules,
             SetGrant.rules, DeleteShareLink.rules, ChangeShareLink.rules,
             RevokeNestedShareLinks.rules, DeleteAccessKey.rules, DeleteOwnAccessKey.rules,
             SetAccessKeyState.rules, RevokeClaims.rules, FenceWriter.rules, OpenCommandStream.rules,

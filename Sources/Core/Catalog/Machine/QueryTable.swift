@@ -55,6 +55,8 @@ public enum QueryTable {
         FileUploadsQuery.self,
         AuditQuery.self,
         ThumbnailQuery.self,
+        WebhookQuery.self,
+        WebhooksQuery.self,
 
         // Sharing.
         GrantsQuery.self,

@@ -19,6 +19,8 @@ import Wire
         case passwordReset = 5
         case twoFactorReset = 6
         case massChange = 7
+        /// A webhook on the item was disabled. The name is the host of its URL.
+        case webhookDisabled = 28
     }
 
     /// A user, or a team whose members are notified. See `concerns`.

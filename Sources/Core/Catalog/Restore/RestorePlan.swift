@@ -68,6 +68,11 @@ public struct RestorePlan: Sendable {
             let secret = try name.section.kind.indexEntries(of: name.key, value).secret
             guard let secret else { return row(.value(value)) }
             return row(.secret(secret) { config.with(wrappedSecret: $0).encoded })
+        case Tables.webhooks.section:
+            let hook = try Webhook(decoding: value).restored(
+                after: .last(ofEntry: self.versionFloor))
+            let secret = StoredSecret(place: .webhook(hook.id), envelope: hook.wrappedSecret)
+            return row(.secret(secret) { hook.with(wrappedSecret: $0).encoded })
         case Tables.chunks.section:
             let key = try Tables.chunks.fields(ofKey: name.key)
             return row(self.content(of: try ChunkRow(decoding: value), key))

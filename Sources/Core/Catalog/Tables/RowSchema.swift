@@ -32,7 +32,8 @@ public enum RowSchema {
         Tables.fences.kind, Tables.fileUploads.kind, Tables.receipts.kind, Tables.grants.kind,
         Tables.shareNotices.kind, Tables.links.kind, Tables.linksByItem.kind, Tables.claims.kind,
         Tables.uploadsByBasis.kind, Tables.workCursors.kind, Tables.activeWork.kind,
-        Tables.workTasks.kind, Tables.readyTasks.kind,
+        Tables.workTasks.kind, Tables.readyTasks.kind, Tables.webhooks.kind,
+        Tables.webhookMessages.kind, Tables.idleWebhooks.kind, Tables.dueWebhooks.kind,
         // Users.
         Tables.branding.kind, Tables.configSections.kind,
         Tables.users.kind, Tables.teams.kind, Tables.accountPolicy.kind, Tables.emailClaims.kind,

@@ -83,6 +83,21 @@ extension Tables {
         Key3<InBucket, WorkKind, Key3<UInt8, VersionID, ItemNumber>>
     >(0xb3)
 
+    // MARK: Webhooks
+
+    static let webhooks: Table<Key2<InBucket, UInt64>, Webhook> = Table(
+        0xd8, section: 53, matches: { $0 == ($1.id.drive, $1.id.number) },
+        indexes: { IndexEntries(keys: $1.indexKeys()) },
+        secret: { StoredSecret(place: .webhook($1.id), envelope: $1.wrappedSecret) },
+        lifespan: { $0.rest }, expire: Webhook.resume)
+    /// The message that each webhook has yet to deliver.
+    static let webhookMessages = Table<Key2<InBucket, UInt64>, WebhookMessage>(
+        0xd9, section: 54, isRestored: false)
+    /// The webhooks that wait for a change, by their folder.
+    static let idleWebhooks = IndexTable<Key3<InBucket, ItemNumber, UInt64>>(0xda)
+    /// The webhooks that wait for the leader, by their creator.
+    static let dueWebhooks = IndexTable<Key3<InBucket, Escaped<UserName>, UInt64>>(0xdb)
+
     // MARK: Writers
 
     /// The locks of each locked item, keyed by the item numbers on its path.

@@ -21,6 +21,8 @@ package enum AccountError: Error, Equatable, Sendable, CustomStringConvertible {
     case invitationExpired
     case noSuchKey
     case tooManyKeys(Int)
+    case noSuchWebhook
+    case tooManyWebhooks
     /// The master key is being rotated.
     case masterKeyRotating
 
@@ -52,6 +54,11 @@ package enum AccountError: Error, Equatable, Sendable, CustomStringConvertible {
             "This invitation has expired or was already used. Ask an administrator for a new one"
         case .noSuchKey: "You have no such access key"
         case .tooManyKeys(let limit): "You already have \(limit) access keys. Delete one first"
+        case .noSuchWebhook: "There is no such webhook"
+        case .tooManyWebhooks:
+            "A user can have \(Webhook.maxPerUser) webhooks, \(Webhook.maxPerUserAndDrive) of them "
+                + "in one drive. A drive can have \(Webhook.maxPerDrive), half of them only from "
+                + "its managers. Delete one first"
         case .masterKeyRotating: "The master key is being rotated. Try again"
         }
     }

@@ -12,8 +12,10 @@ struct AuditDescription {
 
     init(_ entry: AuditEntry) {
         self.entry = entry
+        // A webhook's host may contain a colon.
+        let isWebhook = [.webhookCreated, .webhookDeleted].contains(entry.action)
         (self.name, self.changes) =
-            entry.item == nil ? AccountChange.parse(entry.name) : (entry.name, [])
+            entry.item == nil && !isWebhook ? AccountChange.parse(entry.name) : (entry.name, [])
         var details = entry.details
         if let time = details[.expires].flatMap({ Int64($0) }) {
             details[.expires] = ISOTime.text(Timestamp(milliseconds: time))
@@ -63,6 +65,8 @@ struct AuditDescription {
         case .passwordReset: "Reset the password of \(name)"
         case .accessKeyCreated: "Created the access key \(name)"
         case .accessKeyDeleted: "Deleted the access key \(name)"
+        case .webhookCreated: "Created a webhook to \(name)"
+        case .webhookDeleted: "Deleted a webhook to \(name)"
         case .memberAdded: "Set the team role of \(name)" + self[.role, " to "]
         case .memberRemoved: "Removed the team member \(name)"
         case .driveTransferred: "Transferred the drive to \(name)"

@@ -6,6 +6,7 @@ import {showConnectDialog} from "../accounts/connect-device.js";
 import {showPasswordDialog} from "../accounts/password.js";
 import {showProfileDialog} from "../accounts/profile.js";
 import {TwoFactorCard} from "../accounts/two-factor.js";
+import {WebhookCard} from "../accounts/webhooks.js";
 import {send} from "../api/client.js";
 import {currentUser} from "../api/session.js";
 import {avatar} from "../components/avatar.js";
@@ -23,6 +24,7 @@ export class AccountView {
     #sessions = element("section", {class: "card"});
     #keys;
     #twoFactor = new TwoFactorCard();
+    #webhooks = new WebhookCard();
     #user;
     #refresh;
     #onLoad;
@@ -36,6 +38,7 @@ export class AccountView {
             element("header", {class: "top"}, element("h1", {}, "Settings")),
             element("div", {class: "cards"},
                 this.#profile, this.#storage, this.#uploads, this.#twoFactor.element, this.#sessions,
+                this.#webhooks.element,
                 element("details", {class: "card"}, element("summary", {}, "Advanced"), this.#keys.element)));
         this.#showUser();
         this.showUsage(user.drive);
@@ -48,7 +51,8 @@ export class AccountView {
         this.#user = user;
         this.#showUser();
         this.showUsage(user.drive);
-        await Promise.all([this.#loadSessions(), this.#loadUploads(), this.#keys.load(), this.#twoFactor.load()]);
+        await Promise.all([this.#loadSessions(), this.#loadUploads(), this.#keys.load(), this.#twoFactor.load(),
+            this.#webhooks.load()]);
     }
 
     close() {}

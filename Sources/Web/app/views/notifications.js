@@ -19,6 +19,8 @@ const kinds = {
     passwordReset: {text: ({who}) => [who, " reset your password"]},
     twoFactorReset: {text: ({who}) => [who, " reset your two-factor authentication"]},
     massChange: {icon: "rewind", text: ({notification}) => element("b", {}, damageOf(notification))},
+    webhookDisabled: {icon: "warning", text: ({notification}) =>
+        ["Your ", element("a", {href: linkTo("account")}, "webhook"), ` to ${notification.name} was disabled`]},
 };
 
 export class NotificationsView {

@@ -1,5 +1,6 @@
 // The cluster's configuration, for administrators. The server describes the sections and their fields.
 
+import {webhookPanel} from "../accounts/webhooks.js";
 import {send} from "../api/client.js";
 import {checkbox, createForm, select} from "../components/form.js";
 import {tabs} from "../components/tabs.js";
@@ -9,6 +10,7 @@ import {linkTo} from "../core/route.js";
 
 /** What a section shows below its form, by name: `(section, context) => element`. It is recreated after saving. */
 const PANELS = {
+    webhooks: webhookPanel,
 };
 
 export class SettingsView {

@@ -1,0 +1,135 @@
+import OrderedStorage
+import Primitives
+import Wire
+
+/// Checks a due webhook against its creator's current rights, and returns the message to send.
+///
+/// Every attempt begins with it, so a deposed leader sends nothing on the basis of old rights.
+@Wire public struct AdvanceWebhook: Command {
+    public static let rules = CommandRules(
+        tag: 141, scope: .dataGroups, proposer: .leader, isIdempotent: true)
+    private static let suspensionPauseSeconds: UInt16 = 30
+
+    @Label("_") public let id: WebhookID
+    /// The creator, with their current teams.
+    @Label("for") @Convertible public let subject: Subject
+    /// The creator's `User.keyEpoch`, or `nil` if they were deleted.
+    public let epoch: UInt32?
+    /// Whether messages must wait, because of the creator's account or the cluster's settings.
+    public let isSuspended: Bool
+
+    @Wire public enum Outcome: CommandOutcome {
+        @Tag(162) case messageReady(WebhookMessage, Webhook)
+        /// The cursor has moved without finding a change to report, and has more to read.
+        @Tag(163) case cursorAdvanced
+        @Tag(164) case nothingToSend
+    }
+
+    public var slot: Slot? { self.id.drive.slot }
+
+    /// Returns the webhooks that are due. It begins after `last`, and doesn't wrap around.
+    public static func due(
+        after last: (id: WebhookID, creator: UserName)?, limit: Int, in view: CatalogView
+    ) throws(StoreError) -> [(id: WebhookID, creator: UserName)] {
+        let rows = Tables.dueWebhooks.all.after(
+            last.map { ($0.id.drive, $0.creator, $0.id.number) })
+        return try view.collect(rows, limit: limit) { (row) throws(StoreError) in
+            let (drive, creator, number) = try row.fields()
+            return try view.owns(drive.slot) ? (WebhookID(number, in: drive), creator) : nil
+        }
+    }
+
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        guard var webhook = try entry.view.get(self.id.key) else { return .nothingToSend }
+        let (before, drive) = (webhook, entry.view.drive(self.id.drive))
+        let found = try drive.find(ItemPath(from: webhook.folder))
+        guard webhook.epoch == self.epoch, let folder = found.item,
+            let access = try drive.access(of: self.subject, to: found.items),
+            found.isVisible(with: access)
+        else {
+            try webhook.delete(in: entry)
+            return .nothingToSend
+        }
+        if let test = webhook.test, !self.isSuspended { return .messageReady(test, webhook) }
+        (webhook.test, webhook.isDue) = (nil, false)
+        if webhook.pauseSeconds == 0 { webhook.checked = entry.now }
+        let top = AuthorizedItem(item: folder, path: found, subject: self.subject, access: access)
+        let outcome =
+            webhook.isRunning ? try self.advance(&webhook, top, in: drive, entry) : .nothingToSend
+        if webhook != before { try entry.set(self.id.key, to: webhook) }
+        return outcome
+    }
+
+    private func advance(
+        _ webhook: inout Webhook, _ top: AuthorizedItem, in drive: DriveView, _ entry: OpenEntry
+    ) throws(StoreError) -> Outcome {
+        var message = try entry.view.get(self.id.messageKey)
+        if message == nil {
+            let changes = try WebhookMessage.readChanges(of: &webhook, below: top, in: drive)
+            guard !changes.isEmpty else {
+                webhook.isDue = !webhook.position.folders.isEmpty
+                if !webhook.isDue { webhook.behindSince = nil }
+                return webhook.isDue ? .cursorAdvanced : .nothingToSend
+            }
+            message = .make(changes, of: webhook, in: entry)
+            try entry.set(self.id.messageKey, to: message)
+        }
+        let behindSince = min(webhook.behindSince ?? entry.now, entry.now)
+        webhook.behindSince = behindSince
+        if entry.clock.age(of: behindSince) > Webhook.maxLag {
+            try webhook.disable(.tooFarBehind, in: entry)
+        } else if let message, !self.isSuspended {
+            webhook.isDue = true
+            return .messageReady(message, webhook)
+        } else {
+            webhook.pause(seconds: Self.suspensionPauseSeconds, at: entry.now)
+        }
+        return .nothingToSend
+    }
+}
+
+/// Records an attempt. Success ends the message, and failure begins a pause.
+@Wire public struct RecordWebhookDelivery: Command {
+    public static let rules = CommandRules(
+        tag: 142, scope: .dataGroups, proposer: .leader, isIdempotent: true)
+    private static let firstPauseSeconds = 5
+    private static let maxPauseSeconds = 3_600
+
+    @Label("_") public let message: VersionID
+    @Label("of") public let id: WebhookID
+    /// See `WebhookDelivery`.
+    public var status: UInt16?
+    @Limit(WebhookDelivery.maxProblemBytes) public var problem: String?
+
+    public enum Outcome: UInt8, CommandOutcome {
+        case deliveryRecorded = 165
+    }
+
+    public var slot: Slot? { self.id.drive.slot }
+
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        guard var webhook = try entry.view.get(self.id.key) else { return .deliveryRecorded }
+        let delivery = WebhookDelivery(
+            message: self.message, isTest: webhook.test?.id == self.message, time: entry.now,
+            status: self.status, problem: self.problem)
+        if delivery.isTest {
+            webhook.test = nil
+            if delivery.succeeded { webhook.pause(seconds: 0, at: entry.now) }
+        } else if try entry.view.get(self.id.messageKey)?.id != self.message {
+            return .deliveryRecorded
+        } else if delivery.succeeded {
+            try entry.set(self.id.messageKey, to: nil)
+            if webhook.position.folders.isEmpty { webhook.behindSince = nil }
+            webhook.failures = 0
+        } else if self.status == 410 {
+            try webhook.disable(.gone, in: entry)
+        } else {
+            let seconds = Self.firstPauseSeconds << Int(min(webhook.failures, 16))
+            webhook.pause(seconds: UInt16(min(seconds, Self.maxPauseSeconds)), at: entry.now)
+            webhook.failures = UInt8(clamping: Int(webhook.failures) + 1)
+        }
+        webhook.deliveries = [delivery] + webhook.deliveries.prefix(Webhook.maxDeliveries - 1)
+        try entry.set(self.id.key, to: webhook)
+        return .deliveryRecorded
+    }
+}

@@ -1,0 +1,95 @@
+import Catalog
+import ClusterClient
+import IORuntime
+import Primitives
+
+/// Webhooks, which are credentials of the users who create them.
+extension Accounts {
+    private static let webhookSecretBytes = 32
+
+    /// Returns a user's webhooks, or everybody's, with their creators. Revoked ones are omitted.
+    package func webhooks(of name: UserName?) async throws -> [(webhook: Webhook, creator: User)] {
+        // Read the webhooks first: one that is newer than the user's row would look revoked.
+        let webhooks = try await self.cluster.webhooks(of: name, deadline: self.deadline)
+        var users: [UserName: User] = [:]
+        if let name {
+            users[name] = try await self.find(UserQuery(name))
+        } else {
+            for listed in try await self.users() { users[listed.user.name] = listed.user }
+        }
+        return webhooks.compactMap { webhook in
+            users[webhook.creator].flatMap { $0.keyEpoch == webhook.epoch ? (webhook, $0) : nil }
+        }
+    }
+
+    /// Creates a webhook. Its secret can't be retrieved later.
+    ///
+    /// - Throws: `.tooManyWebhooks`, or `DriveRefusal.noSuchItem` unless the user can read it.
+    package func createWebhook(
+        on folder: DriveItem, url: String, by subject: Subject
+    ) async throws -> (id: WebhookID, secret: String) {
+        let stored = try await self.cluster.webhooks(of: subject.user, deadline: self.deadline)
+        let epoch = try await self.find(UserQuery(subject.user))?.keyEpoch ?? 0
+        for revoked in stored where revoked.epoch != epoch {
+            _ = try await self.submit(ChangeWebhook(.delete, revoked.id, of: subject.user))
+        }
+        guard stored.count(where: { $0.epoch == epoch }) < Webhook.maxPerUser else {
+            throw AccountError.tooManyWebhooks
+        }
+        let number = self.environment.randomBytes(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
+        let id = WebhookID(number, in: folder.drive)
+        let secret = self.environment.randomBytes(Self.webhookSecretBytes)
+        for _ in 0..<Self.wrappingAttempts {
+            let wrapped = try await self.cluster.generate(
+                .existing(.webhook(id), secret: secret), deadline: self.deadline
+            ).wrapped
+            let create = CreateWebhook(
+                id, on: folder.number, by: subject, epoch: epoch, url: url, wrappedSecret: wrapped)
+            switch try await self.submit(create) {
+            case .webhookCreated:
+                try await self.audit(.webhookCreated, of: id, to: url, by: subject.user)
+                return (id, "whsec_" + Base64.encode(secret))
+            case .wrongMasterKey: continue
+            case .noSuchFolder: throw DriveRefusal.noSuchItem
+            case .tooManyWebhooks: throw AccountError.tooManyWebhooks
+            case .limitReached: throw AccountError.masterKeyRotating
+            }
+        }
+        throw AccountError.masterKeyRotating
+    }
+
+    /// Returns a webhook that isn't revoked.
+    ///
+    /// - Parameter creator: Whose it must be, or `nil` for anybody's.
+    /// - Throws: `.noSuchWebhook`.
+    package func webhook(_ id: WebhookID, of creator: UserName?) async throws -> Webhook {
+        guard let webhook = try await self.find(WebhookQuery(id)),
+            webhook.creator == creator ?? webhook.creator,
+            try await self.find(UserQuery(webhook.creator))?.keyEpoch == webhook.epoch
+        else { throw AccountError.noSuchWebhook }
+        return webhook
+    }
+
+    /// Deletes, enables or tests a webhook. Returns the ID of its pending test message, if any.
+    @discardableResult
+    package func change(_ webhook: Webhook, _ action: ChangeWebhook.Action) async throws
+        -> VersionID?
+    {
+        let outcome = try await self.submit(ChangeWebhook(action, webhook.id, of: webhook.creator))
+        if action == .delete {
+            // A repeated command finds nothing to delete.
+            try await self.audit(
+                .webhookDeleted, of: webhook.id, to: webhook.url, by: webhook.creator)
+            return nil
+        }
+        guard case .webhookChanged(let test) = outcome else { throw AccountError.noSuchWebhook }
+        return test
+    }
+
+    private func audit(
+        _ action: AuditAction, of id: WebhookID, to url: String, by creator: UserName
+    ) async throws {
+        try await self.audit(
+            action, name: Webhook.host(of: url), in: Set([creator.drive, id.drive]).sorted())
+    }
+}

@@ -1,0 +1,144 @@
+import APIDocuments
+import Catalog
+import DriveAccess
+import Formats
+import Gateway
+import HTTPSyntax
+import IORuntime
+import Primitives
+
+/// Webhooks on drives and folders. The drive's leader sends their messages, also those of a test.
+enum WebhookOperations {
+    /// How often, and how many times, a test looks for its result.
+    private static let testPause: Duration = .milliseconds(250)
+    private static let maxTestLookups = 80
+    private static let turnedOff = "An administrator has turned webhooks off"
+
+    static func list(_ request: FilesRequest) async throws {
+        try await self.list(of: try request.user, request)
+    }
+
+    static func listAll(_ request: FilesRequest) async throws {
+        try await self.list(of: nil, request)
+    }
+
+    private static func list(of user: UserName?, _ request: FilesRequest) async throws {
+        let (webhooks, isOn) = (
+            try await request.accounts.webhooks(of: user), try await self.isOn(request)
+        )
+        // An administrator learns neither the names of folders, nor secrets in the URLs.
+        let folders = try await request.userDrives.locatedItems(
+            of: user == nil ? [] : webhooks.map(\.webhook.item))
+        let documents = webhooks.map { webhook, creator in
+            let (status, detail) = self.status(of: webhook, by: creator, isOn: isOn)
+            let folder = folders[webhook.item]
+            return WebhookDocument(
+                id: "\(webhook.id)", host: webhook.host, url: user == nil ? nil : webhook.url,
+                folderID: webhook.item.fileID,
+                path: folder.map { FileDocument.path(ofFolder: $0, in: webhook.id.drive) },
+                createdBy: creator.name.text, createdAt: ISOTime.text(webhook.created),
+                status: status, detail: detail, deliveries: webhook.deliveries.map(self.describe))
+        }
+        await request.respond(.ok, DocumentList(documents))
+    }
+
+    private static func status(of webhook: Webhook, by creator: User, isOn: Bool) -> (
+        String, detail: String?
+    ) {
+        switch webhook.disabled {
+        case .gone: ("disabled", "The receiver responded with status 410")
+        case .tooFarBehind: ("disabled", "Changes were undelivered for three days")
+        case nil where !isOn: ("suspended", Self.turnedOff)
+        case nil where creator.isDisabled: ("suspended", "Its creator's account is suspended")
+        case nil where webhook.failures > 0:
+            (
+                "retrying",
+                webhook.deliveries.first { !$0.succeeded }.map { self.describe($0).detail }
+            )
+        case nil: ("active", nil)
+        }
+    }
+
+    private static func describe(_ delivery: WebhookDelivery) -> WebhookDeliveryDocument {
+        let detail = delivery.status.map {
+            "The receiver responded with status \($0)"
+                + ($0 / 100 == 3 ? ". Redirects aren't followed, so use the final URL" : "")
+        }
+        return WebhookDeliveryDocument(
+            id: WebhookMessage.name(delivery.message), test: delivery.isTest,
+            time: ISOTime.text(delivery.time), succeeded: delivery.succeeded,
+            status: delivery.status.map { Int($0) }, detail: detail ?? delivery.problem ?? "")
+    }
+
+    static func create(_ request: FilesRequest) async throws {
+        let document = try await request.document()
+        try document.allow(only: ["folder_id", "url"])
+        let url = try document.requiredText("url", limitBytes: Webhook.maxURLBytes)
+        guard HTTPURL(url) != nil else { throw Refusal.invalid("url", "Enter \(HTTPURL.rule)") }
+        let file = try FileReference(id: try document.requiredText("folder_id"), field: "folder_id")
+        let folder = try await request.findPresent(file).item
+        guard folder.isFolder else {
+            throw Refusal.invalid("folder_id", "A webhook needs a drive or a folder, not a file")
+        }
+        try await self.requireOn(request)
+        let created = try await request.accounts.createWebhook(
+            on: DriveItem(folder.number, in: file.drive), url: url, by: try request.subject)
+        await request.respond(
+            .created, NewWebhookDocument(id: "\(created.id)", secret: created.secret))
+    }
+
+    static func delete(_ request: FilesRequest) async throws {
+        try await request.accounts.change(try await self.own(request), .delete)
+        await request.respond(.noContent)
+    }
+
+    static func revoke(_ request: FilesRequest) async throws {
+        let webhook = try await request.accounts.webhook(try self.id(request), of: nil)
+        try await request.accounts.change(webhook, .delete)
+        await request.respond(.noContent)
+    }
+
+    static func enable(_ request: FilesRequest) async throws {
+        try await request.accounts.change(try await self.own(request), .enable)
+        await request.respond(.noContent)
+    }
+
+    /// Queues a test message, and responds with the result of its attempt.
+    static func test(_ request: FilesRequest) async throws {
+        let webhook = try await self.own(request)
+        try await self.requireOn(request)
+        let test = try await request.accounts.change(webhook, .test)
+        for _ in 0..<Self.maxTestLookups {
+            try await request.exchange.loop.sleep(for: Self.testPause)
+            let deliveries = try await self.own(request).deliveries
+            if let delivery = deliveries.first(where: { $0.message == test }) {
+                return await request.respond(.ok, self.describe(delivery))
+            }
+        }
+        throw Refusal(
+            .conflict, code: "test-pending",
+            "The test waits behind a slow delivery. Look at the recent deliveries in a minute")
+    }
+
+    private static func own(_ request: FilesRequest) async throws -> Webhook {
+        try await request.accounts.webhook(try self.id(request), of: try request.user)
+    }
+
+    private static func id(_ request: FilesRequest) throws -> WebhookID {
+        let words = request.captures[0].splitBytes(separator: ":")
+        guard words.count == 2, let drive = BucketName(String(words[0])),
+            let number = UInt64(words[1], radix: 16)
+        else { throw AccountError.noSuchWebhook }
+        return WebhookID(number, in: drive)
+    }
+
+    private static func isOn(_ request: FilesRequest) async throws -> Bool {
+        try await request.accounts.config()[.webhooks].flag("enabled")
+    }
+
+    private static func requireOn(_ request: FilesRequest) async throws {
+        guard try await self.isOn(request) else {
+            throw Refusal(.forbidden, code: "webhooks-off", Self.turnedOff)
+        }
+    }
+}

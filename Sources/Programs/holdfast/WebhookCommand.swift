@@ -1,0 +1,71 @@
+import APIDocuments
+import FileClient
+import IORuntime
+import Settings
+
+/// `holdfast webhook`: manages the webhooks on drives and folders.
+enum WebhookCommand {
+    static let subcommand = Subcommand(
+        name: "webhook", summary: "send a folder's changes to a URL",
+        help: """
+            \(Self.verbs.usage(of: "webhook"))
+
+            A webhook posts the changes in a drive or folder to a URL, signed as Standard
+            Webhooks specifies. It reports only what its creator can see.
+
+            \(Self.verbs.summaries)
+
+              --all              for administrators: the webhooks of all users
+              --json             print one JSON object per line, as the API returns it
+
+            Connection options: holdfast help connection
+
+            """,
+        verbs: Self.verbs, shared: ClientSettings.optionNames)
+
+    private static let verbs: [Verb] = [
+        Verb("add", "PATH URL [--json]", help: "print the new webhook's ID and signing secret") {
+            call in
+            let drives = try await call.drives()
+            let folder = try await drives.file(named: call.operands[0])
+            let created = try await drives.createWebhook(on: folder, url: call.operands[1])
+            try Self.write([created], call) { [$0.id, $0.secret] }
+            ErrorLine.note("save the secret now; it can't be shown again")
+        },
+        Verb("list", "[--all] [--json]") { call in
+            let webhooks = try await call.drives().webhooks(ofAllUsers: call.options.flag("all"))
+            try Self.write(webhooks, call) {
+                [$0.id, $0.path ?? $0.createdBy, $0.url ?? $0.host, $0.status, $0.detail ?? ""]
+            }
+        },
+        Verb("deliveries", "ID [--json]", help: "list the latest attempts, newest first") { call in
+            let webhooks = try await call.drives().webhooks(ofAllUsers: false)
+            guard let webhook = webhooks.first(where: { $0.id == call.operands[0] }) else {
+                throw CommandError(
+                    "webhook \(call.operands[0]) not found; see holdfast webhook list",
+                    status: ExitStatus.notFound)
+            }
+            try Self.write(webhook.deliveries, call) { [ListTime.text($0.time), $0.id, $0.detail] }
+        },
+        Verb("test", "ID", help: "send a test message, and say how that went") { call in
+            let delivery = try await call.drives().testWebhook(call.operands[0])
+            guard delivery.succeeded else { throw CommandError.failed(delivery.detail) }
+            try OutputLine.report(delivery.detail)
+        },
+        Verb("enable", "ID", help: "resume a disabled webhook where it stopped") { call in
+            try await call.drives().enableWebhook(call.operands[0])
+            try OutputLine.report("enabled webhook \(call.operands[0])")
+        },
+        Verb("delete", "ID [--all]") { call in
+            let id = call.operands[0]
+            try await call.drives().deleteWebhook(id, ofAnyUser: call.options.flag("all"))
+            try OutputLine.report("deleted webhook \(id)")
+        },
+    ]
+
+    private static func write<Document: APIDocument>(
+        _ documents: [Document], _ call: Invocation, cells: (Document) -> [String]
+    ) throws {
+        try ExitStatus.check(ListedRows.write(documents, call.options, json: \.self, cells: cells))
+    }
+}
