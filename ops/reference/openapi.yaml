@@ -409,6 +409,46 @@ paths:
       responses:
         "204": {description: The webhook is deleted}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/user-imports:
+    post:
+      summary: Create and invite the users in a CSV file, unless a row is invalid. Administrators only. Sensitive
+      description: Existing users are left unchanged. Repeat the request while rows are still `ready`.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [csv]
+              additionalProperties: false
+              properties:
+                csv:
+                  type: string
+                  description: >
+                    At most 1,000 users and 1 MiB. The first row names the columns: `username`, and optionally
+                    `display_name`, `email`, `quota_gb` and `administrator`
+                dry_run: {type: boolean, nullable: true, description: Whether only to check the rows}
+      responses:
+        "200":
+          description: The result of each row
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [rows]
+                properties:
+                  rows:
+                    type: array
+                    items:
+                      type: object
+                      required: [row, username, status, detail, invitation_path]
+                      properties:
+                        row: {type: integer}
+                        username: {type: string}
+                        status: {type: string, enum: [ready, invalid, exists, created, failed]}
+                        detail: {type: string, nullable: true}
+                        invitation_path: {type: string, nullable: true, description: Null if the invitation is mailed}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/users:
     post:
       summary: Create a user and their drive. Administrators only. Sensitive
@@ -1016,7 +1056,7 @@ paths:
         "202": {$ref: "#/components/responses/Job"}
         default: {$ref: "#/components/responses/Problem"}
     delete:
-      summary: Move a file or folder to the trash, where it can be restored for 30 days
+      summary: Move a file or folder to the trash, where it can be restored for the retention period
       parameters:
         - {$ref: "#/components/parameters/ifMatch"}
       responses:
@@ -1152,7 +1192,8 @@ paths:
         A URL serves one version to whoever has it, with GET and HEAD and from any web origin, for as long as you may
         read the file. Append `&download=true` to get an attachment. `url` names the cache node of your network, if
         it has one. Cache nodes aren't trusted: check what you get against `content_hash` or `sha256`, and use
-        `origin_url` if that fails. An invalid, expired or revoked URL gets 403.
+        `origin_url` if that fails. An invalid, expired or revoked URL gets 403. If the rules forbid links or require a
+        password, a URL must be bound to its session and expire within 15 minutes, which is then the default.
       requestBody:
         required: true
         content:
@@ -1340,7 +1381,7 @@ paths:
         - {$ref: "#/components/parameters/id"}
       responses:
         "200":
-          description: The versions of the last 30 days
+          description: The versions that are still kept
           content:
             application/json:
               schema:
@@ -1434,7 +1475,7 @@ paths:
                   next_cursor: {type: string, nullable: true}
         default: {$ref: "#/components/responses/Problem"}
     post:
-      summary: Rewind a folder to a time in the last 30 days
+      summary: Rewind a folder to a time in the retention period, and at most 90 days ago
       description: >
         Newer items go to the trash, and newer content becomes a version. Items that are locked, don't fit or change
         meanwhile are skipped; the job then ends as `failed`, and its `items` counts the steps that succeeded. A user
@@ -1585,6 +1626,71 @@ paths:
         - {name: name, in: path, required: true, schema: {type: string}}
       responses:
         "204": {description: "The grant is revoked, with immediate effect on all edges"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/rules:
+    get:
+      summary: Get the administrators' rules for links, and how long trash and versions are kept
+      description: >
+        Creating or changing a link against the rules gets 403 `link-rules`. A new link without a lifetime gets the
+        longest, and a lifetime that exceeds it by less than a day is cut to it.
+      responses:
+        "200":
+          description: The rules
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [allow_links, require_password, max_lifetime_days, retention_days]
+                properties:
+                  allow_links: {type: boolean}
+                  require_password: {type: boolean}
+                  max_lifetime_days: {type: integer, nullable: true, description: Counted from a link's creation}
+                  retention_days: {type: integer}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/me/links:
+    get:
+      summary: List the links that you have created, in all drives
+      parameters:
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
+        - {$ref: "#/components/parameters/cursor"}
+      responses:
+        "200":
+          description: One page of at most 100 links, without their URLs. Continue while there is a `next_cursor`
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/LinkPage"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/me/links/{drive}/{link}:
+    delete:
+      summary: Revoke a link that you have created, even if you no longer have access to its item
+      parameters:
+        - {name: drive, in: path, required: true, schema: {type: string}}
+        - {name: link, in: path, required: true, schema: {type: string}}
+      responses:
+        "204": {description: "The link is revoked, which is recorded in its drive's audit log"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/links:
+    get:
+      summary: List the links of all users, which is audited. Administrators only
+      parameters:
+        - {name: user, in: query, schema: {type: string}, description: Only the links that this user has created}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
+        - {$ref: "#/components/parameters/cursor"}
+      responses:
+        "200":
+          description: One page of at most 100 links, without their URLs. Continue while there is a `next_cursor`
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/LinkPage"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/links/{drive}/{link}:
+    delete:
+      summary: Revoke any link. Administrators only. Sensitive
+      parameters:
+        - {name: drive, in: path, required: true, schema: {type: string}}
+        - {name: link, in: path, required: true, schema: {type: string}}
+      responses:
+        "204": {description: "The link is revoked, which is recorded in its drive's audit log"}
         default: {$ref: "#/components/responses/Problem"}
   /v1/files/{id}/nested-links:
     get:
@@ -2390,6 +2496,7 @@ paths:
                           type: string
                           enum:
                             [read, created, changed, moved, deleted, permanentlyDeleted, shared, unshared, linkCreated,
+                             linksListed,
                              linkDeleted, linkChanged, linkCopied, signedIn, passwordChanged, userChanged, userRemoved,
                              twoFactorChanged, passwordReset, accessKeyCreated, accessKeyDeleted, memberAdded,
                              webhookCreated, webhookDeleted,
@@ -2909,11 +3016,29 @@ components:
           properties:
             status:
               type: string
-              enum: [active, expired, used-up, deleted, creator-removed, creator-disabled, creator-lost-role]
+              enum: [active, expired, used-up, deleted, creator-removed, creator-disabled, creator-lost-role, blocked]
               description: >-
                 A link works only while its creator is a manager of the item. When a removed user's drive is
                 transferred, its links pass to the new owner
             detail: {type: string, nullable: true, description: Why the link isn't active}
+    LinkPage:
+      type: object
+      required: [links, next_cursor]
+      properties:
+        next_cursor: {type: string, nullable: true}
+        links:
+          type: array
+          items:
+            allOf:
+              - {$ref: "#/components/schemas/Link"}
+              - type: object
+                required: [drive, item]
+                properties:
+                  drive: {type: string}
+                  item:
+                    type: string
+                    nullable: true
+                    description: The item's name for administrators. For its creator the path, while they can see it
     LinkRole:
       type: string
       nullable: true

@@ -67,6 +67,21 @@ extension ClusterClient {
         return teams.sorted { $0.name < $1.name }
     }
 
+    package func driveRules(deadline: Instant) async throws(ClusterError) -> DriveRules {
+        guard let rules = try await self.query(DriveRulesQuery(), deadline: deadline).found else {
+            throw .malformed("no rules for drives")
+        }
+        return rules
+    }
+
+    /// Returns one page of the share links in all drives. `limit` must be positive.
+    package func shareLinks(
+        _ query: ClusterShareLinksQuery, deadline: Instant
+    ) async throws(ClusterError) -> Page<NamedShareLink, KeySuffix> {
+        let pages = try await self.gatherPages(deadline: deadline, onlyFirst: true) { _ in query }
+        return NamedShareLink.merge(pages, limit: query.limit)
+    }
+
     /// Collects all pages from every data group. `query` receives the cursor of a page.
     ///
     /// A slot that moves between two answers could be listed twice or not at all. So each group
@@ -74,18 +89,25 @@ extension ClusterClient {
     private func gather<Q: Query, Row, Cursor>(
         deadline: Instant, _ query: (Cursor?) -> Q
     ) async throws(ClusterError) -> [Row] where Q.Answer == GroupPage<Row, Cursor> {
+        try await self.gatherPages(deadline: deadline, onlyFirst: false, query).flatMap(\.items)
+    }
+
+    private func gatherPages<Q: Query, Row, Cursor>(
+        deadline: Instant, onlyFirst: Bool, _ query: (Cursor?) -> Q
+    ) async throws(ClusterError) -> [Page<Row, Cursor>] where Q.Answer == GroupPage<Row, Cursor> {
         while true {
-            if let all = try await self.gatherOnce(deadline: deadline, query) { return all }
+            let pages = try await self.gatherOnce(deadline: deadline, onlyFirst: onlyFirst, query)
+            if let pages { return pages }
             try await self.slotMoved(deadline: deadline)
         }
     }
 
     /// Returns `nil` if slots moved during the listing.
     private func gatherOnce<Q: Query, Row, Cursor>(
-        deadline: Instant, _ query: (Cursor?) -> Q
-    ) async throws(ClusterError) -> [Row]? where Q.Answer == GroupPage<Row, Cursor> {
+        deadline: Instant, onlyFirst: Bool, _ query: (Cursor?) -> Q
+    ) async throws(ClusterError) -> [Page<Row, Cursor>]? where Q.Answer == GroupPage<Row, Cursor> {
         let asked = self.allSlots
-        var found: [Row] = []
+        var found: [Page<Row, Cursor>] = []
         var answered = SlotTally()
         for group in self.dataGroups {
             var after: Cursor?
@@ -98,8 +120,8 @@ extension ClusterClient {
                 }
                 guard page.slots == owned ?? page.slots else { return nil }
                 owned = page.slots
-                found += page.rows
-                after = page.rows.next
+                found.append(page.rows)
+                after = onlyFirst ? nil : page.rows.next
             } while after != nil
             answered = answered + (owned ?? SlotTally())
         }

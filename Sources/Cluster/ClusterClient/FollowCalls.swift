@@ -42,6 +42,7 @@ extension NameHash {
         case .file(let file):
             self.init(key: [0xfd] + file.number.encoded, in: NameHash(bucket: file.drive.text.utf8))
         case .urlKeys: self.init(bucket: [])
+        case .linkRules: self.init(bucket: [0xff])
         case .slots: self = .everything
         }
     }

@@ -35,6 +35,19 @@ import Primitives
     public let invitation: InvitationDocument?
 }
 
+/// The result for each row of a CSV file of users.
+@Memberwise public struct UserImportDocument: APIDocument {
+    public let rows: [Row]
+
+    @Memberwise public struct Row: APIDocument {
+        public let row: Int
+        public let username: String
+        public let status: String
+        public let detail: String?
+        public let invitationPath: String?
+    }
+}
+
 /// The secret with which a user sets their password.
 @Memberwise public struct InvitationDocument: APIDocument {
     public let token: String

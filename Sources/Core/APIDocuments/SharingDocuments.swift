@@ -56,6 +56,27 @@ import Primitives
     public let file: FileDocument
 }
 
+/// A page of the links in all drives.
+@Memberwise public struct ShareLinksDocument: PagedDocument {
+    public let links: [Entry]
+    public let nextCursor: String?
+
+    @Memberwise public struct Entry: APIDocument {
+        @Flattened public var link: ShareLinkDocument
+        public let drive: String
+        /// The item's path for the link's creator, and its name for an administrator.
+        public let item: String?
+    }
+}
+
+/// What administrators have decided about links and deleted files.
+@Memberwise public struct RulesDocument: APIDocument {
+    public let allowLinks: Bool
+    public let requirePassword: Bool
+    public let maxLifetimeDays: Int?
+    public let retentionDays: Int
+}
+
 /// The number of links below a folder, and the first of them.
 @Memberwise public struct NestedShareLinksDocument: APIDocument {
     public let count: Int

@@ -52,7 +52,8 @@ extension DriveAccess {
             TokenHash(of: text), in: secret.slot, address: address, deadline: deadline)
     }
 
-    /// Resolves a link by the hash of its secret, which is no credential by itself.
+    /// Resolves a link by the hash of its secret, which is no credential by itself. Every use of a
+    /// link passes here, so this is where the `LinkRules` block it or shorten its lifetime.
     package func link(
         _ token: TokenHash, in slot: Slot, address: String, deadline: Instant
     ) async throws -> OpenedShareLink? {
@@ -62,7 +63,8 @@ extension DriveAccess {
         } catch is DriveRefusal {
             return nil
         }
-        guard !self.hasExpired(link),
+        let rules = try await self.objects.linkRules(deadline: deadline)
+        guard !self.hasExpired(link), rules.violation(by: link, at: self.clusterTime) == nil,
             case .active(var subject, let name) = try await self.state(of: link, deadline: deadline)
         else { return nil }
         subject.scope = link.subject.scope
@@ -71,7 +73,7 @@ extension DriveAccess {
             address: address,
             label: link.label.isEmpty
                 ? "link" : "link: \(link.label)".prefix(bytes: CatalogLimits.userLabelBytes))
-        return OpenedShareLink(link: link, subject: subject, creatorName: name)
+        return OpenedShareLink(link: rules.limiting(link), subject: subject, creatorName: name)
     }
 
     /// Whether a link is active, or why it isn't.
@@ -88,6 +90,8 @@ extension DriveAccess {
         case creatorDisabled
         /// The creator may no longer create links to the item.
         case creatorLostRole
+        /// The link works again if it is changed to follow the rule, or the rule is relaxed.
+        case blocked(LinkRuleError)
     }
 
     package struct ListedShareLink: Sendable {
@@ -95,13 +99,24 @@ extension DriveAccess {
         package let state: ShareLinkState
     }
 
+    /// Describes a link, given what `state(of:)` has returned for it.
+    package func listed(_ link: ShareLink, _ state: ShareLinkState, under rules: LinkRules)
+        -> ListedShareLink
+    {
+        var state = state
+        if let error = rules.violation(by: link, at: self.clusterTime) { state = .blocked(error) }
+        if link.isUsedUp { state = .usedUp }
+        if self.hasExpired(link) { state = .expired }
+        return ListedShareLink(link: rules.limiting(link), state: state)
+    }
+
     /// Checks cluster time, because a group's time doesn't advance while the group is idle.
-    func hasExpired(_ link: ShareLink) -> Bool {
+    package func hasExpired(_ link: ShareLink) -> Bool {
         link.expires.map { $0 <= self.clusterTime } ?? false
     }
 
     /// Checks that the link's creator could still create it, and that its item exists.
-    func state(of link: ShareLink, deadline: Instant) async throws -> ShareLinkState {
+    package func state(of link: ShareLink, deadline: Instant) async throws -> ShareLinkState {
         do {
             let creator = try await self.query(UserQuery(link.creator), deadline: deadline)
             guard !creator.isDisabled else {

@@ -13,7 +13,13 @@ extension DriveHandle {
 
     /// Returns the links to all items of the drive.
     package func allLinks() async throws -> [ShareLink] {
-        try await self.all(AllShareLinksQuery(in: self.name, for: self.subject))
+        let links = try await self.all(AllShareLinksQuery(in: self.name, for: self.subject))
+        return links.map(try await self.linkRules().limiting)
+    }
+
+    /// Returns the rules for links, bypassing the cache.
+    package func linkRules() async throws -> LinkRules {
+        try await self.access.query(DriveRulesQuery(), deadline: self.deadline()).links
     }
 
     /// Returns those of an item's links that the subject controls, with their states.
@@ -21,20 +27,19 @@ extension DriveHandle {
         let deadline = self.deadline()
         let links = try await self.access.query(
             ShareLinksQuery(to: path, in: self.name, for: self.subject), deadline: deadline)
+        let rules = try await self.linkRules()
         // All links are to the same item, so the state depends only on the creator.
         var known: [UserName: DriveAccess.ShareLinkState] = [:]
         var listed: [DriveAccess.ListedShareLink] = []
         for link in links {
-            var state: DriveAccess.ShareLinkState
+            let state: DriveAccess.ShareLinkState
             if let former = known[link.creator] {
                 state = former
             } else {
                 state = try await self.access.state(of: link, deadline: deadline)
                 known[link.creator] = state
             }
-            if link.isUsedUp { state = .usedUp }
-            if self.access.hasExpired(link) { state = .expired }
-            listed.append(DriveAccess.ListedShareLink(link: link, state: state))
+            listed.append(self.access.listed(link, state, under: rules))
         }
         return listed
     }
@@ -61,10 +66,19 @@ extension DriveHandle {
     /// Changes a link's settings. Its token stays the same.
     ///
     /// - Parameter password: The new password, or `nil` to keep the current one.
+    /// - Throws: `LinkRuleError` if the change itself breaks a rule. A blocked link can be fixed
+    ///   one setting at a time.
     package func change(
         _ link: ShareLink, _ changes: ShareLinkChanges, password: NewSetting<String>? = nil
     ) async throws {
         var changes = changes
+        let rules = try await self.linkRules()
+        let keepsPassword = password.map { $0.value != nil } ?? true
+        if let error = rules.violation(hasPassword: keepsPassword) { throw error }
+        if let wanted = changes.lifetimeSeconds {
+            changes.lifetimeSeconds = NewSetting(
+                try rules.lifetime(for: wanted.value, age: self.access.clusterTime - link.created))
+        }
         if let password {
             changes.password = NewSetting(try await self.record(of: password.value))
         }
@@ -79,9 +93,14 @@ extension DriveHandle {
     }
 
     /// Creates a link, and returns its secret token.
+    ///
+    /// - Throws: `LinkRuleError` if it would break a rule.
     package func createLink(_ link: DriveAccess.NewShareLink, to path: ItemPath) async throws
         -> BearerToken
     {
+        let rules = try await self.linkRules()
+        if let error = rules.violation(hasPassword: link.password != nil) { throw error }
+        let lifetime = try rules.lifetime(for: link.lifetimeSeconds, age: nil)
         let secret = BearerToken(
             .link, in: self.name.slot,
             random: self.access.environment.randomBytes(BearerToken.randomBytes))
@@ -90,7 +109,7 @@ extension DriveHandle {
         let drive = try await self.open()
         var create = CreateShareLink(
             token, to: path, in: self.name, by: self.subject,
-            label: link.label, lifetimeSeconds: link.lifetimeSeconds, password: record)
+            label: link.label, lifetimeSeconds: lifetime, password: record)
         create.options = link.options
         create.encryptedSecret = AES256GCM.seal(
             Array(secret.text.utf8), key: Self.key(of: token, in: drive), nonce: Self.secretNonce)

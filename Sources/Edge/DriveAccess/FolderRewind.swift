@@ -26,8 +26,9 @@ package struct FolderRewind: Sendable {
 
     private var deadline: Instant { self.drives.stepDeadline }
 
+    /// A plan needs the tombstones. `HistoryPage.earliest` accounts for a shorter retention.
     private var oldestTime: Timestamp {
-        self.drives.clusterTime + (.zero - CatalogLimits.historyLifetime)
+        self.drives.clusterTime + (.zero - CatalogLimits.itemTombstoneLifetime)
     }
 
     /// A plan, and what describes it to the user.

@@ -38,6 +38,9 @@ package struct Authority: Sendable {
     ) async throws {
         let name = resource.bucket
         let bucket = try await self.access.buckets.cachedBucket(name, deadline: exchange.deadline)
+        if bucket.isDrive, let expires = principal.presignedUntil {
+            try await exchange.requireLinkRules(forURLUntil: expires, self.access)
+        }
         if Self.allows(principal, to: action, resource, ownedBy: bucket.owner) { return }
         guard bucket.isDrive, let role = Self.roleInDrives(for: action),
             let subject = principal.subject(at: "")

@@ -1,4 +1,5 @@
 import Catalog
+import Primitives
 
 /// The authenticated sender of a request.
 package struct Principal: Equatable, Sendable {
@@ -12,6 +13,8 @@ package struct Principal: Equatable, Sendable {
     package private(set) var accessKey: AccessKey?
     /// The session that sent the request, or `nil` for other credentials.
     var session: TokenHash?
+    /// When the presigned URL or form expires, or `nil` if the request is neither.
+    package var presignedUntil: Timestamp?
 
     package init(_ owner: OwnerID, teams: [Membership] = [], label: String = "") {
         self.owner = owner

@@ -25,6 +25,18 @@ extension ConfigProblem: RefusalConvertible {
     }
 }
 
+extension LinkRuleError: RefusalConvertible {
+    package var refusal: Refusal {
+        switch self {
+        case .forbidden, .signedURL: Refusal(.forbidden, code: "link-rules", self.message)
+        case .passwordRequired:
+            Refusal(.forbidden, code: "link-rules", self.message, field: "password")
+        case .tooLong:
+            Refusal(.forbidden, code: "link-rules", self.message, field: "lifetime_seconds")
+        }
+    }
+}
+
 extension DriveObjectError: RefusalConvertible {
     package var refusal: Refusal {
         switch self {

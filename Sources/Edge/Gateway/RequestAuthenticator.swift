@@ -135,7 +135,8 @@ package final class RequestAuthenticator: Sendable {
         {
             Self.identify(last.principal, exchange)
         }
-        let (principal, key) = try await self.key(of: claim.accessKey, claim.scope, for: exchange)
+        var (principal, key) = try await self.key(of: claim.accessKey, claim.scope, for: exchange)
+        principal.presignedUntil = claim.expiresSeconds.map { claim.time + .seconds($0) }
         switch verdict(key) {
         case .accepted(let acceptance):
             if let bytes = claim.repeatedBytes {
@@ -158,11 +159,12 @@ package final class RequestAuthenticator: Sendable {
         }
         let signer = try await self.signer(
             of: claim.accessKey, proving: claim.stringToSign, claim.signature, for: exchange)
-        guard let signer else {
+        guard var signer else {
             var refusal = Refusal(.wrongSignature)
             refusal.details = [.init("StringToSign", claim.stringToSign)]
             throw refusal
         }
+        signer.presignedUntil = claim.expiry
         return Requester(principal: signer, payload: .unsigned, chain: nil, isPresigned: false)
     }
 

@@ -22,6 +22,8 @@ package final class LiveAuthorization: Sendable {
         case credential
         case readPermission
         case writePermission
+        /// The `LinkRules`, for a signed URL into a drive.
+        case linkRules
         /// What else may have changed while the request waited. Only `confirm` checks it, first.
         case afterWait
     }
@@ -30,6 +32,7 @@ package final class LiveAuthorization: Sendable {
         var credential: Check?
         var readPermission: Check?
         var writePermission: Check?
+        var linkRules: Check?
         var afterWait: Check?
         var gracePeriod = LiveAuthorization.defaultGracePeriod
         var confirmed: Instant
@@ -40,7 +43,9 @@ package final class LiveAuthorization: Sendable {
         var refusal: DriveRefusal?
         var hasWritten = false
 
-        var checks: [Check?] { [self.credential, self.readPermission, self.writePermission] }
+        var checks: [Check?] {
+            [self.credential, self.readPermission, self.writePermission, self.linkRules]
+        }
     }
 
     /// The time between checks. Cached credentials are refreshed when they are half a second old,
@@ -83,6 +88,7 @@ package final class LiveAuthorization: Sendable {
             case .credential: state.credential = check
             case .readPermission: state.readPermission = check
             case .writePermission: state.writePermission = check
+            case .linkRules: state.linkRules = check
             case .afterWait: state.afterWait = check
             }
             guard hasGracePeriod else { return }
@@ -97,6 +103,7 @@ package final class LiveAuthorization: Sendable {
         self.state.withLock { state in
             state.credential = known.credential
             state.readPermission = known.readPermission
+            state.linkRules = known.linkRules
             state.afterWait = known.afterWait
             state.gracePeriod = known.gracePeriod
         }

@@ -28,6 +28,7 @@ package final class ObjectAccess: ObjectStore {
     let currentObjects: CurrentObjects
     let chunkReader: ChunkReader
     package let blocks: BlockReader
+    private let rules: TTLCache<Slot, LinkRules>
 
     package init(
         _ settings: ObjectAccessSettings, environment: any Environment, cluster: ClusterClient,
@@ -36,6 +37,8 @@ package final class ObjectAccess: ObjectStore {
         self.counters = ObjectAccessCounters(registry)
         self.environment = environment
         self.metadata = Metadata(cluster: cluster)
+        self.rules = TTLCache(
+            lifetime: LiveAuthorization.period, maxEntries: 1, maxNegativeEntries: 0)
         self.chunkReader = ChunkReader(
             environment: environment, cluster: cluster, counters: self.counters.stores)
         self.blocks = BlockReader(
@@ -61,6 +64,16 @@ package final class ObjectAccess: ObjectStore {
         self.currentObjects = access.currentObjects
         self.chunkReader = access.chunkReader
         self.blocks = access.blocks
+        self.rules = access.rules
+    }
+
+    /// Returns the rules for links, at most half a second old. They are never served stale (P2).
+    package func linkRules(deadline: Instant) async throws -> LinkRules {
+        let cluster = self.metadata.cluster
+        return try await self.rules.value(
+            AccountPolicy.slot, in: self.environment, deadline: deadline
+        ) { try await cluster.driveRules(deadline: deadline).links }
+            ?? LinkRules(allowsLinks: false)
     }
 
     /// Reads frames from the store in this process.

@@ -95,7 +95,7 @@ extension WebUI {
             let item = DriveItem(found.item.number, in: link.item.drive)
             let tag: LeaseTag = found.item.isFolder ? .drive(item.drive) : .file(item)
             exchange.allowReuse(
-                until: link.expires, tags: [tag, .user(link.creator)], age: .current)
+                until: link.expires, tags: [tag, .user(link.creator), .linkRules], age: .current)
         }
         switch request.action {
         case .thumbnail where !found.item.isFolder:

@@ -78,6 +78,7 @@ struct HelpTopic: Sendable {
               holdfast link PATH --copy ID     print a link's URL again
               holdfast link PATH --change ID   update a link with the options below
               holdfast link PATH --revoke ID   revoke a link
+              holdfast links [rules]           list all your links, or the rules for links
 
               --expires TIME        after 1h, 2w or the day 2027-01-31 (default: none)
               --password-file FILE  require the password in the first line of FILE
@@ -161,6 +162,7 @@ struct HelpTopic: Sendable {
             status   {"problems": [{"check", "details", …}], "nodes", "tenants", …}
             link     show: {"link": {"target", "expires", …}, "valid", "reason"}
                      PATH --list: {"id", "label", "created", "expires", "role", …}
+            links    the same as link PATH --list, and "drive", "item"
             trash    {"id", "path", "isFolder", "sizeBytes", "deleted", "deletedBy"}
             share    {"user", "role", "path", "granted", "grantedBy", "expires"}
                      --with-me: {"id", "path", "name", "role", "state", "sharedBy", …}

@@ -13,7 +13,7 @@ enum RewindCommand {
             Usage: holdfast rewind [PATH]
                    holdfast rewind [PATH] --to TIME [--yes]
 
-            Return a folder, or your whole drive, to a time in the last 30 days. Deleted
+            Return a folder, or your whole drive, to a time whose versions are kept. Deleted
             files come back, moves, renames and edits are reversed, and newer files go to
             the trash. Nothing is deleted permanently, and a rewind prints the command that
             undoes it.

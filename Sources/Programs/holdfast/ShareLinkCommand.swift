@@ -75,10 +75,22 @@ struct ShareLinkCommand {
                 "option '--upload' requires a folder, but \(file.path) is a file")
         }
         switch self.action {
-        case .create: return Self.write(try await drives.link(to: file, wanted) + "\n")
+        case .create:
+            let rules = try await drives.rules()
+            if rules.allowLinks, rules.requirePassword, wanted.password == nil {
+                throw CommandError.usage(
+                    "an administrator requires a password for links; add --password-file FILE")
+            }
+            let url = try await drives.link(to: file, wanted)
+            if let days = rules.maxLifetimeDays,
+                wanted.expiresInSeconds ?? .max > Int64(clamping: days) &* 86_400
+            {
+                ErrorLine.note("the link expires in \(days)d, the most that administrators allow")
+            }
+            return Self.write(url + "\n")
         case .list:
             let links = try await drives.links(to: file)
-            return ListedRows.write(links, options, json: Self.line, cells: Self.cells)
+            return ListedRows.write(links, options, json: { Self.line($0) }, cells: Self.cells)
         case .copy(let id):
             guard let url = try await drives.url(ofLink: id, to: file) else {
                 return Self.notFound(id, file)
@@ -129,17 +141,20 @@ struct ShareLinkCommand {
         Terminal.write(text, to: .output) ? ExitStatus.success : ExitStatus.failure
     }
 
-    private static func line(_ listed: ShareLinkDocument) -> JSONLine.Object {
+    static func line(_ listed: ShareLinkDocument, drive: String? = nil, item: String? = nil)
+        -> JSONLine.Object
+    {
         let link = listed.settings
         return [
             "id": link.id, "label": link.label, "created": link.createdAt,
             "createdBy": link.createdBy, "expires": link.expiresAt, "hasPassword": link.password,
             "role": link.role, "downloads": link.downloads, "maxDownloads": link.maxDownloads,
             "publicCacheSeconds": link.publicCacheSeconds, "problem": listed.detail,
+            "drive": drive, "item": item,
         ]
     }
 
-    private static func cells(_ listed: ShareLinkDocument) -> [String] {
+    static func cells(_ listed: ShareLinkDocument) -> [String] {
         let link = listed.settings
         return [
             link.id, ListTime.text(link.createdAt), link.createdBy,

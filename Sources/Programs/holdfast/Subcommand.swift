@@ -39,6 +39,7 @@ struct Subcommand: Sendable {
         ShareCommand.subcommand,
         ShareCommand.unshare,
         LinkCommand.subcommand,
+        LinksCommand.subcommand,
         WebhookCommand.subcommand,
         LoginCommand.subcommand,
         LoginCommand.logout,

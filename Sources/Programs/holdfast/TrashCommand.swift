@@ -9,7 +9,7 @@ enum TrashCommand {
         help: """
             \(Self.verbs.usage(of: "trash"))
 
-            List what was deleted from your drive, or from PATH, in the last 30 days, newest
+            List what was deleted from your drive, or from PATH, and is still kept, newest
             first: time (UTC), user, size in bytes, ID and path.
 
             \(Self.verbs.summaries)

@@ -32,6 +32,11 @@ enum UserCommand {
             also: "[--email ADDRESS] [--quota SIZE] [--adopt] [--password-file FILE]",
             help: "create a user and their drive; NAME is 3 to 40 of a-z, 0-9, . and -",
             run: Self.add),
+        Verb(
+            "import", "FILE [--dry-run] [--json]",
+            help: "add and invite the users in a CSV file, if all its rows are valid. Columns: "
+                + "username, and optionally display_name, email, quota_gb, administrator",
+            run: Self.addAll),
         Verb("edit", "NAME [--display-name TEXT] [--email ADDRESS]", run: Self.edit),
         Verb("list", "[--json]", run: Self.list),
         Verb("promote", "NAME", help: "make a user an administrator, who can manage other users") {
@@ -77,6 +82,35 @@ enum UserCommand {
             try await accounts.create(user)
         }
         if !call.options.isGiven("password-file") { OutputLine.write(password) }
+    }
+
+    private static func addAll(_ call: Invocation) async throws {
+        let (path, cluster) = (call.operands[0], try await call.cluster())
+        let text = String(decoding: try await call.contents(of: path), as: UTF8.self)
+        let edge = try await cluster.edgeURL() ?? ""
+        let file = try await cluster.withAccounts { accounts in
+            let file = try await accounts.check(UserImport(csv: text))
+            return call.options.flag("dry-run") ? file : await accounts.add(file, until: nil)
+        }
+        func line(_ row: UserImport.Row) -> JSONLine.Object {
+            [
+                "row": row.number, "name": row.name, "status": "\(row.status)",
+                "detail": row.detail, "invitation": row.invitationPath.map { edge + $0 },
+            ]
+        }
+        try ExitStatus.check(
+            ListedRows.write(
+                file.rows, call.options, header: ["ROW", "NAME", "STATUS"], json: line
+            ) {
+                let more = [$0.invitationPath.map { edge + $0 }, $0.detail].compactMap { $0 }
+                return ["\($0.number)", $0.name, "\($0.status)"] + more
+            })
+        guard file.count(.invalid) == 0 else {
+            throw OperatorError.refused("nobody was added; fix the invalid rows")
+        }
+        guard file.count(.failed) == 0 else {
+            throw OperatorError.refused("some users weren't added; import the file again")
+        }
     }
 
     private static func edit(_ call: Invocation) async throws {

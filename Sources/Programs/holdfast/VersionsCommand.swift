@@ -11,7 +11,7 @@ enum VersionsCommand {
 
             \(Self.verbs.summaries)
 
-            Drives always keep versions for 30 days; for deleted files, see holdfast trash.
+            Drives always keep versions; see holdfast links rules and holdfast trash.
             In buckets, holdfast cat --version ID reads a version, and holdfast rm
             --recursive --versions deletes versions permanently.
 
@@ -88,7 +88,7 @@ enum VersionsCommand {
         let place = call.operands[0]
         guard case .inBucket(let path, let client) = try await Self.target(call) else {
             throw CommandError.usage(
-                "\(place): drives always keep versions for 30 days; \(verb) only works on buckets")
+                "\(place): drives always keep versions; \(verb) only works on buckets")
         }
         guard path.isBucket else {
             throw CommandError.usage(

@@ -83,6 +83,12 @@ enum APISamples {
         404 GET /v1/files/$file/pages/1?version_id=$new
         POST /v1/files/$dir/fences/18446744073709551615
         POST /v1/fetch||{"files":[{"id":"$file","version_id":"$new","ranges":[[1,2]]}]}
+        GET /v1/rules
+        GET /v1/me/links?limit=1
+        GET /v1/links?user=ada&limit=1
+        404 DELETE /v1/me/links/ada/000102030405060708090a0b
+        404 DELETE /v1/links/ada/000102030405060708090a0b
+        POST /v1/user-imports||{"csv":"username;quota_gb\r\neve;0,5","dry_run":true}
         POST /v1/download-urls||{"expires_in":60,"network":"10.0.0.0/8","files":[{"id":"$file"}]}
         POST /v1/files/$file/copy||{"parent_id":"$dir","name":"c","replace":true}
         PATCH /v1/files/$file||{"path":"/ada/d/a","parents":true}

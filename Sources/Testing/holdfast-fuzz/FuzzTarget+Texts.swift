@@ -39,6 +39,9 @@ extension FuzzTarget {
         Self("document.json", #"{"a":[1,-2.5e3,true,null,"\u00e9\ud83d\ude00\n"],"b":{}}"#) {
             Self.roundTrip(JSONValue($0)) { JSONValue($0.bytes) }
         },
+        Self("document.csv", "\u{feff}a;b\r\n\"c;\"\"d\";\n") {
+            try CSVReader.rows(in: String(decoding: $0, as: UTF8.self), maxRows: 100)
+        },
         Self(
             "document.xml",
             #"<?xml version="1.0"?><d:a xmlns:d="DAV:" b='c'><e xmlns="f">&amp;&#x41;&#66;</e>"#

@@ -50,6 +50,8 @@ export {copyInternalLink, copyLink, showFileRequest, showShareDialog} from "./sh
 
 export {FileRequestsView, SharedByMeView} from "./views/shared-by-me.js";
 
+export {AllLinksView, OwnLinksView} from "./views/links.js";
+
 export {SharedWithMeView} from "./views/shared-with-me.js";
 
 export {SettingsView} from "./views/settings.js";

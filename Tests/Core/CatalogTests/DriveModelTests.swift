@@ -34,7 +34,7 @@ import Testing
         try Self.comparePaths(world, with: model, &random)
 
         // After a month, the trash and all old versions have expired.
-        world.group.pass(CatalogLimits.historyLifetime + .seconds(1))
+        world.group.pass(.seconds(Int64(CatalogLimits.defaultRetentionDays) * 86_400 + 1))
         try world.group.open(client)
         try world.expireRows()
         let later = unwrap(try world.group.drive(world.drive))

@@ -122,6 +122,9 @@ private final class LargestAnswers {
         try self.page(GrantsQuery(on: file, in: drive, for: ada), hasMore: \.hasMore)
         try self.page(SharesQuery(with: self.rows.team), hasMore: \.hasMore)
         try self.page(AllShareLinksQuery(in: drive, for: ada), hasMore: \.hasMore)
+        try self.page(
+            ClusterShareLinksQuery(by: nil, after: nil, limit: CatalogLimits.listPage),
+            hasMore: \.rows.hasMore)
         try self.page(NestedShareLinksQuery(below: item, for: ada), hasMore: \.links.hasMore)
         try self.list(ActivityQuery(of: item, for: ada), limit: 50) { $0.count }
         try self.list(
@@ -180,6 +183,7 @@ private final class LargestAnswers {
     /// The queries that list nothing. They look up a fixed number of rows.
     private static let lookups = """
         AccessKey AccountPolicy Applied Branding Bucket BucketSetting Cluster Configuration
+        DriveRules Retention
         DeduplicatedChunks Drive ShareLink EmailClaim Enrollment Favorites FileUpload GroupTable
         Inbox Item LoginApproval Manifest MasterKeys Mounts Object RepairLedger Restore
         Session Slot Team Thumbnail TwoFactor Upload UploadPreflight UploadReceipt User UserSession

@@ -55,4 +55,4 @@ def test_a_synced_folder_that_is_encrypted_warns_with_the_time_before(laptop):
 def test_a_time_that_is_invalid_or_too_early_is_refused(ada):
     assert "invalid time" in ada.stderr(USAGE, "rewind", "--to", "yesterday")
     for time in ["31d", "2020-01-01 12:00"]:
-        assert "last 30 days" in ada.stderr(FAILED, "rewind", "--to", time)
+        assert "are still kept" in ada.stderr(FAILED, "rewind", "--to", time)

@@ -37,6 +37,31 @@ package struct ShareLinkSettings: Sendable {
 }
 
 extension DriveClient {
+    package func rules() async throws(FileClientError) -> RulesDocument {
+        try await self.get(["rules"], about: "the rules for links")
+    }
+
+    /// Passes each page of the user's links, or of everybody's, to `take` until it returns `false`.
+    package func links(
+        ofAllUsers isAll: Bool, only user: String?,
+        take: ([ShareLinksDocument.Entry]) async throws(FileClientError) -> Bool
+    ) async throws(FileClientError) {
+        try await self.pages(
+            of: isAll ? ["links"] : ["me", "links"], user.map { [("user", $0)] } ?? [],
+            about: "list of links"
+        ) { (page: ShareLinksDocument) async throws(FileClientError) in try await take(page.links) }
+    }
+
+    /// Revokes a listed link. It may be gone already.
+    package func revoke(
+        _ entry: ShareLinksDocument.Entry, ofAnyUser isAny: Bool
+    ) async throws(FileClientError) {
+        let id = entry.link.settings.id
+        _ = try await self.send(
+            .delete, (isAny ? [] : ["me"]) + ["links", entry.drive, id], about: "link \(id)",
+            accepting: [.notFound])
+    }
+
     /// Creates a link and returns its URL. A retry after a lost response may leave a second link.
     package func link(
         to file: FileDocument, _ options: ShareLinkSettings

@@ -12,7 +12,9 @@ struct ConfigTest: Sendable {
 
     /// The test of each section that has a `testHelp`.
     static let all: [String: Function] = [
-        ConfigSection.network.name: Self.network
+        ConfigSection.links.name: Self.links,
+        ConfigSection.retention.name: Self.retention,
+        ConfigSection.network.name: Self.network,
     ]
 
     let meta: MetaNode

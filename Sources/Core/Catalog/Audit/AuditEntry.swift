@@ -46,6 +46,8 @@ public enum AuditAction: UInt8, CaseIterable, WireMessage {
     case renamed = 13
     /// An item was restored from the trash.
     case restored = 14
+    /// An administrator listed other users' links.
+    case linksListed = 62
     case versionsDeleted = 21
     /// A manager released another user's lock.
     case lockBroken = 22

@@ -58,6 +58,7 @@ import Wire
         (row.revision, row.changed) = (row.revision &+ 1, entry.now)
         if changed.contains(where: \.isAnnounced) { row.announced = row.revision }
         try entry.set(key, to: row)
+        if section.name == ConfigSection.links.name { entry.invalidate(.linkRules) }
         return .configChanged
     }
 }

@@ -7,6 +7,8 @@ import Wire
 @Memberwise public struct ConfigSection: Sendable {
     /// All sections, in the order in which they are shown.
     public static let all: [ConfigSection] = [
+        .links,
+        .retention,
         .webhooks,
         .network,
     ]

@@ -82,6 +82,7 @@ extension DriveTree {
         try self.watch.noteDeletion(of: item, in: folders)
         var deleted = item
         deleted.state = .deleted(at: self.entry.now, by: user)
+        deleted.retentionDays = try self.retain(item)
         deleted.placedChange = self.entry.version
         deleted.recordChange(self.entry.version)
         try self.write(deleted, from: item)

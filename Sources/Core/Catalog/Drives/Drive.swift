@@ -45,6 +45,10 @@ import Wire
     var auxiliaryShares = AuxiliaryShares()
     /// Whether the drive has a `Webhook`. If not, writes look for none.
     var hasWebhooks = false
+    /// A period that ends when the last of the trash and old versions expires.
+    var longestRetention: Range<Timestamp>?
+    /// The time of the latest change that has outlived its retention. No rewind goes before it.
+    var rewindHorizon: Timestamp?
 
     /// Thumbnails may use as much space as the quota, and at least this.
     private static let minThumbnailBytes: UInt64 = 16 << 20

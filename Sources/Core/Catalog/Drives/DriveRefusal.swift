@@ -82,7 +82,8 @@ extension DriveRefusal: CustomStringConvertible {
         case .folderGone: "The destination folder was deleted. Choose a different folder"
         case .fenced: "This request's fencing token is outdated. Request a new one"
         case .outsideHistory:
-            "Choose a time in the last 30 days, after the folder was created and you got access"
+            "Choose a time whose versions are still kept, in the last 90 days, after the folder "
+                + "was created and you got access"
         case .tooManyChanges: "This folder is too large to rewind. Rewind its subfolders one by one"
         case .rewindInProgress: "You have another rewind in progress. Wait for it to finish"
         case .locked:

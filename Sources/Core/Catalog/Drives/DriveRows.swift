@@ -56,7 +56,9 @@ extension Item {
     var expires: Lifespan? {
         switch self.state {
         case .present: nil
-        case .deleted(let time, _): Lifespan(from: time, for: CatalogLimits.historyLifetime)
+        case .deleted(let time, _):
+            Lifespan(
+                from: time, for: .days(self.retentionDays ?? CatalogLimits.defaultRetentionDays))
         case .purged: Lifespan(from: Timestamp(milliseconds: 0), for: .zero)
         }
     }

@@ -159,7 +159,9 @@ public final class DriveTree {
         }
         if let change = self.newChange.take() {
             let now = self.entry.now
-            try self.entry.add(Tables.changeTimes[self.name, now, change.entry], now)
+            let kept = min(
+                .days(self.entry.clock.retentionDays), CatalogLimits.itemTombstoneLifetime)
+            try self.entry.add(Tables.changeTimes[self.name, now, change.entry], now..<now + kept)
             for kind in exchange(&self.newWork, with: []) {
                 try DriveWork(kind, in: self.name).wake(at: change, in: self.entry)
             }
@@ -378,7 +380,7 @@ public final class DriveTree {
         let version = FileVersion(
             file: file, updatedBy: item.author, replaced: self.entry.now,
             replacedChange: self.entry.version,
-            sharedBytes: sharedBytes)
+            sharedBytes: sharedBytes, retentionDays: self.entry.clock.retentionDays)
         try self.allowance.evict(toFit: version.chargedBytes, items: item.weight)
         try self.allowance.add(version, of: item.number)
     }

@@ -13,6 +13,8 @@ import Wire
 
     /// A lower bound for the bytes whose chunks the next newer version has too.
     var sharedBytes: UInt64 = 0
+    /// How long the version is kept after it was replaced.
+    var retentionDays: UInt16 = CatalogLimits.defaultRetentionDays
 
     /// The bytes that count against the drive's `HistoryAllowance`.
     public var chargedBytes: UInt64 {

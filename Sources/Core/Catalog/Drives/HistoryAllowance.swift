@@ -66,6 +66,7 @@ struct HistoryAllowance {
         let key = Tables.fileVersions[tree.name, item, head.version]
         self.recharge(from: 0, to: version.chargedBytes, items: Int64(version.weight))
         try tree.entry.add(key, version)
+        tree.noteRetention(days: version.retentionDays, since: version.replaced)
         let indexKey = Tables.history[tree.name, version.replaced, key.name].bytes
         if KeyOrder.precedes(indexKey, tree.drive.evictionCursor) {
             tree.drive.evictionCursor = indexKey

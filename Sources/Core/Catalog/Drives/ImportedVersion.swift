@@ -53,7 +53,8 @@ import Wire
         let version = FileVersion(
             file: StoredFile(head: head, details: file.details),
             updatedBy: self.original.updatedBy, replaced: replaced, replacedChange: self.id,
-            readers: readers.isEmpty ? [subject.user] : readers)
+            readers: readers.isEmpty ? [subject.user] : readers,
+            retentionDays: min(self.original.retentionDays, CatalogLimits.maxRetentionDays))
         try tree.allowance.add(version, of: item.number)
         return try tree.report(item, in: found.folders, for: subject, as: nil)
     }

@@ -35,6 +35,8 @@ import Wire
     /// A folder's client-defined properties, opaque to the catalog. A file's properties are stored
     /// in its attributes.
     @Limit(CatalogLimits.folderPropertyBytes) public internal(set) var properties: [UInt8] = []
+    /// How long the item stays in the trash, or `nil` if it was never deleted.
+    var retentionDays: UInt16?
 
     /// The data specific to a folder or a file.
     @Wire public enum Content: WireMessage, Equatable {

@@ -122,8 +122,9 @@ public enum CatalogLimits {
     public static let itemDepth = 64
     /// The maximum number of items in one answer.
     public static let itemPage = 10_000
-    /// How long deleted items and old file versions can be restored.
-    public static let historyLifetime: Duration = .seconds(30 * 86_400)
+    /// How long deleted items and old file versions can be restored, unless it is configured.
+    public static let defaultRetentionDays: UInt16 = 30
+    public static let maxRetentionDays: UInt16 = 3_650
     /// How long a folder keeps tombstones of the items removed from it.
     public static let itemTombstoneLifetime: Duration = .seconds(90 * 86_400)
     /// The maximum number of rows that one command expires.

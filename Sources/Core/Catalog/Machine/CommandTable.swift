@@ -112,6 +112,7 @@ public enum CommandTable {
         FenceWriter.self,
         MarkDrivesRestored.self,
         ExtendAllowance.self,
+        SetRetention.self,
 
         // Webhooks.
         CreateWebhook.self,
@@ -138,6 +139,7 @@ public enum CommandTable {
         RevokeNestedShareLinks.self,
         CountDownload.self,
         ChangeShareLink.self,
+        RevokeShareLink.self,
 
         // Backups.
         SetBackupHold.self,
@@ -177,6 +179,7 @@ public enum CommandTable {
             AcceptInvitation.rules, SetPassword.rules, SetTwoFactor.rules, RemoveUser.rules,
             RevokeUserSession.rules, SetTeamMember.rules, SetMembership.rules, RemoveTeam.rules,
             AllowMemberLinks.rules, ChangeWebhook.rules,
+            RevokeShareLink.rules, ChangeConfig.rules,
             SetGrant.rules, DeleteShareLink.rules, ChangeShareLink.rules,
             RevokeNestedShareLinks.rules, DeleteAccessKey.rules, DeleteOwnAccessKey.rules,
             SetAccessKeyState.rules, RevokeClaims.rules, FenceWriter.rules, OpenCommandStream.rules,

@@ -67,6 +67,9 @@ public enum QueryTable {
         ShareLinksQuery.self,
         AllShareLinksQuery.self,
         NestedShareLinksQuery.self,
+        ClusterShareLinksQuery.self,
+        DriveRulesQuery.self,
+        RetentionQuery.self,
 
         // Uploads.
         UploadQuery.self,

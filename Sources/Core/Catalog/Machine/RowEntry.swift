@@ -32,6 +32,8 @@ import Wire
     @Tag(8) case file(DriveItem)
     /// Something changed that may concern any file in the drive, such as a folder or a grant.
     @Tag(9) case allFiles(BucketName)
+    /// The `LinkRules` changed.
+    @Tag(10) case linkRules
 }
 
 /// The encoding: version, time, changes and invalidations. A change starts with one byte that holds

@@ -26,7 +26,7 @@ import Wire
         let later = Tables.changeTimes.prefix(self.drive).from((self.drive, self.time, .max))
         let first = try view.scan(later).next()?.fields().2 ?? .max
         let now = try view.clock().time
-        let starts = [target.item.created, access.since?.time ?? target.item.created]
+        let starts = [target.item.created, access.since?.time, row.rewindHorizon].compactMap { $0 }
         var page = HistoryPage(
             folder: target.located,
             earliest: starts.filter { $0 <= now }.max() ?? self.time,

@@ -71,6 +71,18 @@ extension ShareLink {
         }
     }
 
+    /// Deletes the link, and records that in the drive's audit log.
+    func revoke(by subject: Subject, in entry: OpenEntry) throws(StoreError) {
+        let drive = self.item.drive
+        try Self.delete([self], in: entry)
+        entry.invalidateAccess(to: drive)
+        guard let tree = try entry.tree(of: drive), let item = try tree.view.item(self.item.number)
+        else { return }
+        try entry.audit(
+            .linkDeleted, by: subject, item: item.number, name: tree.title(of: item), in: drive,
+            details: AuditDetails(of: self, after: self))
+    }
+
     func abortUploads(in entry: OpenEntry) throws(StoreError) {
         let drive = self.item.drive
         let uploads = try entry.view.fileUploads(
@@ -149,13 +161,7 @@ extension ShareLink {
         else { return .noSuchLink }
         let found = try entry.view.drive(self.drive).find(ItemPath(from: link.item.number))
         guard try self.mayDelete(link, to: found.items, entry) else { return .noSuchLink }
-        try ShareLink.delete([link], in: entry)
-        entry.invalidateAccess(to: self.drive)
-        if let item = found.item, let tree = try entry.tree(of: self.drive) {
-            try entry.audit(
-                .linkDeleted, by: self.subject, item: item.number, name: tree.title(of: item),
-                in: self.drive, details: AuditDetails(of: link, after: link))
-        }
+        try link.revoke(by: self.subject, in: entry)
         return .linkDeleted
     }
 

@@ -34,6 +34,7 @@ public enum RowSchema {
         Tables.uploadsByBasis.kind, Tables.workCursors.kind, Tables.activeWork.kind,
         Tables.workTasks.kind, Tables.readyTasks.kind, Tables.webhooks.kind,
         Tables.webhookMessages.kind, Tables.idleWebhooks.kind, Tables.dueWebhooks.kind,
+        Tables.linksByCreator.kind,
         // Users.
         Tables.branding.kind, Tables.configSections.kind,
         Tables.users.kind, Tables.teams.kind, Tables.accountPolicy.kind, Tables.emailClaims.kind,

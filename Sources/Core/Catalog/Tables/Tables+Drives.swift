@@ -45,7 +45,7 @@ extension Tables {
     /// The old versions of files.
     static let fileVersions = Table<Key3<InBucket, ItemNumber, Descending<VersionID>>, FileVersion>(
         0x4d, section: 21, indexes: { IndexEntries(keys: [$1.indexKey(at: $0)]) },
-        lifespan: { Lifespan(from: $0.replaced, for: CatalogLimits.historyLifetime) },
+        lifespan: { Lifespan(from: $0.replaced, for: .days($0.retentionDays)) },
         expire: FileVersion.expire)
     static let trash = IndexTable<Key3<InBucket, Descending<Timestamp>, ItemNumber>>(0x65)
     /// The rows of a drive's trash and old versions, oldest first.
@@ -60,8 +60,10 @@ extension Tables {
         0x76, section: 47,
         lifespan: { Lifespan(from: $0, for: CatalogLimits.itemTombstoneLifetime) })
     /// The `VersionID.entry` of each change to a drive. It turns a time into a change number.
-    static let changeTimes = Table<Key3<InBucket, Timestamp, UInt64>, Timestamp>(
-        0x9a, section: 48, lifespan: { Lifespan(from: $0, for: CatalogLimits.historyLifetime) })
+    /// The value is the period in which the change can be undone.
+    static let changeTimes: Table<Key3<InBucket, Timestamp, UInt64>, Range<Timestamp>> = Table(
+        0x9a, section: 48, lifespan: { Lifespan(start: $0.lowerBound, end: $0.upperBound) },
+        expire: DriveTree.expireChange)
 
     static let audit = Table<AuditKey, AuditEntry>(
         0x6a, section: 29, lifespan: { Lifespan(from: $0.time, for: CatalogLimits.auditLifetime) })
@@ -141,8 +143,14 @@ extension Tables {
     /// The share links, by the hash of their secret.
     static let links = Table<Key2<Slot, HashBytes>, ShareLink>(
         0x5c, section: 27, matches: { $0 == ($1.item.drive.slot, $1.token.sha256) },
-        indexes: { IndexEntries(keys: [Self.linksByItem[$1.item.drive, $1.item.number, $0.1]]) },
+        indexes: {
+            IndexEntries(keys: [
+                Self.linksByItem[$1.item.drive, $1.item.number, $0.1],
+                Self.linksByCreator[$1.creator, $0.0, $0.1],
+            ])
+        },
         lifespan: { link in link.expires.map { Lifespan(start: link.created, end: $0) } },
         expire: { (link, _, entry) throws(StoreError) in try ShareLink.delete([link], in: entry) })
     static let linksByItem = IndexTable<Key3<InBucket, ItemNumber, HashBytes>>(0x67)
+    static let linksByCreator = IndexTable<Key3<Escaped<UserName>, Slot, HashBytes>>(0xd0)
 }

@@ -36,6 +36,9 @@ import Wire
         date: AppliedPosition.start.time, term: .zero, uptime: .zero)
     /// Disjoint, in order, and not after `time`.
     @Limit(Self.maxGaps) public private(set) var gaps: [Range<Timestamp>] = []
+    /// The age at which what is deleted or replaced from now on expires. It is in this row because
+    /// every entry reads it, and slot moves and restores carry it along. See `SetRetention`.
+    public internal(set) var retentionDays: UInt16 = CatalogLimits.defaultRetentionDays
 
     public init() {}
 
@@ -76,7 +79,7 @@ import Wire
     public func error(of date: Timestamp) -> Duration {
         if self.time - date > Self.maxSetback { return date - self.time }
         let jump = self.skipped(since: self.date(aged: .seconds(86_400)))
-        return jump >= CatalogLimits.historyLifetime ? jump : .zero
+        return jump >= Self.undoPeriod ? jump : .zero
     }
 
     // MARK: Changes
@@ -117,6 +120,7 @@ import Wire
         self.gaps += other.gaps
         if self.time - other.time > Self.tolerance { self.gaps.append(other.time..<self.time) }
         self.undone = max(self.undone, other.undone)
+        self.retentionDays = max(self.retentionDays, other.retentionDays)
         self.normalize()
     }
 

@@ -20,7 +20,9 @@ import Wire
             let listed = ListedUser(
                 user: user, hasTwoFactor: try view.users.twoFactor(of: user.name) != nil,
                 usedBytes: (try drive.item(.root)?.bytes ?? 0) &+ (row?.reservedBytes ?? 0),
-                quotaBytes: row?.quotaBytes)
+                quotaBytes: row?.quotaBytes,
+                isUninvited: user.password == nil && user.sessionEpoch == 0
+                    && user.invitation == nil && user.lastSignIn == nil)
             return (listed, user.name)
         }
         return .found(UsersPage(users, of: try view.ownedSlots()))
@@ -42,6 +44,8 @@ import Wire
     /// The bytes that count against the quota of the user's drive.
     public let usedBytes: UInt64
     public let quotaBytes: UInt64?
+    /// Whether the user has never had a way to sign in, because their creation was interrupted.
+    public var isUninvited = false
 }
 
 public typealias UsersPage = GroupPage<ListedUser, UserName>

@@ -52,6 +52,7 @@ struct AuditDescription {
         case .linkChanged: "Edited a link to \(name)" + self.linkSettings
         case .linkDeleted: "Deleted a link to \(name)" + self.linkSettings
         case .linkCopied: "Copied a link to \(name)"
+        case .linksListed: "Listed the links of \(self.name)"
         case .versionsDeleted: "Deleted versions of \(name)"
         case .lockBroken: "Unlocked \(name)" + self[.user, ", locked by "]
         case .signedIn: "Signed in"

@@ -22,6 +22,8 @@ enum DownloadURLOperations {
     /// A URL without `expires_in` ends with the window after the current one. Asking again in one
     /// window returns the same URL, which caches and browsers still know.
     private static let windowSeconds: Int64 = 3_600
+    /// Where the `LinkRules` allow no URL to be a link, it must fit `maxTransferTime`.
+    private static let transferWindowSeconds: Int64 = 300
 
     private struct Wanted: Sendable {
         let file: FileReference
@@ -42,7 +44,9 @@ enum DownloadURLOperations {
         try document.allow(only: [
             "files", "restore_generation", "expires_in", "network", "bind_session",
         ])
-        let options = try self.options(in: document, at: request.drives.environment.wallClock)
+        let rules = try await request.drives.objects.linkRules(deadline: request.deadline)
+        let options = try self.options(
+            in: document, at: request.drives.environment.wallClock, rules)
         let (wanted, drive) = try self.files(in: document)
         try await request.checkRestoreGeneration(try document.text("restore_generation"), of: drive)
         let (drives, subject, deadline) = (request.drives, try request.subject, request.deadline)
@@ -76,10 +80,12 @@ enum DownloadURLOperations {
             ?? request.exchange.origin
     }
 
-    private static func options(in document: JSONBody, at now: Timestamp) throws
+    private static func options(in document: JSONBody, at now: Timestamp, _ rules: LinkRules) throws
         -> DriveURLs.Options
     {
-        var expiry = (now.seconds / Self.windowSeconds + 2) * Self.windowSeconds
+        let isRestricted = rules.violation(hasPassword: false) != nil
+        let window = isRestricted ? Self.transferWindowSeconds : Self.windowSeconds
+        var expiry = (now.seconds / window + 2) * window
         if let seconds = try document.number("expires_in") {
             guard Self.lifetimeSeconds.contains(seconds) else {
                 throw Refusal.invalid("expires_in", "expires_in must be from 1 to 604800 seconds")
@@ -166,7 +172,7 @@ enum DownloadURLOperations {
         let item = DriveItem(file.path.start, in: file.drive)
         request.exchange.allowReuse(
             until: url.expires, network: url.policy.network,
-            tags: [.signingKeys, .file(item), .user(url.subject.user)])
+            tags: [.signingKeys, .file(item), .user(url.subject.user), .linkRules])
         return (file, try VersionOperations.id(request.captures[1]))
     }
 }

@@ -6,7 +6,7 @@ import Gateway
 import HTTPSyntax
 import Primitives
 
-/// The trash, where deleted items can be restored for 30 days.
+/// The trash, where deleted items can be restored until their retention ends.
 enum TrashOperations {
     static func list(_ request: FilesRequest) async throws {
         let subject = try request.subject

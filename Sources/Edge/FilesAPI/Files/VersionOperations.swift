@@ -6,7 +6,7 @@ import Gateway
 import HTTPSyntax
 import Primitives
 
-/// Old versions of files, which are kept for 30 days.
+/// Old versions of files, which are kept until their retention ends.
 enum VersionOperations {
     static func list(_ request: FilesRequest) async throws {
         let file = try request.file

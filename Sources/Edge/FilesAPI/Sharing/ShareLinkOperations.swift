@@ -61,7 +61,7 @@ enum ShareLinkOperations {
         await request.respond(.ok, NestedShareLinksDocument(count: count, links: links))
     }
 
-    private static func describe(_ listed: DriveAccess.ListedShareLink) -> ShareLinkDocument {
+    static func describe(_ listed: DriveAccess.ListedShareLink) -> ShareLinkDocument {
         let (status, detail) = self.describe(listed.state, of: listed.link)
         return ShareLinkDocument(
             settings: self.describe(listed.link), status: status, detail: detail)
@@ -91,6 +91,7 @@ enum ShareLinkOperations {
         case .creatorDisabled: ("creator-disabled", "the account of \(link.creator) is disabled")
         case .creatorLostRole:
             ("creator-lost-role", "\(link.creator) may no longer create links to the item")
+        case .blocked(let error): ("blocked", error.reason)
         }
     }
 
@@ -171,7 +172,7 @@ enum ShareLinkOperations {
         return link
     }
 
-    private static let noSuchLink = Refusal(
+    static let noSuchLink = Refusal(
         .notFound, code: "no-such-link", "There is no such link")
 
     static func delete(_ request: FilesRequest) async throws {

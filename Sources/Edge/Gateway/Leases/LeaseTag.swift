@@ -15,6 +15,8 @@ package enum LeaseTag: Sendable {
     case user(UserName)
     /// The keys that verify signed URLs, including CloudFront's.
     case signingKeys
+    /// The `LinkRules`.
+    case linkRules
 
     /// The slot whose group announces the changes, or `nil` for group 0.
     var slot: Slot? {
@@ -23,6 +25,7 @@ package enum LeaseTag: Sendable {
         case .file(let file): file.drive.slot
         case .user(let name): name.slot
         case .signingKeys: nil
+        case .linkRules: AccountPolicy.slot
         }
     }
 
@@ -32,7 +35,7 @@ package enum LeaseTag: Sendable {
         case .drive(let name): [NameHash(.drive(name))]
         case .file(let file): [NameHash(.file(file)), NameHash(.allFiles(file.drive))]
         case .object(let bucket, let key): [NameHash(.object(bucket, key))]
-        case .user, .signingKeys: []
+        case .user, .signingKeys, .linkRules: []
         }
     }
 
@@ -44,6 +47,7 @@ package enum LeaseTag: Sendable {
         case .file(let file): Self.drive(file.drive).access
         case .user(let name): [NameHash(.access(name.drive))]
         case .signingKeys: [NameHash(.urlKeys)]
+        case .linkRules: [NameHash(.linkRules)]
         }
     }
 }

@@ -3,6 +3,7 @@ import ClusterClient
 import DriveAccess
 import HTTPSyntax
 import IORuntime
+import ObjectAccess
 import Primitives
 import Signing
 
@@ -76,6 +77,13 @@ package struct DriveURLs: Sendable {
             throw Refusal(
                 .forbidden, "An app password or scoped session can't create URLs that outlive it")
         }
+        let expires = Timestamp(milliseconds: options.expirySeconds * 1_000)
+        if self.isLink(options.methods, until: expires, isBound: options.isBoundToSession),
+            let error = try await self.drives.objects.linkRules(deadline: deadline)
+                .violation(byURLFor: expires - self.drives.clusterTime)
+        {
+            throw error
+        }
         let user = SignedURLUser(
             name: signedIn.user.name.text,
             session: options.isBoundToSession ? signedIn.session.token.sha256 : nil)
@@ -111,10 +119,13 @@ package struct DriveURLs: Sendable {
             throw self.urls.refused(.revoked)
         }
         exchange.requireCredential { try await self.current(signedURL, name, token, $0) != nil }
+        var expires = signedURL.policy.expires
+        if self.isLink(signedURL.policy.methods, until: expires, isBound: token != nil) {
+            try await exchange.requireLinkRules(forURLUntil: expires, self.drives.objects)
+        }
         var subject = Subject(name)
         subject.teams = current.user.teams
         subject.origin = RequestOrigin(address: exchange.clientAddress, label: "signed URL")
-        var expires = signedURL.policy.expires
         if let signedIn = current.signedIn {
             expires = min(expires, signedIn.session.expires)
             subject.scope = signedIn.session.fileScope
@@ -125,6 +136,12 @@ package struct DriveURLs: Sendable {
         }
         self.urls.allowed()
         return Verified(policy: signedURL.policy, subject: subject, expires: expires)
+    }
+
+    /// Returns whether the `LinkRules` apply to a URL. One for a chunk reveals nothing, and stores
+    /// nothing until its user completes the upload.
+    private func isLink(_ methods: SignedURLMethods, until end: Timestamp, isBound: Bool) -> Bool {
+        methods != .write && (!isBound || end - self.drives.clusterTime > LinkRules.maxTransferTime)
     }
 
     private struct Current {

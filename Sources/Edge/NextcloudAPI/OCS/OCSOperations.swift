@@ -80,7 +80,9 @@ enum OCSOperations {
         _ words: [String], _ request: DAVRequest, _ api: NextcloudAPI
     ) async throws -> JSONValue {
         switch (request.head.method.description, words.joined(separator: "/")) {
-        case ("GET", "cloud/capabilities"): return self.capabilities(for: request.exchange)
+        case ("GET", "cloud/capabilities"):
+            let rules = try await request.drive(request.user.drive).linkRules()
+            return self.capabilities(for: request.exchange, rules)
         case ("GET", "cloud/user"): return try await self.user(request)
         case ("DELETE", "core/apppassword"):
             _ = try await api.dav.users.revoke(
@@ -100,7 +102,7 @@ enum OCSOperations {
 
     /// Returns the capabilities. Clients enable features from this list alone, so it has only
     /// features that are tested.
-    private static func capabilities(for exchange: APIExchange) -> JSONValue {
+    private static func capabilities(for exchange: APIExchange, _ rules: LinkRules) -> JSONValue {
         let numbers = self.version(for: exchange.head)
         // http becomes ws, and https becomes wss.
         let push = "ws" + exchange.url(of: PushConnection.path).dropFirst("http".count)
@@ -121,7 +123,7 @@ enum OCSOperations {
                 ],
                 "dav": .object(dav),
                 "files": ["bigfilechunking": true, "undelete": true, "versioning": true],
-                "files_sharing": OCSShareOperations.capabilities,
+                "files_sharing": OCSShareOperations.capabilities(under: rules),
                 "notify_push": ["type": ["files"], "endpoints": ["websocket": .text(push)]],
                 "checksums": [
                     "supportedTypes": ["SHA1", "MD5"], "preferredUploadType": "SHA1",

@@ -12,15 +12,21 @@ import WebDAV
 @Memberwise struct OCSShareOperations {
     static let prefix = ["apps", "files_sharing", "api", "v1"]
 
-    static let capabilities: JSONValue = [
-        "api_enabled": true, "resharing": true, "group_sharing": true,
-        "default_permissions": .integer(SharePermissions.editor),
-        "user": ["expire_date": ["enabled": false]],
-        "public": [
-            "enabled": true, "upload": true, "multiple_links": true,
-            "password": ["enforced": false], "expire_date": ["enabled": false],
-        ],
-    ]
+    static func capabilities(under rules: LinkRules) -> JSONValue {
+        let expiry: JSONValue? = rules.maxLifetimeDays.map {
+            ["enabled": true, "enforced": true, "days": .integer(Int($0))]
+        }
+        return [
+            "api_enabled": true, "resharing": true, "group_sharing": true,
+            "default_permissions": .integer(SharePermissions.editor),
+            "user": ["expire_date": ["enabled": false]],
+            "public": [
+                "enabled": .bool(rules.allowsLinks), "upload": .bool(rules.allowsLinks),
+                "multiple_links": true, "password": ["enforced": .bool(rules.requiresPassword)],
+                "expire_date": expiry ?? ["enabled": false],
+            ],
+        ]
+    }
 
     /// The placeholder that clients receive instead of a link's password.
     private static let hiddenPassword = "***redacted***"
@@ -113,8 +119,9 @@ import WebDAV
         let grants = try await self.request.drive(drive).grants(on: path)
         let links = try await self.request.query(
             ShareLinksQuery(to: path, in: drive, for: self.request.subject))
+        let rules = try await self.request.drive(drive).linkRules()
         return grants.filter { $0.located.item.number == located.item.number }
-            .map { .grant($0, drive) } + links.map { .link($0, located) }
+            .map { .grant($0, drive) } + links.map { .link(rules.limiting($0), located) }
     }
 
     /// Returns all shares in the user's own drive.

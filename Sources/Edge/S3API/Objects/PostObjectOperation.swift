@@ -40,11 +40,12 @@ package enum PostObjectOperation {
         let file = FormFile(ExchangeBody(exchange), decoder)
         let form = try await file.readFields()
         guard let policyText = form["policy"] else { throw S3Refusal(.accessDenied) }
-        let signer = try await authenticator.signer(
+        var signer = try await authenticator.signer(
             ofPolicy: policyText, { form[$0] }, for: exchange)
         let key = try form.key()
         let policy = try PostPolicy(policyText)
         try policy.check(form.policyFields(key: key, in: bucket), at: authenticator.wallClock)
+        signer.presignedUntil = policy.expiration
         guard let lengths = policy.lengths else { throw S3Refusal(.entityTooLarge) }
         file.allowed = lengths
         let object = ObjectName(bucket: bucket, key: key)

@@ -62,3 +62,8 @@ export function createAccessKey() {
 export function deleteAccessKey({id}) {
     return send("DELETE", `access-keys/${id}`);
 }
+
+/** @returns the result of each row; those that are still `ready` need another call */
+export function importUsers(csv, isDryRun) {
+    return send("POST", "user-imports", {body: {csv, dry_run: isDryRun}}).then(response => response.rows);
+}

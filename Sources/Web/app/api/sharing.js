@@ -60,3 +60,17 @@ export function markRead(notifications) {
 export function sharedByMe(options) {
     return send("GET", "shares/by-me", options);
 }
+
+/** @returns `{allow_links, require_password, max_lifetime_days, retention_days}` */
+export function rules() {
+    return send("GET", "rules");
+}
+
+/** @param list "me/links", or "links" for those of all users */
+export function pageOfLinks(list, query) {
+    return send("GET", list, {query});
+}
+
+export function revokeListed(list, {drive, id}) {
+    return send("DELETE", `${list}/${drive}/${id}`);
+}

@@ -4,9 +4,10 @@ import {element} from "../core/dom.js";
 import {linkTo} from "../core/route.js";
 
 const groups = [
-    {label: "Shared", views: {"shared": "Shared with me", "shared-by-me": "Shared by me"}},
+    {label: "Shared", views: {"shared": "Shared with me", "shared-by-me": "Shared by me", "my-links": "My links"}},
     {label: "Recents", views: {recent: "Recent files", activity: "Activity"}},
-    {label: "Admin console", views: {users: "Users", teams: "Teams", settings: "Configuration", cluster: "Status", setup: "Setup"}},
+    {label: "Admin console", views: {users: "Users", teams: "Teams", links: "Links",
+        settings: "Configuration", cluster: "Status", setup: "Setup"}},
 ];
 
 export function tabs(current) {

@@ -381,7 +381,7 @@ export function promptForConflict(files, folder) {
         : `${format.count(files.length, "item")} already exist`;
     const examples = files.slice(0, 3).map(({name}) => `“${name}”`).join(", ") + (files.length > 3 ? " and more" : "");
     const text = `“${folderName(folder)}” already contains ${isOne ? "an item with this name" : examples}. `
-        + "Replaced files can be restored for 30 days. Folders are never replaced.";
+        + "Replaced files can be restored. Folders are never replaced.";
     return showConfirmDialog(title, element("p", {}, text), [
         {text: "Skip", outcome: "skip"},
         {text: "Keep both", outcome: "keep"},

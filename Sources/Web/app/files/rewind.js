@@ -138,7 +138,7 @@ function timePicker(earliest, activity, lastRewind, choose, initial) {
         chart,
         element("div", {class: "rewind-axis hint", "aria-hidden": "true"},
             element("small", {}, dates[0]), element("small", {}, "Today")),
-        element("h3", {}, choices.length > 0 ? "Rewind to just before" : "No changes in the last 30 days"),
+        element("h3", {}, choices.length > 0 ? "Rewind to just before" : "No recent changes"),
         choices.length > 0 && element("div", {class: "rewind-bursts"}, list, more),
         labelled("Or to a time", field));
 }

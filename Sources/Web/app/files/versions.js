@@ -10,6 +10,7 @@ import {authorOf} from "./cells.js";
 import {downloadAttributes} from "./downloads.js";
 import {DriveViewer} from "./drive-viewer.js";
 import {viewerOf} from "./file-types.js";
+import {retentionNote} from "./retention.js";
 
 export async function showVersions(file, feed) {
     let versions;
@@ -51,7 +52,7 @@ export async function showVersions(file, feed) {
         content: [
             element("ul", {class: "plain-list"}, latest, older),
             element("p", {class: "hint"}, versions.length === 0
-                ? "No previous versions. Previous versions are kept for 30 days."
+                ? ["No previous versions. ", retentionNote(time => `Previous versions are kept for ${time}.`)]
                 : canEdit(file) && "When you restore a version, the current one stays in the history."),
         ],
         buttons: canShare(file) && versions.length > 1

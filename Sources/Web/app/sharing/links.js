@@ -36,6 +36,14 @@ export function summaryOf(link) {
     ].filter(Boolean).join(" · ") || "No password · Never expires";
 }
 
+/** Explains the administrators' rules, or returns "" if there are none. */
+export function describeRules({allow_links: isAllowed, require_password: needsPassword, max_lifetime_days: days}) {
+    if (!isAllowed) return "An administrator has turned off public links";
+    const parts = [needsPassword && "need a password", days && `expire at most ${format.count(days, "day")} after they are created`]
+        .filter(Boolean);
+    return parts.length > 0 ? `Your administrator’s rules: links ${parts.join(" and ")}` : "";
+}
+
 export class LinkCard {
     element;
     #file;
@@ -44,13 +52,13 @@ export class LinkCard {
     #settings;
     #summary = element("small");
 
-    constructor(file, link, dialog, onRemove) {
+    constructor(file, link, rules, dialog, onRemove) {
         this.#file = file;
         this.#dialog = dialog;
-        this.#settings = settingsOf(link).map(createSetting);
+        this.#settings = rules.allow_links ? settingsOf(link, rules).map(createSetting) : [];
         this.#show(link);
         const menu = () => [
-            link.role === "viewer" && !this.#link.password && !this.#link.max_downloads
+            rules.allow_links && link.role === "viewer" && !this.#link.password && !this.#link.max_downloads
                 && {text: "Public caching", icon: "settings", run: () => this.#chooseCaching()},
             {text: "Remove link", icon: "trash", kind: "danger", run: () => this.#remove(onRemove)},
         ];
@@ -58,8 +66,9 @@ export class LinkCard {
         this.element = element("div", {class: "link-card", ...events},
             element("div", {class: "entry"}, element("span", {class: "avatar large on"}, icon("link")),
                 element("p", {}, choice(element("strong", {}, titleOfLink(link)), menu), this.#summary),
-                button("Copy link", () => this.#copy(), {icon: "copy"})),
-            this.#settings.map(({row}) => row));
+                button("Copy link", () => this.#copy(), {icon: "copy", disabled: !rules.allow_links})),
+            this.#settings.map(({row}) => row),
+            rules.allow_links && describeRules(rules) !== "" && element("p", {class: "hint"}, describeRules(rules)));
     }
 
     get isChanged() {
@@ -90,6 +99,7 @@ export class LinkCard {
             for (const [setting, value] of changes) {
                 setting.saved = value;
                 setting.input.placeholder = "";
+                if (setting.isEnforced) setting.row.querySelector(".switch").disabled = true;
             }
         });
     }
@@ -133,23 +143,26 @@ export class LinkCard {
 }
 
 /** `saved` is the text of a setting's field, or null if it is off. The server never reveals a password. */
-function settingsOf({role, label, password, expires_at: expires, max_downloads: limit}) {
+function settingsOf({role, label, password, created_at: created, expires_at: expires, max_downloads: limit}, rules) {
+    const lastDay = rules.max_lifetime_days
+        && format.inputDay(new Date(Date.parse(created) + rules.max_lifetime_days * millisecondsPerDay));
     const dayAfter = days => format.inputDay(new Date(Date.now() + days * millisecondsPerDay));
     return [
         role === "uploader" && {key: "label", title: "Title", symbol: "rename", saved: label,
             field: {maxlength: 80, required: false}},
         {key: "password", title: "Password", symbol: "lock", toggle: "Require a password", saved: password ? "" : null,
+            isEnforced: rules.require_password,
             field: {maxlength: 200, placeholder: password && "••••••••", autocapitalize: "none", spellcheck: "false"}},
-        {key: "lifetime_seconds", title: "Expiration", symbol: "calendar", toggle: "Let the link expire",
+        {key: "lifetime_seconds", title: "Expiration", symbol: "calendar", toggle: "Let the link expire", isEnforced: Boolean(lastDay),
             saved: expires ? format.inputDay(new Date(expires)) : null, parse: secondsUntilEndOf,
-            field: {type: "date", value: dayAfter(30), min: dayAfter(0), max: dayAfter(maxDays)}},
+            field: {type: "date", value: dayAfter(30), min: dayAfter(0), max: lastDay || dayAfter(maxDays)}},
         role !== "uploader" && {key: "max_downloads", title: "Download limit", symbol: "download",
             toggle: "Limit downloads", saved: limit ? String(limit) : null, parse: Number,
             field: {type: "number", value: 10, min: 1, max: maxDownloads}},
     ].filter(Boolean);
 }
 
-function createSetting({key, title, symbol, toggle, saved, field, parse = String}) {
+function createSetting({key, title, symbol, toggle, saved, field, isEnforced = false, parse = String}) {
     const input = element("input", {type: "text", autocomplete: "off", required: true, "aria-label": title,
         hidden: saved === null, ...field, value: saved ?? field.value});
     const onchange = ({target}) => {
@@ -158,8 +171,8 @@ function createSetting({key, title, symbol, toggle, saved, field, parse = String
     };
     const row = element("div", {class: "setting"}, icon(symbol), element("span", {}, title), input,
         toggle ? element("input", {type: "checkbox", role: "switch", class: "switch", "aria-label": toggle,
-            checked: saved !== null, onchange}) : null);
-    return {key, saved, parse, row, input, read: () => input.hidden ? null : input.value};
+            checked: saved !== null, disabled: isEnforced && saved !== null, onchange}) : null);
+    return {key, saved, isEnforced, parse, row, input, read: () => input.hidden ? null : input.value};
 }
 
 function cacheTimeTitle(seconds) {

@@ -1,17 +1,18 @@
 // The dialogs for sharing and for requesting files, and copying a link with one click.
 
-import {createLink, linksTo, revealLink} from "../api/sharing.js";
+import {createLink, linksTo, revealLink, rules as readRules} from "../api/sharing.js";
 import {showFormDialog} from "../components/dialog.js";
 import {field} from "../components/form.js";
 import {SavingDialog} from "../components/saving-dialog.js";
 import {showError} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
+import * as format from "../core/format.js";
 import {folderName} from "../core/locations.js";
 import {loadNames, nameOf} from "../core/display-names.js";
 import {linkToFile} from "../core/route.js";
 import {iconOf} from "../files/file-types.js";
 import {sharingEvents} from "./dialog.js";
-import {LinkCard, copy, summaryOf, titleOfLink} from "./links.js";
+import {LinkCard, copy, describeRules, summaryOf, titleOfLink} from "./links.js";
 import {usersSection} from "./users.js";
 
 export async function showShareDialog(file, user) {
@@ -26,7 +27,13 @@ function titleOf(file) {
 
 async function linksSection(file, user, dialog) {
     const section = element("section");
-    const create = ({currentTarget: control}) => {
+    let rules;
+    const create = async ({currentTarget: control}) => {
+        if (rules.require_password) {
+            await showFormDialog({title: "Create a link", action: "Create link", content: passwordField(rules),
+                save: ({password}) => createLink(file, {password})});
+            return load().catch(showError);
+        }
         control.disabled = true;
         // The link may exist even if the response is lost.
         dialog.save(() => createLink(file, {}).finally(load)).then(() => { control.disabled = false; });
@@ -45,17 +52,20 @@ async function linksSection(file, user, dialog) {
     };
 
     async function load() {
-        const links = (await linksTo(file)).sort((one, two) => one.created_at.localeCompare(two.created_at));
+        let links;
+        [links, rules] = await Promise.all([linksTo(file), readRules()]);
+        links.sort((one, two) => one.created_at.localeCompare(two.created_at));
         await loadNames(links.filter(link => link.detail).map(link => link.created_by));
         // Somebody else's link ends when they leave, so the user gets their own.
         const main = links.find(({role, created_by: creator}) => role !== "uploader" && creator === user.username);
         const others = links.filter(link => link !== main);
         const [symbol, state] = others.some(({role}) => role !== "uploader") ? ["link", "You have no link of your own"]
             : ["lock", others.length > 0 ? "No link for viewing" : "No link"];
-        dialog.editor = main && new LinkCard(file, main, dialog, load);
+        dialog.editor = main && new LinkCard(file, main, rules, dialog, load);
         section.replaceChildren(dialog.editor?.element ?? element("div", {class: "link-card off"},
             element("div", {class: "entry"}, row(symbol, state,
-                "A link works without an account", button("Create link", create, {icon: "link"})))));
+                describeRules(rules) || "A link works without an account",
+                button("Create link", create, {icon: "link", disabled: !rules.allow_links})))));
         if (others.length > 0) {
             section.append(element("h3", {}, "Other links"), element("ul", {class: "other-links"}, others.map(listed)));
         }
@@ -66,23 +76,32 @@ async function linksSection(file, user, dialog) {
     return section;
 }
 
-function showLink(file, link) {
+function passwordField(rules) {
+    return field("Password", "password",
+        {required: true, maxlength: 200, autocapitalize: "none", spellcheck: "false", hint: describeRules(rules)});
+}
+
+async function showLink(file, link) {
+    const rules = await readRules();
     const dialog = new SavingDialog();
-    const card = dialog.editor = new LinkCard(file, link, dialog, () => card.element.closest("dialog")?.close());
+    const card = dialog.editor = new LinkCard(file, link, rules, dialog, () => card.element.closest("dialog")?.close());
     return dialog.show(`${link.role === "uploader" ? "File request for" : "Link to"} “${titleOf(file)}”`,
         icon(iconOf(file)), card.element);
 }
 
 /** @param link null to create a request */
 export async function showFileRequest(folder, link) {
+    const rules = await readRules();
+    if (!link && !rules.allow_links) throw new Error(`${describeRules(rules)}, which includes file requests`);
     const request = link ?? await showFormDialog({
         title: "Request files", action: "Create link",
         content: [
             field("Title", "label", {maxlength: 80, placeholder: "Photos of the wedding", hint: "Senders see this"}),
+            rules.require_password && passwordField(rules),
             element("p", {class: "hint"},
                 `Anyone with the link can upload to “${titleOf(folder)}”, without seeing what is in it.`),
         ],
-        save: ({label}) => createLink(folder, {role: "uploader", label: label.trim()}),
+        save: ({label, password}) => createLink(folder, {role: "uploader", label: label.trim(), password}),
     });
     const current = request && (await linksTo(folder)).find(({id}) => id === request.id);
     if (current) await showLink(folder, current);
@@ -112,13 +131,18 @@ export function copyInternalLink(file) {
     return copy(Promise.resolve({path: `/ui/${linkToFile(file)}`, note: "It works only for users with access"}));
 }
 
-/** Returns null if the file has a restricted link or a file request, which an open link would bypass. */
+/**
+ * Returns null if the file has a restricted link or a file request, which an open link would bypass, or if the rules
+ * allow no open link.
+ */
 async function viewLink(file) {
-    const links = await linksTo(file);
+    const [links, rules] = await Promise.all([linksTo(file), readRules()]);
+    if (!rules.allow_links || rules.require_password) return null;
     const isOpen = link => link.role === "viewer"
         && !(link.detail || link.label || link.max_downloads || link.password || link.expires_at);
     if (!links.every(isOpen)) return null;
     const [known] = links;
     const {path} = await (known ? revealLink(file, known) : createLink(file, {}));
-    return {path, note: "Anyone with the link can view"};
+    const days = rules.max_lifetime_days;
+    return {path, note: `Anyone with the link can view${days ? ` for ${format.count(days, "day")}` : ""}`};
 }

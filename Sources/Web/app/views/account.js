@@ -13,12 +13,15 @@ import {avatar} from "../components/avatar.js";
 import {toast, showError} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
+import {retentionNote} from "../files/retention.js";
 import {nameOf} from "../core/display-names.js";
 import {titleOfRole} from "../core/roles.js";
 
 export class AccountView {
     element;
     #profile = element("section", {class: "card user"});
+    #retention = retentionNote(time =>
+        `Previous versions and trash are kept for ${time}, or until the space is needed.`);
     #storage = element("section", {class: "card"});
     #uploads = element("section", {class: "card", hidden: true});
     #sessions = element("section", {class: "card"});
@@ -102,8 +105,7 @@ export class AccountView {
             element("dl", {class: "legend"}, parts.map(({key, title, bytes}) => element("div", {class: key},
                 element("dt", {}, title), element("dd", {}, format.size(bytes))))),
             element("p", {class: "hint"},
-                `${format.count(drive.files, "file")} in ${format.count(drive.folders, "folder")}. `
-                + "Previous versions and trash are kept for 30 days, or until the space is needed."));
+                `${format.count(drive.files, "file")} in ${format.count(drive.folders, "folder")}. `, this.#retention));
     }
 
     /** Lists all users' incomplete uploads to the drive, since they count against its quota. */

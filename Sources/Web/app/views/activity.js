@@ -21,6 +21,7 @@ const icons = {
     signedIn: "user", signInFailed: "lock", userChanged: "user", userRemoved: "user", memberAdded: "user",
     memberRemoved: "user", passwordChanged: "key", passwordReset: "key", twoFactorChanged: "key",
     accessKeyCreated: "key", accessKeyDeleted: "key", driveTransferred: "move", configChanged: "settings",
+    linksListed: "link",
     webhookCreated: "link", webhookDeleted: "link",
 };
 

@@ -13,6 +13,7 @@ import {faceAndName} from "../core/display-names.js";
 import {canEdit, canShare} from "../core/roles.js";
 import {FileActions} from "../files/actions.js";
 import {iconOf} from "../files/file-types.js";
+import {retentionNote} from "../files/retention.js";
 import {readShares} from "../sharing/received.js";
 import {Semaphore} from "../uploads/semaphore.js";
 
@@ -27,6 +28,7 @@ export class TrashView {
     #bar = element("div", {class: "bar"});
     #message = element("div", {class: "message"});
     #warning = element("div", {class: "failure", role: "alert", hidden: true});
+    #note = retentionNote(time => `Items in the trash are permanently deleted after ${time}.`);
     #empty;
     #received;
     /** The deleted files by drive. */
@@ -107,7 +109,7 @@ export class TrashView {
         const isEmpty = files.length === 0 && !this.#loading && this.#warning.hidden;
         this.#message.replaceChildren(...(!isEmpty ? [] : [icon("trash"),
             element("h2", {}, "Trash is empty"),
-            element("p", {}, "Items in the trash are permanently deleted after 30 days.")]));
+            element("p", {}, this.#note)]));
     }
 
     #createGrid() {

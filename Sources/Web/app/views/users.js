@@ -1,6 +1,7 @@
 // The list of users, for administrators.
 
 import {changeBranding} from "../accounts/branding.js";
+import {showUserImport} from "../accounts/user-import.js";
 import * as actions from "../accounts/users.js";
 import {allUsers} from "../api/accounts.js";
 import {avatar} from "../components/avatar.js";
@@ -48,7 +49,8 @@ export class UsersView {
         this.element = element("div", {class: "view users"},
             element("header", {class: "top"},
                 tabs("users"),
-                element("div", {class: "tools"}, button("Branding", changeBranding, {icon: "image"}), settings, add)),
+                element("div", {class: "tools"}, button("Branding", changeBranding, {icon: "image"}), settings,
+                    button("Import", () => this.#run(showUserImport()), {icon: "upload"}), add)),
             this.#grid.element);
     }
 

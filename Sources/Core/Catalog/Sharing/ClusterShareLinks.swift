@@ -1,0 +1,98 @@
+import OrderedStorage
+import Primitives
+import Wire
+
+/// Returns one page of the share links in this Raft group, without their secrets.
+@Wire public struct ClusterShareLinksQuery: Query {
+    public static let rules = QueryRules(tag: 41, mayAnswerFromMemory: false)
+
+    /// The user whose links are wanted, or `nil` for everybody's.
+    @Label("by") public let creator: UserName?
+    /// The `NamedShareLink.position` of the previous page's end, which is valid in every group.
+    public let after: KeySuffix?
+    @Limit(CatalogLimits.listPage) public let limit: Int
+
+    public func answer(
+        from view: CatalogView
+    ) throws(StoreError) -> QueryResult<GroupPage<NamedShareLink, KeySuffix>> {
+        func named(_ link: ShareLink?) throws(StoreError) -> NamedShareLink? {
+            guard var link, try view.owns(link.item.drive.slot) else { return nil }
+            link.encryptedSecret = []
+            let blank = [UInt8](repeating: 0, count: TokenHash.bytes)
+            link.password = link.password.map {
+                PasswordRecord(salt: [], costBits: $0.costBits, sha256: blank)
+            }
+            let item = try view.drive(link.item.drive).item(link.item.number)
+            return NamedShareLink(link: link, name: item?.number == .root ? nil : item?.name)
+        }
+        let (budget, after) = (PageBudget(max(1, self.limit), in: view), self.after?.bytes)
+        let page: Page<NamedShareLink, KeySuffix>
+        if let creator = self.creator {
+            page = try budget.page(at: Tables.linksByCreator.prefix(creator), after: after) {
+                (row) throws(StoreError) in
+                let (_, slot, hash) = try row.fields()
+                return try named(view.get(Tables.links[slot, hash]))
+            }
+        } else {
+            page = try budget.page(at: Tables.links.all, after: after) { (row) throws(StoreError) in
+                try named(row.value())
+            }
+        }
+        return .found(GroupPage(page, of: try view.ownedSlots()))
+    }
+}
+
+/// A share link and the name of its item.
+@Wire public struct NamedShareLink: WireMessage, Equatable {
+    public let link: ShareLink
+    /// It is `nil` for a whole drive.
+    public let name: ItemName?
+
+    /// The link's place in the order of all links.
+    var position: [UInt8] {
+        Array(Tables.links[self.link.item.drive.slot, self.link.token.sha256].bytes.dropFirst())
+    }
+
+    /// Merges each group's page after one position. The result ends where the first of them does.
+    public static func merge(_ pages: [Page<Self, KeySuffix>], limit: Int) -> Page<Self, KeySuffix>
+    {
+        let end = pages.compactMap { $0.next?.bytes }.min(by: KeyOrder.precedes)
+        let links = pages.joined().map { (position: $0.position, link: $0) }
+            .filter { link in end.map { !KeyOrder.precedes($0, link.position) } ?? true }
+            .sorted { KeyOrder.precedes($0.position, $1.position) }
+        let next = links.count > limit ? links[limit - 1].position : end
+        return Page(links.prefix(limit).map(\.link), next: next.map { KeySuffix($0) })
+    }
+}
+
+/// Revokes a share link by its public ID, for its creator or for an administrator. Neither needs
+/// access to the item.
+@Wire public struct RevokeShareLink: Command {
+    public static let rules = CommandRules(
+        tag: 41, scope: .dataGroups, proposer: .operator, isIdempotent: true)
+    /// How many bytes of a token's hash are its ID.
+    public static let idBytes = 12
+
+    @Label("_") @Limit(Self.idBytes...Self.idBytes) public let id: [UInt8]
+    @Label("in") public let drive: BucketName
+    @Label("by") @Convertible public let subject: Subject
+    /// Whether the link may be another user's.
+    public let asAdministrator: Bool
+
+    public var slot: Slot? { self.drive.slot }
+
+    public func isAllowed(to proof: VerifiedCredential) -> Bool {
+        proof.isUser(self.subject.user.owner) && (proof.isAdministrator || !self.asAdministrator)
+    }
+
+    public func apply(to entry: OpenEntry) throws(StoreError) -> DeleteShareLink.Outcome {
+        let rows = Tables.links.prefix(self.drive.slot).narrowed { key in
+            for byte in self.id { key.write(byte) }
+        }
+        guard let link = try entry.view.scan(rows).next()?.value(), link.item.drive == self.drive,
+            self.asAdministrator || link.creator == self.subject.user
+        else { return .noSuchLink }
+        try link.revoke(by: self.subject, in: entry)
+        return .linkDeleted
+    }
+}

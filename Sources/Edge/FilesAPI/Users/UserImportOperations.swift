@@ -1,0 +1,36 @@
+import APIDocuments
+import Catalog
+import DriveAccess
+import Gateway
+import HTTPSyntax
+import IORuntime
+import Primitives
+
+/// Adds users from a CSV file.
+enum UserImportOperations {
+    /// How long one request begins new rows. The client repeats it for the rest.
+    private static let maxTime: Duration = .seconds(5)
+
+    static func run(_ request: FilesRequest) async throws {
+        let document = try await request.document(limitBytes: 2 * UserImport.maxBytes)
+        try document.allow(only: ["csv", "dry_run"])
+        let text = try document.requiredText("csv", limitBytes: .max)
+        var file: UserImport
+        do { file = try UserImport(csv: text) } catch {
+            throw Refusal.invalid("csv", error.description)
+        }
+        file = try await request.accounts.check(file)
+        if try !document.flag("dry_run") {
+            file = await request.accounts.add(file, until: request.exchange.loop.now + Self.maxTime)
+        }
+        for row in file.rows where row.status == .created {
+            if let name = UserName(row.name) { request.audit(.userChanged, name, [.created]) }
+        }
+        let rows = file.rows.map {
+            UserImportDocument.Row(
+                row: $0.number, username: $0.name, status: "\($0.status)", detail: $0.detail,
+                invitationPath: $0.invitationPath)
+        }
+        await request.respond(.ok, UserImportDocument(rows: rows))
+    }
+}
