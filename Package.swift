@@ -138,6 +138,11 @@ let all: [Target] = [
     module("Sources/Runtime/RocksStore", "CRocksDB CRocksDBShim OrderedStorage Primitives"),
 
     module(
+        "Sources/Cluster/ACME",
+        """
+        Catalog Cryptography Formats HTTPSyntax HTTPTransport IORuntime Primitives Telemetry Wire
+        """),
+    module(
         "Sources/Cluster/ChunkStore",
         "ChunkProtocol Formats Health IORuntime OrderedStorage Primitives Telemetry"),
     module(
@@ -149,9 +154,9 @@ let all: [Target] = [
     module(
         "Sources/Cluster/MetaNode",
         """
-        CachePolicy Catalog ChunkProtocol ClusterClient Consensus Cryptography HTTPSyntax
-        HTTPTransport Health IORuntime OrderedStorage PeerTransport Placement Primitives Signing
-        Telemetry Wire
+        ACME CachePolicy Catalog ChunkProtocol ClusterClient Consensus Cryptography Formats
+        HTTPSyntax HTTPTransport Health IORuntime OrderedStorage PeerTransport Placement Primitives
+        Signing Telemetry Wire
         """),
     module(
         "Sources/Cluster/StoreNode",
@@ -256,7 +261,7 @@ let all: [Target] = [
     module(
         "Sources/Programs/Node",
         """
-        Backup CacheNode CachePolicy Catalog ChunkProtocol ChunkStore ClusterClient Consensus
+        ACME Backup CacheNode CachePolicy Catalog ChunkProtocol ChunkStore ClusterClient Consensus
         Cryptography DriveAccess EdgeNode Formats Gateway HTTPSyntax HTTPTransport Health IORuntime
         MetaNode ObjectAccess OrderedStorage PeerTransport Placement Primitives Settings Signing
         StoreNode Telemetry Wire

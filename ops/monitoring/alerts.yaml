@@ -116,6 +116,14 @@ groups:
           summary: A certificate is expiring
           runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#certificate_expiring
 
+      - alert: HoldfastAcmeFailing
+        expr: max by (job) (holdfast_health_check{check="acme_failing"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A certificate can't be ordered or renewed
+          runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#acme_failing
+
       - alert: HoldfastScrubErrors
         expr: max by (job) (holdfast_health_check{check="scrub_errors"}) == 1
         for: 1m

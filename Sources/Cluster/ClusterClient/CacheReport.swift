@@ -27,6 +27,8 @@ import Wire
     @Limit(Self.maxNumber) package var diskUsedBytes: UInt64 = 0
     /// The size of the disk tier, which is 0 if the node has none.
     @Limit(Self.maxNumber) package var diskLimitBytes: UInt64 = 0
+    /// Why a cache node can't order or renew its own certificate.
+    @Limit(ACMEState.maxReasonBytes) package var acmeProblem: String?
 
     /// The fraction of reads that a tier has served, or `nil` before the first read.
     package var hitRatio: Double? {

@@ -51,6 +51,7 @@ package enum CallTable {
                     StoreCallKind.putChunks, StoreCallKind.readChunks,
                     EdgeMessageKind.clientUsage.rawValue, EdgeMessageKind.passwordGuess.rawValue,
                     EdgeMessageKind.cacheReport.rawValue, MetaCallKind.forwardedApplication,
+                    MetaCallKind.acmeCertificate,
                 ],
                 commands: [SetEdgePorts.self]),
 

@@ -51,6 +51,7 @@ package final class ClusterClient: Sendable {
         var lastRefresh: Instant?
         var nodes: [NodeRecord] = []
         var isRestoring = false
+        var acmeRevision: UInt64 = 0
         var nodesVersion: UInt64 = 0
         var backup: BackupStatus?
         var versions: VersionTable?
@@ -118,6 +119,9 @@ package final class ClusterClient: Sendable {
 
     /// Whether a restore was unfinished at the last refresh.
     package var isRestoring: Bool { self.state.withLock { $0.isRestoring } }
+
+    /// `ACMEState.revision` as of the last refresh.
+    package var acmeRevision: UInt64 { self.state.withLock { $0.acmeRevision } }
 
     /// The version table as of the last refresh, or `nil` before the first.
     package var versions: VersionTable? { self.state.withLock { $0.versions } }
@@ -273,6 +277,7 @@ package final class ClusterClient: Sendable {
             let versions = tables.versions ?? VersionTable()
             if versions.revision >= state.versions?.revision ?? 0 { state.versions = versions }
             state.isRestoring = tables.isRestoring
+            state.acmeRevision = tables.acmeRevision
             let nodesAreNewer = tables.nodes.map { $0.version > state.nodesVersion } ?? false
             if let nodes = tables.nodes, nodesAreNewer {
                 state.nodes = nodes.records

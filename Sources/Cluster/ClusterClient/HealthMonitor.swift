@@ -62,7 +62,7 @@ package struct HealthMonitor: Sendable {
         else { return nil }
         // A store isn't trusted, and must not pass for a leader.
         if !member.roles.contains("meta") { (report.groups, report.masterKeys) = ([], nil) }
-        if !member.roles.contains("edge") { report.tenants = [] }
+        if !member.roles.contains("edge") { (report.tenants, report.acmeProblems) = ([], nil) }
         return report
     }
 

@@ -19,6 +19,7 @@ package enum MetaCallKind {
     package static let signingKey: UInt16 = 0x0120
     package static let bucketKey: UInt16 = 0x0121
     package static let signURL: UInt16 = 0x0122
+    package static let acmeCertificate: UInt16 = 0x0190
     package static let generateBucketKey: UInt16 = 0x0123
     /// An empty request, answered with `HeldMasterKeys`.
     package static let heldMasterKeys: UInt16 = 0x0124

@@ -43,6 +43,7 @@ extension ClusterStatus {
         case .replicaDamaged: self.onEachNode { $0.groups.compactMap(Self.damage) }
         case .clockSkew: self.onEachNode(Self.clockSkew) + self.wrongDate
         case .certificateExpiring: self.onEachNode { $0.certificates.compactMap(Self.expiry) }
+        case .acmeFailing: Set(self.reports.flatMap { $0.acmeProblems ?? [] }).sorted()
         case .scrubErrors:
             self.onEachNode { report in
                 let count = report.store?.badChunks ?? 0

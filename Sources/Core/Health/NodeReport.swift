@@ -39,6 +39,8 @@ import Wire
     public var hasInstalledCertificate = false
     /// The ID of the last key in `master.keys`, or `nil` without the meta role.
     @Limit(Self.maxTextBytes) public var newestMasterKey: String?
+    /// Why the cluster or a cache node can't order a certificate, as far as this edge knows.
+    @Limit(Self.maxCount, 1_024) public var acmeProblems: [String]?
 
     @Wire public struct PeerLink: WireMessage, Codable, Equatable {
         @Wire public enum State: String, WireMessage, CaseIterable, Codable {
@@ -192,7 +194,7 @@ import Wire
     }
 
     @Wire public struct Certificate: WireMessage, Codable, Equatable {
-        /// One of `node`, `https`, `intermediate` and `root`.
+        /// One of `node`, `https`, `acme`, `intermediate` and `root`.
         @Limit(NodeReport.maxTextBytes) public let name: String
         /// The time until it expires by the node's clock, which is 0 afterwards.
         public let secondsLeft: UInt64
@@ -206,8 +208,12 @@ import Wire
 
     /// Reduces text that a peer has chosen to what a report may contain.
     public static func text(_ text: String) -> String {
-        let bytes = text.utf8.filter { (0x20..<0x7f).contains($0) }
-        return String(decoding: bytes.prefix(Self.maxTextBytes), as: UTF8.self)
+        Self.printable(text).prefix(bytes: Self.maxTextBytes)
+    }
+
+    /// Removes whatever isn't safe to show on a terminal.
+    public static func printable(_ text: String) -> String {
+        String(decoding: text.utf8.filter { (0x20..<0x7f).contains($0) }, as: UTF8.self)
     }
 
     /// Returns whether text is safe to show on a terminal.
@@ -217,5 +223,6 @@ import Wire
 
     private var isWellFormed: Bool {
         ([self.version, self.newestMasterKey ?? ""] + self.clones).allSatisfy(Self.isPrintable)
+            && self.acmeProblems?.allSatisfy(Self.isPrintable) != false
     }
 }

@@ -33,9 +33,11 @@ package final class CacheNode: Sendable {
     /// - Parameters:
     ///   - diskDirectory: The directory of the disk tier of `blocks`.
     ///   - https: The TLS configuration for clients, or `nil` to serve plain HTTP only.
+    ///   - wrap: Returns the responder for clients, given the one that serves the cache.
     package init(
         _ settings: EdgeSettings, environment: any Environment, origin: OriginClient,
         blocks: BlockReader, diskDirectory: String?, https: (any ChannelSecurity)?,
+        wrap: (any HTTPResponder) -> any HTTPResponder,
         registry: MetricsRegistry, meter: any UsageMeter, logger: Logger
     ) {
         let follower = LeaseFollower(
@@ -50,7 +52,8 @@ package final class CacheNode: Sendable {
             accessLog: AccessLog(isOn: settings.logsAccess, logger: logger))
         func server(_ security: (any ChannelSecurity)?) -> HTTPServer {
             HTTPServer(
-                environment, settings: settings.http, security: security, responder: responder,
+                environment, settings: settings.http, security: security,
+                responder: wrap(responder),
                 isLowOnMemory: { blocks.isLowOnMemory })
         }
         self.plain = server(nil)

@@ -56,10 +56,12 @@ package final class EdgeNode: Sendable {
     /// - Parameters:
     ///   - https: The TLS configuration for `settings.https`, or `nil` to serve plain HTTP only.
     ///   - isOwnName: Returns whether a host name outside `settings.domains` refers to this edge.
+    ///   - wrap: Returns the responder for clients, given the one that serves the APIs.
     package init(
         _ settings: EdgeSettings, environment: any Environment, access: ObjectAccess,
         cluster: ClusterClient, https: (any ChannelSecurity)?,
         isOwnName: @escaping @Sendable (String) -> Bool = { _ in false },
+        wrap: (any HTTPResponder) -> any HTTPResponder,
         registry: MetricsRegistry, meter: any UsageMeter, logger: Logger
     ) {
         (self.logger, self.meter, self.health) = (logger, meter, HealthEndpoints(cluster))
@@ -105,13 +107,12 @@ package final class EdgeNode: Sendable {
             hot: HotPath(blocks: access.blocks, meter: meter, registry: registry),
             metrics: EdgeMetrics(registry), meter: meter, logger: logger, settings: settings)
         let isLowOnMemory = { @Sendable in access.blocks.isLowOnMemory }
-        self.plain = HTTPServer(
-            environment, settings: settings.http, responder: router, isLowOnMemory: isLowOnMemory)
-        self.secure = https.map { security in
+        func server(_ security: (any ChannelSecurity)?) -> HTTPServer {
             HTTPServer(
-                environment, settings: settings.http, security: security, responder: router,
+                environment, settings: settings.http, security: security, responder: wrap(router),
                 isLowOnMemory: isLowOnMemory)
         }
+        (self.plain, self.secure) = (server(nil), https.map(server))
         self.cacheNodes = HTTPServer(
             environment, settings: settings.httpForCacheNodes,
             responder: CacheNodeGate(

@@ -2,6 +2,7 @@ import CacheNode
 import Catalog
 import ClusterClient
 import EdgeNode
+import Gateway
 import HTTPTransport
 import Health
 import IORuntime
@@ -18,6 +19,7 @@ package final class CacheNodeProcess: Sendable {
     package let origin: OriginClient
     package let blocks: BlockReader
     package let node: CacheNode
+    package let publicCertificate: PublicCertificate
     private let admin: HTTPServer
     private let loop: any EventLoop
     private let logger: Logger
@@ -39,18 +41,25 @@ package final class CacheNodeProcess: Sendable {
         let blocks = BlockReader(
             access, environment: environment, registry: registry, logger: logger,
             timeout: CacheNode.maxPause)
+        let site = PublicCertificate(startup, cluster: nil)
         let node = CacheNode(
             startup.options.edge, environment: environment, origin: origin,
             blocks: blocks, diskDirectory: access.diskCache.directory, https: security.https,
+            wrap: {
+                ACMEResponder(
+                    site: site, httpsPort: configuration.https.port,
+                    publicURL: { origin.site.flatMap { PublicURL($0.url) } }, meter: startup.meter,
+                    next: $0)
+            },
             registry: registry, meter: startup.meter, logger: logger)
         await startup.maintainCertificates(cluster: nil, meta: nil)
         do throws(StreamError) {
             try await node.start(http: configuration.edge, https: configuration.https)
         } catch { throw .cannotListen(option: "--http-listen or --https-listen", error) }
+        startup.loop.spawn { await site.renew() }
         let source = CacheNodeStatus(
             configuration: configuration, process: ProcessMetrics(startup), origin: origin,
-            blocks: blocks,
-            node: node)
+            blocks: blocks, node: node, certificate: site)
         MemoryWatch(startup: startup, blocks: blocks).start()
         origin.start { source.cacheReport }
         self.admin = try await startup.startAdmin(source) {
@@ -58,7 +67,7 @@ package final class CacheNodeProcess: Sendable {
             return await blocks.purge()
         }
         (self.registry, self.origin, self.blocks, self.node) = (registry, origin, blocks, node)
-        (self.loop, self.logger) = (startup.loop, startup.logger)
+        (self.loop, self.logger, self.publicCertificate) = (startup.loop, startup.logger, site)
     }
 
     private static func makeOriginClient(
@@ -102,10 +111,12 @@ private struct CacheNodeStatus: AdminSource {
     let origin: OriginClient
     let blocks: BlockReader
     let node: CacheNode
+    let certificate: PublicCertificate
 
     var cacheReport: CacheReport {
         var report = CacheReport(self.blocks)
         report.isReady = self.node.notReadyReason == nil
+        report.acmeProblem = self.certificate.problem
         return report
     }
 

@@ -23,6 +23,7 @@ final class MemberStatus: AdminSource {
     private let meta: MetaNode?
     private let store: DiskSet?
     private let maintenance: StoreMaintenance?
+    private let certificate: PublicCertificate?
     private let readiness: HealthEndpoints
     private let process: ProcessMetrics
     private let growth: GrowthWatch
@@ -34,7 +35,7 @@ final class MemberStatus: AdminSource {
 
     init(
         _ startup: NodeStartup, cluster: ClusterClient, peers: PeerConnections, meta: MetaNode?,
-        store: DiskSet?, maintenance: StoreMaintenance?,
+        store: DiskSet?, maintenance: StoreMaintenance?, certificate: PublicCertificate?,
         readiness: HealthEndpoints
     ) {
         self.startup = startup
@@ -43,6 +44,7 @@ final class MemberStatus: AdminSource {
         self.meta = meta
         self.store = store
         self.maintenance = maintenance
+        self.certificate = certificate
         self.readiness = readiness
         self.process = ProcessMetrics(startup)
         self.growth = GrowthWatch(startup)
@@ -131,6 +133,7 @@ final class MemberStatus: AdminSource {
             NodeReport.text(
                 "node \($0.node) runs at \($0.accepted), and is refused at \($0.refused)")
         }
+        report.acmeProblems = self.acmeProblems
         report.tenants = self.startup.meter.heaviest
         report.spaceWarningPercent = self.startup.options.disk.warningPercent
         report.isBackupFailing = self.isBackupFailing.load(ordering: .relaxed)
@@ -154,6 +157,17 @@ final class MemberStatus: AdminSource {
                 self.cluster.backupStatus?.masterKeys.map(\.description) ?? []
         }
         return report
+    }
+
+    private var acmeProblems: [String]? {
+        guard let certificate else { return nil }
+        let caches = self.cluster.caches.compactMap { cache in
+            cache.report.acmeProblem.map {
+                NodeReport.printable("cache node \(cache.record.id) reports: \($0)")
+            }
+        }
+        let problems = [certificate.problem].compactMap { $0 } + caches
+        return problems.isEmpty ? nil : Array(problems.prefix(16))
     }
 
     func clusterStatus() async -> ClusterStatus {

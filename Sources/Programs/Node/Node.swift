@@ -32,6 +32,7 @@ package final class Node: Sendable {
     package let maintenance: StoreMaintenance?
     /// 1 if this process recovered from a disk failure at startup, otherwise 0.
     package let diskFailureRecoveries: Counter
+    package let publicCertificate: PublicCertificate?
     private let edge: EdgeNode?
     private let backups: SpawnedTask?
     private let status: MemberStatus
@@ -97,12 +98,14 @@ package final class Node: Sendable {
         try startup.connect(peers, cluster)
         meta?.start()
         startup.followClock(of: cluster, peers: peers, meta: meta)
-        let edge = try await startup.startEdge(access, cluster)
+        let started = try await startup.startEdge(access, cluster)
+        let edge = started?.node
+        self.publicCertificate = started?.certificate
         if let edge { router.serve(edge: edge) }
 
         let status = MemberStatus(
             startup, cluster: cluster, peers: peers, meta: meta, store: store,
-            maintenance: maintenance,
+            maintenance: maintenance, certificate: started?.certificate,
             readiness: edge?.health ?? HealthEndpoints(cluster))
         router.serve(status: status)
         self.admin = try await startup.startAdmin(status) { await access.blocks.purge() }

@@ -41,6 +41,8 @@ package struct NodeOptions: Sendable {
     package var memoryBytes = 1 << 30 { didSet { self.divideMemory() } }
     package var maintenance = MaintenanceSettings()
     package var backups = BackupSchedule()
+    /// The certificate that a cache node orders for itself.
+    package var acme = ACMETarget()
     /// The chunk disks of the first start.
     package var disks: [String] = []
     /// The size at which the chunk store starts a new segment.

@@ -39,7 +39,7 @@ package struct NodeSecurity: Sendable {
         self.init(peers: credentials, https: credentials.server, known: known)
     }
 
-    /// The current certificates: `node`, `https`, `intermediate` on a meta node, and `root`.
+    /// The current certificates: `node`, `https`, `acme`, `intermediate` and `root`.
     package var certificates: [(name: String, validity: ClosedRange<Timestamp>)] {
         self.credentials?.validities ?? []
     }

@@ -1,3 +1,4 @@
+import Catalog
 import Gateway
 import IORuntime
 import Placement
@@ -182,6 +183,23 @@ package struct NodeSetting: Sendable {
                     expected: "a URL without a path, such as https://files.example.com")
             }
             return url
+        }
+    }
+
+    /// A cache node's own value for a field of `ConfigSection.acme`, with the same rules.
+    static func acme(
+        _ field: String, _ placeholder: String, _ range: String, _ path: Path<String>,
+        _ help: String
+    ) -> Self {
+        let name = "cache-acme-" + field
+        return Self(name, placeholder, range, path, help, format: { $0.isEmpty ? "none" : $0 }) {
+            sources throws(SettingsError) in
+            guard let found = sources.find(name), found.value != "none", !found.value.isEmpty
+            else { return nil }
+            guard ConfigSection.acme.problem(with: [field: found.value]) == nil else {
+                throw .malformed(found.origin, value: found.value, expected: range)
+            }
+            return found.value
         }
     }
 

@@ -18,7 +18,7 @@ package struct NodeSettingGroup: Sendable {
     let settings: [NodeSetting]
 
     package static let all: [Self] = [
-        .general, .addresses, .edge, .diskCache, .proxy, .storage, .raft, .garbageCollection,
+        .general, .addresses, .edge, .diskCache, .acme, .proxy, .storage, .raft, .garbageCollection,
         .backups,
     ]
 
@@ -119,6 +119,19 @@ package struct NodeSettingGroup: Sendable {
             .size(
                 "cache-size", \.access.diskCache.capacityBytes,
                 "The disk cache's size limit; 0 turns it off. It shrinks if the disk fills."),
+        ])
+
+    private static let acme = Self(
+        topic: "node-acme", title: "A cache node's certificate",
+        settings: [
+            .acme(
+                "host", "NAME", "a full host name", \.acme.host,
+                "Order a certificate for this name, and accept the CA's terms of service."),
+            .acme(
+                "contact", "EMAIL", "an email address", \.acme.contact,
+                "An address to which the CA may write."),
+            .acme(
+                "directory", "URL", "an https URL", \.acme.directory, "The CA's ACME directory."),
         ])
 
     private static let proxy = Self(

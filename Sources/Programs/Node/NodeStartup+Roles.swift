@@ -109,14 +109,23 @@ extension NodeStartup {
 
     func startEdge(
         _ access: ObjectAccess, _ cluster: ClusterClient
-    ) async throws(NodeError) -> EdgeNode? {
+    ) async throws(NodeError) -> (node: EdgeNode, certificate: PublicCertificate)? {
+        if !self.options.acme.host.isEmpty {
+            self.logger.warning("--cache-acme-host is ignored; use holdfast config set acme")
+        }
         guard self.configuration.roles.contains(.edge) else { return nil }
+        let (site, url) = (PublicCertificate(self, cluster: cluster), self.options.edge.publicURL)
         let certificate = self.security.serverCertificate
         var settings = self.options.edge
         settings.http.isOverShare = { access.bodies.isOverShare(TenantContext.current.tenant) }
         let edge = EdgeNode(
             settings, environment: self.environment, access: access, cluster: cluster,
             https: self.security.https, isOwnName: { certificate?.names($0) ?? false },
+            wrap: {
+                ACMEResponder(
+                    site: site, httpsPort: self.configuration.https.port, publicURL: { url },
+                    meter: self.meter, next: $0)
+            },
             registry: self.registry, meter: self.meter, logger: self.logger.component("edge"))
         do throws(StreamError) {
             try await edge.start(http: self.configuration.edge, https: self.configuration.https)
@@ -124,7 +133,7 @@ extension NodeStartup {
             throw .cannotListen(
                 option: edge.addresses.edge == nil ? "--http-listen" : "--https-listen", error)
         }
-        return edge
+        return (edge, site)
     }
 
     private func makeDirectory(_ path: String) async throws(NodeError) {

@@ -36,7 +36,9 @@ struct ProcessMetrics: Sendable {
                 lifetimeSeconds: UInt64(
                     clamping: (validity.upperBound - validity.lowerBound).components.seconds))
         }
-        report.hasInstalledCertificate = self.startup.security.credentials?.isSelfIssued == false
+        report.hasInstalledCertificate =
+            self.startup.security.credentials?.isSelfIssued == false
+            || self.startup.security.serverCertificate?.namedChain != nil
         return report
     }
 

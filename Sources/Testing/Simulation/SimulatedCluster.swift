@@ -189,6 +189,7 @@ package final class SimulatedCluster: Sendable {
             identityDirectory: Self.identityDirectory, dataDirectory: Self.dataDirectory)
         options.access = self.settings.access
         options.edge = self.settings.edge
+        options.acme = self.settings.cacheCertificate
         options.log = self.settings.log
         options.logLevel = self.settings.logLevel
         options.segmentBytes = self.settings.segmentBytes
@@ -365,6 +366,7 @@ package struct SimulatedClusterSettings: Sendable {
     /// Keeps logs short, so that followers fall behind the cached entries and logs are truncated.
     package var log: MetaLogSettings
     package var edge = EdgeSettings()
+    package var cacheCertificate = ACMETarget()
     package var logLevel = LogLevel.info
     package var segmentBytes: UInt64 = 2 << 20
     package var reserveBytes: UInt64 = 1 << 20

@@ -66,6 +66,7 @@ import Wire
                     .urlKey("1"), .firstAccessKey(bootstrap.firstAccessKey.id),
                 ].map { RewrappedSecret(place: $0, old: [1, 2], new: [3]) }),
             RetireMasterKey(key: MasterKeyTests.masterKey(6), tableVersion: 9),
+            SetACMEState(ACMEState(revision: 1, isEnabled: true, orderURL: "https://ca/1")),
         ]
         return commands.map(AnyCommand.init) + BackupTests.operations + EnrollmentTests.operations
             + WebhookTests.samples.map(AnyCommand.init) + DeletionFormatTests.operations
@@ -171,7 +172,7 @@ import Wire
         MasterKeysQuery(), ConfigurationQuery(),
         ClusterQuery(),
         TablesQuery(known: TableVersions(layout: LayoutVersion(3), groupTable: 4, nodes: 5)),
-        EnrollmentQuery(NodeID(9)),
+        EnrollmentQuery(NodeID(9)), ACMEStateQuery(),
         NodesQuery(), GroupTableQuery(), FormerLayoutQuery(), URLKeysQuery(),
         DeletionsQuery(
             ListDeletions(node: NodeID(3), after: chunkKey(1), limit: 9, isDiskFull: true)),
@@ -275,6 +276,7 @@ import Wire
             .found(AnyAnswer(bootstrap.layout, to: FormerLayoutQuery.self)),
             EnrollmentTests.answer(bootstrap.nodes[0]),
             .found(AnyAnswer(bootstrap.groupTable, to: GroupTableQuery.self)),
+            .found(AnyAnswer(ACMEState(revision: 1), to: ACMEStateQuery.self)),
             .found(AnyAnswer([bootstrap.urlKey], to: URLKeysQuery.self)),
             .found(AnyAnswer([1, 2, 3], to: ConfigurationQuery.self)),
             .found(AnyAnswer([1, 2], to: BucketSettingQuery.self)),

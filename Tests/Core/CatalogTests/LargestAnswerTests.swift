@@ -187,7 +187,7 @@ private final class LargestAnswers {
         DeduplicatedChunks Drive ShareLink EmailClaim Enrollment Favorites FileUpload GroupTable
         Inbox Item LoginApproval Manifest MasterKeys Mounts Object RepairLedger Restore
         Session Slot Team Thumbnail TwoFactor Upload UploadPreflight UploadReceipt User UserSession
-        Vacancy Version FormerLayout BatchPreflight Config Webhook
+        Vacancy Version FormerLayout BatchPreflight Config Webhook ACMEState
         """.split(whereSeparator: \.isWhitespace).map { "\($0)Query" }
 
     @Test func `the largest answer to every query fits the transport`() throws {

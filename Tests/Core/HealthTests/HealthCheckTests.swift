@@ -57,6 +57,9 @@ struct HealthCheckTests {
                 .init(name: name, secondsLeft: days * 86_400, lifetimeSeconds: 90 * 86_400)
             }
             return "node 3 has 22 days left on its https certificate"
+        case .acmeFailing:
+            for node: UInt32 in [1, 2] { cluster.reports[node]?.acmeProblems = ["rate limited"] }
+            return "rate limited"
         case .scrubErrors:
             cluster.reports[1]?.store?.badChunks = 2
             return "node 1 found 2 corrupt chunks"

@@ -215,6 +215,9 @@ class Outages:
                  "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc", "-keyout", "server.key", "-out", "server.pem"],
                 cwd=self.cluster.directory / "node-1/identity", check=True, timeout=60)
 
+    def acme_failing(self):
+        self.cluster.configure("acme", host="files.example.org", directory="https://127.0.0.1:1/directory")
+
     def scrub_errors(self):
         corrupt_chunk(self.cluster, 1)
 

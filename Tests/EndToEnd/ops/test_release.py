@@ -116,10 +116,11 @@ def test_the_package_serves_within_a_minute_and_survives_upgrade_and_removal(mac
     # The upgrade restarts the service, with settings that its hardening must allow.
     machine.shell("""
         install -d -o holdfast /srv/cache
-        printf 'HOLDFAST_%s\\n' HTTPS_LISTEN=443 CACHE_DIR=/srv/cache BACKUP_TO=/var/backups/holdfast \\
+        printf 'HOLDFAST_%s\\n' 'HTTP_LISTEN=[::]:80' 'HTTPS_LISTEN=[::]:443' CACHE_DIR=/srv/cache BACKUP_TO=/var/backups/holdfast \\
             >>/etc/default/holdfast
         dpkg --install /holdfast.deb""")
     assert Administrator(machine, "https://localhost", identity).has_image()
+    run(*machine.in_network, "curl", "-fsS", "--noproxy", "*", "http://127.0.0.1/readyz")
     assert any((machine.root / "srv/cache").iterdir())
     wait_for("a scheduled backup", lambda: machine.shell(
         "holdfast backup verify --from /var/backups/holdfast >/dev/null && echo verified || true"), seconds=120)
@@ -161,6 +162,15 @@ def test_one_container_serves_without_root_and_keeps_its_files(bundle, tmp_path)
         assert compose.attempt("node1", "holdfast", "user", "add", "ada").returncode == 0
         assert compose.stop("node1") == [0]
         assert up().has_image()
+
+
+@pytest.mark.long
+def test_the_public_container_listens_behind_ports_80_and_443(bundle, tmp_path):
+    with Compose(ROOT / "ops/compose/public.yaml", bundle, tmp_path) as compose:
+        compose.up()
+        wait_for("the container is healthy", lambda: compose.is_healthy("node1"), seconds=60)
+        for url in "http://{}:9001/readyz", "https://{}:9401/readyz":
+            run(*compose.in_network, "curl", "-fsSk", "--noproxy", "*", url.format(compose.addresses["node1"]))
 
 
 @pytest.mark.long

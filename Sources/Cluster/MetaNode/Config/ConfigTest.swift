@@ -14,6 +14,7 @@ struct ConfigTest: Sendable {
     static let all: [String: Function] = [
         ConfigSection.links.name: Self.links,
         ConfigSection.retention.name: Self.retention,
+        ConfigSection.acme.name: Self.acme,
         ConfigSection.network.name: Self.network,
     ]
 

@@ -76,7 +76,8 @@ struct LeaderContext: Sendable {
 
     func startDuties() {
         // Group 0 has no expiring rows, but must log its clock too.
-        let duties: [any LeaderDuty.Type] = self.group == .system ? [RowExpiry.self] : Self.duties
+        let duties: [any LeaderDuty.Type] =
+            self.group == .system ? [RowExpiry.self, CertificateOrders.self] : Self.duties
         for duty in duties { self.meta.loop.spawn { await duty.perform(self) } }
     }
 

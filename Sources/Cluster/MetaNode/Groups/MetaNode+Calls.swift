@@ -71,7 +71,7 @@ extension MetaNode {
                 return await self.snapshotSender.answer(
                     try SnapshotWantedRequest(decoding: request.head), from: peer, on: self)
             default:
-                return try await SecretCalls(self).answer(request)
+                return try await SecretCalls(self).answer(request, from: caller)
             }
         } catch { return CallFailure(error, serving: request.kind).reply }
     }

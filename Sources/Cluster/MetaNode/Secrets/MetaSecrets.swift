@@ -26,6 +26,7 @@ package final class MetaSecrets: Sendable {
             switch place {
             case .bucket(let name): Self.bucket(name)
             case .accessKey(let id), .firstAccessKey(let id): Self.accessKey(id)
+            case .acme: "ACME keys"
             case .urlKey(let id): Self.urlKey(id)
             case .twoFactor(let user): Self.twoFactor(of: user)
             case .config(let section): "secret of configuration \(section)"

@@ -15,7 +15,7 @@ struct SecretCalls: Sendable {
     private var secrets: MetaSecrets { self.meta.secrets }
     private var environment: any Environment { self.meta.environment }
 
-    func answer(_ request: PeerRequest) async throws -> PeerReply {
+    func answer(_ request: PeerRequest, from caller: Caller) async throws -> PeerReply {
         switch request.kind {
         case MetaCallKind.signingKey: return try await request.serve(self.signingKey)
         case MetaCallKind.checkSigV2: return try await request.serve(self.checkSigV2)
@@ -24,6 +24,8 @@ struct SecretCalls: Sendable {
         case MetaCallKind.generateCredential:
             return try await request.serve(self.generateCredential)
         case MetaCallKind.signURL: return try await request.serve(self.signURL)
+        case MetaCallKind.acmeCertificate:
+            return try await ReplicatedACMEStore(self.meta).answer(request, from: caller)
         case MetaCallKind.heldMasterKeys:
             let held = HeldMasterKeys(ids: self.secrets.masterKeys.ids)
             return .response(PeerResponse(head: held.encoded))

@@ -10,6 +10,7 @@ import Wire
         .links,
         .retention,
         .webhooks,
+        .acme,
         .network,
     ]
 

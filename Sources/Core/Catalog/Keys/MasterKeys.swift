@@ -80,6 +80,7 @@ import Wire
     @Tag(3) @Limit(CatalogLimits.urlKeyIDBytes) case urlKey(String)
     /// The cluster row of group 0, which holds the key until its data group has stored it.
     @Tag(4) case firstAccessKey(AccessKeyID)
+    @Tag(17) case acme
     @Tag(5) case twoFactor(UserName)
     @Tag(6) @Limit(ConfigSection.maxNameBytes) case config(String)
     @Tag(15) case webhook(WebhookID)
@@ -104,6 +105,7 @@ extension SecretLocation: CustomStringConvertible {
         switch self {
         case .bucket(let name): "key of bucket \(name)"
         case .accessKey(let id), .firstAccessKey(let id): "access key \(id)"
+        case .acme: "ACME keys"
         case .urlKey(let id): "URL signing key \(id)"
         case .twoFactor(let user): "two-factor secret of \(user)"
         case .config(let section): "secret of the \(section) settings"

@@ -46,6 +46,11 @@ struct Secrets {
             guard let key = keys.first(where: { $0.id == id }), key.wrappedPrivateKey == secret.old
             else { return false }
             entry.put(Tables.urlKeys[Array(id.utf8)], key.with(wrappedPrivateKey: secret.new))
+        case .acme:
+            var state = try entry.view.acmeState()
+            guard state.wrappedKeys == secret.old else { return false }
+            state.wrappedKeys = secret.new
+            entry.put(Tables.acme.key, state)
         case .firstAccessKey(let id):
             guard let cluster = try entry.view.cluster(), let key = cluster.firstAccessKey,
                 key.id == id, key.wrappedSecret == secret.old

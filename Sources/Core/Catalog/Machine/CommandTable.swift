@@ -169,6 +169,7 @@ public enum CommandTable {
         AddURLKey.self,
         RemoveURLKey.self,
         RetireMasterKey.self,
+        SetACMEState.self,
     ]
 
     /// The commands that overtake others, a few per tenant: those that can revoke access, and the

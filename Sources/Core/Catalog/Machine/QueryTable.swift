@@ -106,6 +106,7 @@ public enum QueryTable {
         EnrollmentQuery.self,
         GroupTableQuery.self,
         FormerLayoutQuery.self,
+        ACMEStateQuery.self,
     ]
 
     /// Returns the query type with this tag, or `nil` if this release has none.

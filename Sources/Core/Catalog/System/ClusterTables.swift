@@ -28,4 +28,6 @@ import Wire
     public private(set) var versions: VersionTable?
     /// Whether a restore has started and not finished.
     public private(set) var isRestoring = false
+    /// `ACMEState.revision`, by which edges notice a new certificate.
+    public private(set) var acmeRevision: UInt64 = 0
 }

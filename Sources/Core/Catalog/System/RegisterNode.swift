@@ -31,6 +31,7 @@ import Wire
                 known.descriptor.zone == self.record.descriptor.zone
             else { return .nodeIdentityUsed }
             guard record != known else { return .nodeRegistered }
+            if record.isRemoved { try entry.system.exposeACMEKeys(to: record.roles) }
         } else {
             guard record.id > (try entry.view.maxNodeID()) else { return .nodeIdentityUsed }
             entry.system.setMaxNodeID(record.id)

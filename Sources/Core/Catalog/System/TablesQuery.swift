@@ -25,6 +25,7 @@ import Wire
                 nodes: version > self.known.nodes
                     ? ClusterTables.Nodes(version: version, records: try view.nodes()) : nil,
                 backup: try view.backupStatus(), versions: try VersionTable.stored(in: view),
-                isRestoring: try view.restore()?.isFinished == false))
+                isRestoring: try view.restore()?.isFinished == false,
+                acmeRevision: try view.acmeState().revision))
     }
 }

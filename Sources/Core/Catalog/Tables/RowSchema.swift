@@ -14,7 +14,7 @@ public enum RowSchema {
         Tables.expiries.kind, Tables.cluster.kind, Tables.layout.kind, Tables.groupTable.kind,
         Tables.versionTable.kind, Tables.maxNodeID.kind, Tables.nodesVersion.kind,
         Tables.nodes.kind, Tables.enrollments.kind, Tables.urlKeys.kind, Tables.backupStatus.kind,
-        Tables.restore.kind, Tables.formerLayout.kind,
+        Tables.restore.kind, Tables.formerLayout.kind, Tables.acme.kind,
         // Objects.
         Tables.buckets.kind, Tables.bucketsByOwner.kind, Tables.settings.kind, Tables.usages.kind,
         Tables.charges.kind, Tables.revokedURLs.kind, Tables.versionScans.kind, Tables.heads.kind,

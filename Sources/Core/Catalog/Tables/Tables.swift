@@ -46,4 +46,6 @@ enum Tables {
         0x11, secret: { StoredSecret(place: .urlKey($1.id), envelope: $1.wrappedPrivateKey) })
     static let backupStatus = Table<NoKey, BackupStatus>(0x15)
     static let restore = Table<NoKey, Restore>(0x18)
+    static let acme = Table<NoKey, ACMEState>(
+        0x34, secret: { StoredSecret(place: .acme, envelope: $1.wrappedKeys) })
 }

@@ -57,6 +57,7 @@ final class NodeCredentials: ChannelSecurity {
 
     var validities: [(name: String, validity: ClosedRange<Timestamp>)] {
         [("node", self.chain.validity), ("https", self.server.chain.validity)]
+            + (self.server.namedChain.map { [("acme", $0.validity)] } ?? [])
             + (self.intermediate.map { [("intermediate", $0.period)] } ?? [])
             + [("root", self.root.validity)]
     }

@@ -17,8 +17,11 @@ const tasks = [
         text: "Phone apps need one from a public authority.",
         done: {title: "Certificate installed", text: "Devices can connect over HTTPS."},
         run: title => explain(title,
-            text("Get a certificate for this server’s name, for example from Let’s Encrypt. Put it and its key into "
-                + "the identity directory as ", code("server.pem"), " and ", code("server.key"), ". No restart is needed."),
+            text("Point a host name at this server, and let it listen on ports 80 and 443 with ",
+                code("HOLDFAST_HTTP_LISTEN=[::]:80"), " and ", code("HOLDFAST_HTTPS_LISTEN=[::]:443"), ". Then enter the "
+                + "name under Settings → Certificate. Holdfast gets a certificate from Let’s Encrypt, and renews it."),
+            text("If you have a certificate, put it and its key into the identity directory as ", code("server.pem"),
+                " and ", code("server.key"), ". No restart is needed."),
             identityDirectory(),
             text("If a reverse proxy has the certificate, set ", code("HOLDFAST_PUBLIC_URL"), " and ",
                 code("HOLDFAST_TRUSTED_PROXIES"), " instead, and open Holdfast through the proxy."))},

@@ -1,0 +1,22 @@
+# One node on ports 80 and 443, for a certificate from Let's Encrypt. See ops/guide/containers.md.
+
+services:
+  node1:
+    image: holdfast:0.1.0
+    hostname: node1
+    # The engine binds the low ports, so the node needs no capability.
+    ports: ["80:9001", "443:9401"]
+    environment:
+      HOLDFAST_HTTP_LISTEN: 0.0.0.0:9001
+    volumes: ["node1:/var/lib/holdfast"]
+    restart: unless-stopped
+    stop_grace_period: 30s
+    read_only: true
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
+    healthcheck:
+      test: [CMD, curl, -fsS, "http://127.0.0.1:9101/readyz"]
+      interval: 5s
+
+volumes:
+  node1:
