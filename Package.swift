@@ -86,6 +86,7 @@ let all: [Target] = [
     shim("CSimulation", "CHooks COpenSSLShim"),
     shim("CFuzzing"),
     shim("CThumbnail"),
+    shim("CCurlShim"),
     shim("CRocksDBShim", "CRocksDB", links: ["rocksdb", "stdc++"]),
     shim("COpenSSLShim", "COpenSSL", links: ["ssl", "crypto"]),
     shim("CZstdShim", "CZstd", links: ["zstd"]),
@@ -117,19 +118,21 @@ let all: [Target] = [
     module("Sources/Core/CachePolicy", "Primitives Wire"),
     module(
         "Sources/Core/Catalog",
-        "Formats HTTPSyntax OrderedStorage Placement Primitives Signing Wire"),
+        "Formats HTTPSyntax Mail OrderedStorage Placement Primitives Signing Wire"),
     module("Sources/Core/ChunkProtocol", "Placement Primitives Wire"),
     module("Sources/Core/Consensus", "Primitives Wire"),
     module("Sources/Core/Delta", "CChecksum Primitives"),
     module("Sources/Core/Formats", "Primitives"),
     module("Sources/Core/HTTPSyntax", "Primitives"),
     module("Sources/Core/Health", "Primitives Wire"),
+    module("Sources/Core/Mail", "HTTPSyntax Primitives Telemetry"),
     module("Sources/Core/Placement", "Primitives Wire"),
     module("Sources/Core/Signing", "Formats Primitives"),
     module("Sources/Core/SyncPlan", "OrderedStorage Primitives Wire"),
 
     module("Sources/Runtime/Compression", "CZlib CZstd CZstdShim Primitives"),
     module("Sources/Runtime/Cryptography", "COpenSSL COpenSSLShim IORuntime Primitives Signing"),
+    module("Sources/Runtime/CurlMail", "CCurlShim Mail Primitives Telemetry"),
     module(
         "Sources/Runtime/HTTPTransport",
         "CNghttp2 Cryptography HTTPSyntax IORuntime Primitives Signing"),
@@ -155,8 +158,8 @@ let all: [Target] = [
         "Sources/Cluster/MetaNode",
         """
         ACME CachePolicy Catalog ChunkProtocol ClusterClient Consensus Cryptography Formats
-        HTTPSyntax HTTPTransport Health IORuntime OrderedStorage PeerTransport Placement Primitives
-        Signing Telemetry Wire
+        HTTPSyntax HTTPTransport Health IORuntime Mail OrderedStorage PeerTransport Placement
+        Primitives Signing Telemetry Wire
         """),
     module(
         "Sources/Cluster/StoreNode",
@@ -263,14 +266,14 @@ let all: [Target] = [
         """
         ACME Backup CacheNode CachePolicy Catalog ChunkProtocol ChunkStore ClusterClient Consensus
         Cryptography DriveAccess EdgeNode Formats Gateway HTTPSyntax HTTPTransport Health IORuntime
-        MetaNode ObjectAccess OrderedStorage PeerTransport Placement Primitives Settings Signing
-        StoreNode Telemetry Wire
+        Mail MetaNode ObjectAccess OrderedStorage PeerTransport Placement Primitives Settings
+        Signing StoreNode Telemetry Wire
         """),
     program(
         "Sources/Programs/holdfast",
         """
-        APIDocuments Backup CThumbnail Catalog ChunkStore ClusterClient Cryptography DriveAccess
-        EdgeNode Export FileClient Formats Gateway HTTPTransport Health IORuntime Node
+        APIDocuments Backup CThumbnail Catalog ChunkStore ClusterClient Cryptography CurlMail
+        DriveAccess EdgeNode Export FileClient Formats Gateway HTTPTransport Health IORuntime Node
         OrderedStorage Placement Primitives RocksStore Settings Signing StoreNode SyncAgent SyncPlan
         Telemetry
         """),
@@ -293,8 +296,8 @@ let all: [Target] = [
         "Sources/Testing/Simulation",
         """
         APITesting CacheNode Catalog ChunkStore ClusterClient Consensus Cryptography EdgeNode
-        FileClient HTTPTransport IORuntime Linearizability MetaNode Node ObjectAccess OrderedStorage
-        Placement Primitives Signing SimulatedRuntime StoreNode Telemetry Wire
+        FileClient HTTPTransport IORuntime Linearizability Mail MetaNode Node ObjectAccess
+        OrderedStorage Placement Primitives Signing SimulatedRuntime StoreNode Telemetry Wire
         """),
     module(
         "Sources/Testing/Workloads",

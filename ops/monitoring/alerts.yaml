@@ -172,6 +172,14 @@ groups:
           summary: The last backup failed or is too old
           runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#backup_too_old
 
+      - alert: HoldfastMailFailing
+        expr: max by (job) (holdfast_health_check{check="mail_failing"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Email isn't being sent
+          runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#mail_failing
+
   # What the nodes can't report themselves.
   - name: holdfast-availability
     rules:

@@ -197,6 +197,58 @@ paths:
         "201": {$ref: "#/components/responses/Session"}
         "204": {description: "The password is changed. The code can't be reused, so sign in with the next one"}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/me/mail:
+    get:
+      summary: Get which email the user wants
+      responses:
+        "200":
+          description: The preferences
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/MailPreferences"}
+        default: {$ref: "#/components/responses/Problem"}
+    patch:
+      summary: Turn kinds of email on or off
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                shares: {type: boolean, nullable: true}
+                files: {type: boolean, nullable: true}
+                sign_ins: {type: boolean, nullable: true}
+                health: {type: boolean, nullable: true}
+      responses:
+        "200":
+          description: The preferences
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/MailPreferences"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/me/email-confirmation:
+    post:
+      summary: Send a link that confirms the address in the profile. Requires a recent sign-in
+      description: The response is 409 with the type `mail-off` if the server sends no email, or `too-many` after ten in a day.
+      responses:
+        "202": {description: The email is queued}
+        default: {$ref: "#/components/responses/Problem"}
+    put:
+      summary: Confirm the address with the token from that link
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [token]
+              properties:
+                token: {type: string, maxLength: 200}
+      responses:
+        "204": {description: The address is confirmed}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/me/two-factor:
     get:
       summary: Get the status of two-factor authentication
@@ -253,6 +305,41 @@ paths:
       summary: Turn off two-factor authentication. Sensitive
       responses:
         "204": {description: Two-factor authentication is off}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/password-reset:
+    post:
+      summary: Send a link that resets the password to the user's confirmed address
+      description: The account doesn't change. The response doesn't say whether it exists, or gets an email.
+      security: []
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [username]
+              properties:
+                username: {type: string, maxLength: 256, description: A username or an email address}
+      responses:
+        "202": {description: Any email is queued}
+        default: {$ref: "#/components/responses/Problem"}
+    put:
+      summary: Set a password with the token from that link. This revokes all sessions and access keys
+      description: Two-factor authentication stays on. An invalid token gets 410 with the type `link-expired`.
+      security: []
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [username, token, password]
+              properties:
+                username: {type: string, maxLength: 40}
+                token: {type: string, maxLength: 200}
+                password: {type: string, minLength: 8, maxLength: 200}
+      responses:
+        "204": {description: The password is set}
         default: {$ref: "#/components/responses/Problem"}
   /v1/invitations:
     post:
@@ -1814,6 +1901,27 @@ paths:
             application/json:
               schema: {$ref: "#/components/schemas/LinkURL"}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/files/{id}/links/{link}/mail:
+    parameters:
+      - {$ref: "#/components/parameters/id"}
+      - {name: link, in: path, required: true, schema: {type: string}}
+    post:
+      summary: Send a link by email
+      description: >-
+        Each address gets its own message, and is recorded in the drive's audit log as linkMailed. Beyond 50 addresses
+        in a day, the response is 409 with the type `too-many`, and none is sent.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [to]
+              properties:
+                to: {type: array, minItems: 1, maxItems: 20, items: {type: string, maxLength: 254}}
+      responses:
+        "202": {description: The email is queued}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/shares/with-me:
     get:
       summary: List the items that are shared with the user
@@ -1888,7 +1996,8 @@ paths:
                         kind:
                           type: string
                           enum: [shared, filesReceived, addedToTeam, teamJoined, passwordReset, twoFactorReset, massChange,
-                                 webhookDisabled]
+                                 webhookDisabled,
+                                 emailChanged, passwordRecovered, configChanged]
                         file_id: {type: string, description: The item or drive that it concerns}
                         name: {type: string, description: The item's name at the time}
                         actors:
@@ -2501,7 +2610,7 @@ paths:
                              twoFactorChanged, passwordReset, accessKeyCreated, accessKeyDeleted, memberAdded,
                              webhookCreated, webhookDeleted,
                              memberRemoved, driveTransferred, versionsDeleted, lockBroken, renamed, restored,
-                             signInFailed, configChanged]
+                             signInFailed, configChanged, emailChanged, passwordRecovered, linkMailed]
                         username: {type: string}
                         name: {type: string, description: The name of the file or account at that time}
                         description: {type: string, example: Shared “photos” with anna as editor}
@@ -3159,11 +3268,21 @@ components:
     Invitation:
       type: object
       nullable: true
-      required: [token, path, lifetime_seconds]
+      required: [token, path, lifetime_seconds, mailed_to]
       properties:
         token: {type: string}
         path: {type: string, description: The path at which the web app accepts the invitation}
         lifetime_seconds: {type: integer}
+        mailed_to: {type: string, nullable: true, description: The address to which the invitation is also sent}
+    MailPreferences:
+      type: object
+      required: [available, shares, files, sign_ins, health]
+      properties:
+        available: {type: boolean, description: Whether the server is set up to send email}
+        shares: {type: boolean, description: Unread shares and team drives}
+        files: {type: boolean, description: Unread files from file requests}
+        sign_ins: {type: boolean}
+        health: {type: boolean, description: Failing health checks. Only administrators get them}
     User:
       type: object
       required: [username, display_name, email, email_confirmed, administrator, disabled, may_create_buckets, created_at]

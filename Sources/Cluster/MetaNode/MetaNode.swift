@@ -457,7 +457,11 @@ package actor MetaNode {
     /// Returns each replica's report, sorted by group.
     package func replicaReports() -> [NodeReport.Replica] {
         self.groupOrder.compactMap { id in
-            self.groups[id].map { .init(id, $0, self.dutyReports.repairs(of: id), self.layout()) }
+            var report: NodeReport.Replica? = self.groups[id].map {
+                .init(id, $0, self.dutyReports.repairs(of: id), self.layout())
+            }
+            report?.outbox = self.dutyReports.outbox(of: id)
+            return report
         }
     }
 

@@ -53,6 +53,16 @@ import Primitives
     public let token: String
     public let path: String
     public let lifetimeSeconds: Int
+    public let mailedTo: String?
+}
+
+/// Whether the server sends email, and which the user wants.
+@Memberwise public struct MailPreferencesDocument: APIDocument {
+    public let available: Bool
+    public let shares: Bool
+    public let files: Bool
+    public let signIns: Bool
+    public let health: Bool
 }
 
 /// A device that is signed in.

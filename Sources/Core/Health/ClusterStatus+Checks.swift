@@ -49,6 +49,7 @@ extension ClusterStatus {
                 let count = report.store?.badChunks ?? 0
                 return count == 0 ? [] : ["found \(Self.counted(count, "corrupt chunk"))"]
             }
+        case .mailFailing: self.onEachNode { $0.groups.compactMap(Self.unsentMail) }
         case .noBackup: self.absentBackup
         case .backupIncomplete:
             [self.backup?.missingChunks ?? 0].filter { $0 > 0 }
@@ -148,6 +149,16 @@ extension ClusterStatus {
         if replica.isRecovering { return "is recovering lost entries of the log of \(group)" }
         if replica.isFenced { return "contradicts the majority of \(group)" }
         return replica.differsFrom.first.map { "differs from node \($0) in \(group)" }
+    }
+
+    /// One brief outage or mistyped address is no reason to warn.
+    private static func unsentMail(_ replica: NodeReport.Replica) -> String? {
+        guard let outbox = replica.outbox, let error = outbox.lastError,
+            outbox.oldestSeconds >= 120 || outbox.dropped >= 3
+        else { return nil }
+        return "has \(Self.counted(outbox.length, "mail")) waiting in group \(replica.group)"
+            + (outbox.length == 0 ? "" : ", the oldest for \(Self.span(outbox.oldestSeconds))")
+            + (outbox.dropped == 0 ? "" : ", and gave up on \(outbox.dropped)") + ": \(error)"
     }
 
     private static func clockSkew(_ report: NodeReport) -> [String] {

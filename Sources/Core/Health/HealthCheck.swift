@@ -28,6 +28,7 @@ public enum HealthCheck: String, CaseIterable, Codable, Sendable {
     case backupDamaged = "backup_damaged"
     case backupForeign = "backup_foreign"
     case backupTooOld = "backup_too_old"
+    case mailFailing = "mail_failing"
 
     public enum Severity: String, Codable, Sendable {
         /// The cluster has lost some of its margin.
@@ -64,6 +65,7 @@ public enum HealthCheck: String, CaseIterable, Codable, Sendable {
         case .backupDamaged: "The backup destination had damage"
         case .backupForeign: "A clone may share the backup destination"
         case .backupTooOld: "The last backup failed or is too old"
+        case .mailFailing: "Email isn't being sent"
         }
     }
 
@@ -93,6 +95,7 @@ public enum HealthCheck: String, CaseIterable, Codable, Sendable {
         case .backupDamaged: "Check its disk, and run holdfast backup create --repair."
         case .backupForeign: "Stop any clone, and run holdfast backup create --adopt."
         case .backupTooOld: "Run holdfast backup create, and fix any error that it reports."
+        case .mailFailing: "Run holdfast config test mail ADDRESS, and fix what it reports."
         }
     }
 

@@ -76,6 +76,20 @@ import Wire
         @Limit(NodeReport.maxCount) public var differsFrom: [UInt32] = []
         /// The group's pending copies, once this replica has counted them as its leader.
         public var repairs: Repairs?
+        /// The group's unsent mail, if this replica leads.
+        public var outbox: Outbox?
+    }
+
+    @Wire public struct Outbox: WireMessage, Codable, Equatable {
+        public var length: UInt64 = 0
+        /// How long the oldest mail has been due.
+        public var oldestSeconds: UInt64 = 0
+        /// The mails that were given up since the last one was sent.
+        public var dropped: UInt64 = 0
+        /// Why the last attempt failed, while a mail waits for a retry or some were given up.
+        @Limit(NodeReport.maxTextBytes) public var lastError: String? = nil
+
+        private var isWellFormed: Bool { NodeReport.isPrintable(self.lastError ?? "") }
     }
 
     /// The copies that stores have yet to create.

@@ -112,7 +112,8 @@ extension DriveHandle {
             label: link.label, lifetimeSeconds: lifetime, password: record)
         create.options = link.options
         create.encryptedSecret = AES256GCM.seal(
-            Array(secret.text.utf8), key: Self.key(of: token, in: drive), nonce: Self.secretNonce)
+            Array(secret.text.utf8), key: Self.key(of: token, in: drive),
+            nonce: ShareLink.secretNonce)
         _ = try await self.change(create)
         return secret
     }
@@ -130,7 +131,8 @@ extension DriveHandle {
         for (link, item) in links {
             let encrypted = link.encryptedSecret
             let key = Self.key(of: link.token, in: bucket)
-            guard let secret = AES256GCM.open(encrypted[...], key: key, nonce: Self.secretNonce)
+            guard
+                let secret = AES256GCM.open(encrypted[...], key: key, nonce: ShareLink.secretNonce)
             else { throw AccessError.broken("the secret of link \(link.token) can't be decrypted") }
             secrets[link.token] = String(decoding: secret, as: UTF8.self)
             guard let origin = self.subject.origin else { continue }
@@ -145,11 +147,8 @@ extension DriveHandle {
         return secrets
     }
 
-    /// The nonce can be constant, because each link has its own key, which encrypts one secret.
-    private static let secretNonce = [UInt8](repeating: 0, count: AES256GCM.nonceSizeBytes)
-
     private static func key(of link: TokenHash, in drive: OpenBucket) -> SymmetricKey {
-        drive.key(for: Array("link secret".utf8) + link.sha256)
+        drive.key(for: ShareLink.keyPurpose(of: link))
     }
 
     private func record(of password: String?) async throws -> PasswordRecord? {

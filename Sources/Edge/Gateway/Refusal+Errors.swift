@@ -111,6 +111,9 @@ extension Refusal {
             case .newOwnerIsSame: make(.badRequest, "invalid", field: "new_owner")
             case .badPassword: make(.badRequest, "invalid", field: "password")
             case .invitationExpired: make(.gone, "invitation-expired")
+            case .linkExpired: make(.gone, "link-expired")
+            case .mailOff: make(.conflict, "mail-off")
+            case .tooMuchMail: make(.conflict, "too-many")
             case .masterKeyRotating: Refusal(.unavailable, error.description)
             }
     }

@@ -12,6 +12,7 @@ import ClusterClient
 import EdgeNode
 import HTTPTransport
 import IORuntime
+import Mail
 import MetaNode
 import ObjectAccess
 import OrderedStorage
@@ -49,10 +50,11 @@ package final class Node: Sendable {
     ///   another node, if a port is taken, or if this release is too old for the data.
     package static func start(
         _ identity: NodeIdentity, _ options: NodeOptions, security: NodeSecurity,
-        in environment: any Environment, stores: any StoreFactory
+        in environment: any Environment, stores: any StoreFactory,
+        mail: (any MailTransport)? = nil
     ) async throws(NodeError) -> Node {
         let startup = NodeStartup(
-            identity, options, security: security, in: environment, stores: stores)
+            identity, options, security: security, in: environment, stores: stores, mail: mail)
         let versions = VersionGuard(startup: startup)
         let saved = try await versions.checkSavedVersion()
         let node = try await Node(startup)

@@ -44,7 +44,8 @@ extension NodeStartup {
         settings.disk = self.options.disk
         settings.searchIndexBytes = self.options.searchIndexBytes
         let config = MetaConfig(
-            publicURL: self.options.edge.publicURL?.description, network: self.security.outbound)
+            publicURL: self.options.edge.publicURL?.description, network: self.security.outbound,
+            mail: self.mail)
         do throws(MetaError) {
             return try await MetaNode.open(
                 settings, in: self.environment, loop: self.loop, stores: self.stores,

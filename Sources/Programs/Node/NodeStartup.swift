@@ -3,6 +3,7 @@ import ClusterClient
 import EdgeNode
 import HTTPTransport
 import IORuntime
+import Mail
 import MetaNode
 import ObjectAccess
 import OrderedStorage
@@ -18,6 +19,7 @@ struct NodeStartup: Sendable {
     let environment: any Environment
     let loop: any EventLoop
     let stores: any StoreFactory
+    let mail: (any MailTransport)?
     let registry = MetricsRegistry()
     let meter: TenantMeter
     let logger: Logger
@@ -28,7 +30,8 @@ struct NodeStartup: Sendable {
 
     init(
         _ identity: NodeIdentity, _ options: NodeOptions, security: NodeSecurity,
-        in environment: any Environment, stores: any StoreFactory
+        in environment: any Environment, stores: any StoreFactory,
+        mail: (any MailTransport)? = nil
     ) {
         let configuration = identity.configuration
         self.identity = identity
@@ -36,6 +39,7 @@ struct NodeStartup: Sendable {
         self.environment = environment
         self.loop = environment.loops[0]
         self.stores = stores
+        self.mail = mail
         self.meter = TenantMeter(self.registry) { environment.now }
         var metered = options
         metered.edge.http.meter = self.meter

@@ -86,6 +86,7 @@ struct HelpTopic: Sendable {
               --downloads N         limit the number of downloads, 1 to 1000
               --public-cache TIME   let browsers and proxies keep downloads, or off
               --upload              let visitors upload to the folder without seeing it
+              --email ADDRESS,...   also send the new or copied link by email
 
             If HOLDFAST_KEY is set, all commands use that access key instead of the session.
             A key can access its owner's buckets and drive, and any drive on which the owner

@@ -1,4 +1,5 @@
 import Cryptography
+import CurlMail
 import EdgeNode
 import Gateway
 import IORuntime
@@ -137,7 +138,8 @@ struct ServerCommand {
             return { await process.stop(by: $0) }
         }
         let node = try await Node.start(
-            identity, options, security: security, in: environment, stores: stores)
+            identity, options, security: security, in: environment, stores: stores,
+            mail: CurlMailTransport())
         return { await node.stop(by: $0) }
     }
 

@@ -1,4 +1,6 @@
 import APIDocuments
+import Catalog
+import DriveAccess
 import FileClient
 import IORuntime
 import Settings
@@ -8,6 +10,7 @@ struct ShareLinkCommand {
     /// The options that links to buckets don't have.
     static let ownOptions = [
         "password-file", "label", "copy", "revoke", "change", "downloads", "public-cache",
+        "email",
     ]
     static let ownFlags = ["upload"]
     private static let termOptions = [
@@ -48,13 +51,13 @@ struct ShareLinkCommand {
         }
         let allowed: [String] =
             switch self.action {
-            case .create: Self.termOptions
+            case .create: ["email"] + Self.termOptions
             case .list: ["list", "json"]
             case .change: ["change"] + Self.termOptions
-            case .copy: ["copy"]
+            case .copy: ["copy", "email"]
             case .revoke: ["revoke"]
             }
-        for name in ["list", "copy", "revoke", "change", "json"] + Self.termOptions
+        for name in ["list", "copy", "revoke", "change", "json", "email"] + Self.termOptions
         where options.isGiven(name) && !allowed.contains(name) {
             throw CommandError.usage("option '--\(name)' cannot be used with this form of link")
         }
@@ -87,7 +90,7 @@ struct ShareLinkCommand {
             {
                 ErrorLine.note("the link expires in \(days)d, the most that administrators allow")
             }
-            return Self.write(url + "\n")
+            return try await Self.deliver(url, to: file, drives, options)
         case .list:
             let links = try await drives.links(to: file)
             return ListedRows.write(links, options, json: { Self.line($0) }, cells: Self.cells)
@@ -95,7 +98,7 @@ struct ShareLinkCommand {
             guard let url = try await drives.url(ofLink: id, to: file) else {
                 return Self.notFound(id, file)
             }
-            return Self.write(url + "\n")
+            return try await Self.deliver(url, to: file, drives, options)
         case .change(let id):
             guard try await drives.change(link: id, to: file, wanted) else {
                 return Self.notFound(id, file)
@@ -107,6 +110,18 @@ struct ShareLinkCommand {
             }
             return Self.write("link revoked\n")
         }
+    }
+
+    /// Prints a link's URL, and then sends it to the addresses in `--email`.
+    private static func deliver(
+        _ url: String, to file: FileDocument, _ drives: DriveClient, _ options: ParsedOptions
+    ) async throws -> Int32 {
+        let status = Self.write(url + "\n")
+        guard let addresses = options.value("email").map(SettingSources.list) else { return status }
+        let id = TokenHash(of: String(url.suffix(BearerToken.textBytes))).id
+        try await drives.mail(link: id, to: file, addresses: addresses)
+        ErrorLine.note("the link is being emailed to \(addresses.joined(separator: ", "))")
+        return status
     }
 
     private static func notFound(_ id: String, _ file: FileDocument) -> Int32 {

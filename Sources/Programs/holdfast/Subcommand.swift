@@ -44,6 +44,7 @@ struct Subcommand: Sendable {
         LoginCommand.subcommand,
         LoginCommand.logout,
         WhoAmICommand.subcommand,
+        MailCommand.subcommand,
         StatusCommand.subcommand,
         LogLevelCommand.subcommand,
         ThrottleCommand.subcommand,

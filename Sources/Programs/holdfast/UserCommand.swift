@@ -143,9 +143,12 @@ enum UserCommand {
     private static func invite(_ call: Invocation) async throws {
         let (name, cluster) = (try Self.name(call.operands[0]), try await call.cluster())
         let edge = try await cluster.edgeURL() ?? ""
-        let secret = try await cluster.withAccounts { accounts in
-            try await accounts.invite(name)
+        let (secret, address) = try await cluster.withAccounts { accounts in
+            let address = try await accounts.invitationAddress(of: name)
+            let secret = try await accounts.invite(name)
+            return (secret, address)
         }
+        if let address { ErrorLine.note("the invitation is also being emailed to \(address)") }
         OutputLine.write("\(edge)/ui/#/invitation/\(name)/\(secret.text)")
     }
 

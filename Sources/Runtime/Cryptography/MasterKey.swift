@@ -31,6 +31,11 @@ public struct MasterKey: Sendable {
     /// The secret key as 64 hexadecimal digits, as stored in the key ring file.
     public var digits: String { Hex.encode(self.key.bytes) }
 
+    /// Returns 32 secret bytes that depend only on this key and the purpose (HKDF-SHA256).
+    public func derived(for purpose: String) -> [UInt8] {
+        self.key.derived(for: Array(purpose.utf8)).bytes
+    }
+
     /// Encrypts a secret into an envelope.
     ///
     /// - Parameters:

@@ -33,6 +33,7 @@ package final class SimulatedCluster: Sendable {
     /// How long an upload may be idle before it is aborted.
     package var uploadTimeout: Duration { self.settings.sweep.uploadTimeout }
     package let credentials: SimulatedCredentials
+    package let mailServer = SimulatedMailServer()
     private let members: Mutex<[Member]>
     let addedCaches = Mutex<[SimulatedCache]>([])
 
@@ -223,7 +224,9 @@ package final class SimulatedCluster: Sendable {
             started = .success(
                 try await Node.start(
                     identity, options, security: security, in: environment,
-                    stores: SimulatedStoreFactory(machine)))
+                    stores: SimulatedStoreFactory(machine),
+                    mail: SimulatedMailServer.Transport(
+                        server: self.mailServer, loop: environment.loops[0])))
         } catch { started = .failure(error) }
         self.change(machine) { member in
             switch started {

@@ -23,6 +23,8 @@ export {SetupView, setupSteps} from "./accounts/setup.js";
 
 export {InvitationView} from "./views/invitation.js";
 
+export {PasswordResetView} from "./views/password-reset.js";
+
 export {ActivityView} from "./views/activity.js";
 
 export {createTextFile, editFile} from "./files/editor.js";

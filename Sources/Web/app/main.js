@@ -18,7 +18,7 @@ let shell = null;
 let suspended = null;
 
 async function start() {
-    if (isInvitation()) return showInvitation();
+    if (standaloneView()) return showStandalone();
     const cached = cachedUser();
     const pending = cached || mayBeSignedIn() ? currentUser() : null;
     if (!cached) {
@@ -38,13 +38,14 @@ function refresh(user, cached) {
     else reloadPage();
 }
 
-function isInvitation() {
-    return currentRoute()[0] === "invitation";
+/** The name of the current route's view, if that needs no session. */
+function standaloneView() {
+    return new Map([["invitation", "InvitationView"], ["reset", "PasswordResetView"]]).get(currentRoute()[0]);
 }
 
-async function showInvitation() {
-    const {InvitationView} = await loadDeferred();
-    const view = new InvitationView(currentRoute().slice(1));
+async function showStandalone() {
+    const View = (await loadDeferred())[standaloneView()];
+    const view = new View(currentRoute().slice(1));
     root.replaceChildren(view.element);
     view.focus();
 }
@@ -105,10 +106,10 @@ sessionEvents.addEventListener("signed-out", () => { if (shell) showSignIn().cat
 sessionEvents.addEventListener("two-factor-required", () => { if (shell) restart(); });
 onReauthenticationRequired(async () => (await loadDeferred()).confirmPassword());
 onUserChanged(username => switchUser(username).catch(showFailure));
-// The invitation view is outside the shell, so entering or leaving it reloads the app.
-const startedWithInvitation = isInvitation();
+// Standalone views are outside the shell, so entering or leaving one reloads the app.
+const startedStandalone = standaloneView();
 addEventListener("hashchange", () => {
-    if (startedWithInvitation || isInvitation()) reloadPage();
+    if (startedStandalone || standaloneView()) reloadPage();
 });
 // Start in a separate task. Otherwise the prefetched responses would wait for the layout that follows this script.
 setTimeout(() => start().catch(showFailure));

@@ -66,6 +66,8 @@ import Testing
         "get /v1/shares/with-me": DocumentList<ShareDocument>.self,
         "get /v1/shares/by-me": SharedByMeDocument.self,
         "get /v1/me/notifications": InboxDocument.self,
+        "get /v1/me/mail": MailPreferencesDocument.self,
+        "patch /v1/me/mail": MailPreferencesDocument.self,
         "get /v1/search": SearchDocument.self,
         "get /v1/photos": SearchDocument.self,
         "get /v1/photos/months": PhotoMonthsDocument.self,

@@ -12,7 +12,7 @@ import Testing
         "AcceptInvitation", "SetTwoFactor", "SetAccessKeyState", "RaiseURLEpoch",
         "TransferDrive", "ApproveLogin", "ClaimUserSession", "SetEdgePorts", "SetNodeAddress",
         "RecordNotification", "ConfirmNotification", "MarkNotificationsRead",
-        "FenceWriter",
+        "FenceWriter", "RequestPasswordReset", "IssueMailToken",
     ]
     private static let removingVerbs = [
         "Delete", "Remove", "Revoke", "Purge", "Empty", "Abort", "Expire", "Unlock",

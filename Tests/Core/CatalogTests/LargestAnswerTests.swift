@@ -188,6 +188,7 @@ private final class LargestAnswers {
         Inbox Item LoginApproval Manifest MasterKeys Mounts Object RepairLedger Restore
         Session Slot Team Thumbnail TwoFactor Upload UploadPreflight UploadReceipt User UserSession
         Vacancy Version FormerLayout BatchPreflight Config Webhook ACMEState
+        ItemRole MailToken
         """.split(whereSeparator: \.isWhitespace).map { "\($0)Query" }
 
     @Test func `the largest answer to every query fits the transport`() throws {

@@ -63,6 +63,11 @@ struct HealthCheckTests {
         case .scrubErrors:
             cluster.reports[1]?.store?.badChunks = 2
             return "node 1 found 2 corrupt chunks"
+        case .mailFailing:
+            cluster.reports[1]?.groups[0].outbox = .init(oldestSeconds: 119, lastError: "brief")
+            cluster.reports[2]?.groups[1].outbox = .init(
+                length: 2, oldestSeconds: 180, lastError: "Refused")
+            return "node 2 has 2 mails waiting in group 1, the oldest for 3 minutes: Refused"
         case .noBackup, .backupIncomplete, .backupDamaged, .backupForeign, .backupTooOld:
             return self.cause(forBackups: check, in: &cluster)
         }

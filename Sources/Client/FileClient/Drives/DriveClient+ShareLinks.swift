@@ -78,6 +78,15 @@ extension DriveClient {
             from: ["files", file.id, "links", id, "reveal"], nil, to: file)
     }
 
+    /// Has the server send a link by email.
+    package func mail(
+        link id: String, to file: FileDocument, addresses: [String]
+    ) async throws(FileClientError) {
+        _ = try await self.send(
+            .post, ["files", file.id, "links", id, "mail"],
+            ["to": .array(addresses.map { .text($0) })], about: file.path)
+    }
+
     private func linkURL(
         from endpoint: [String], _ document: JSONValue?, to file: FileDocument
     ) async throws(FileClientError) -> String {

@@ -101,6 +101,17 @@ package struct DriveClient: Sendable {
         try await self.get(["me"], about: "your account")
     }
 
+    /// Turns kinds of email on or off, and returns which the user then gets.
+    package func mailPreferences(changing changes: [(name: String, isOn: Bool)])
+        async throws(FileClientError) -> MailPreferencesDocument
+    {
+        let body = JSONValue.object(changes.map { .init($0.name, .bool($0.isOn)) })
+        return try await self.send(
+            changes.isEmpty ? .get : .patch, ["me", "mail"], changes.isEmpty ? nil : body,
+            about: "your email preferences"
+        ).decode(MailPreferencesDocument.self)
+    }
+
     /// Creates a session for files only. Returns its token, or `nil` if the caller has a scope.
     package func createFileSession(label: String) async throws(FileClientError) -> String? {
         let subject = "creating a session"

@@ -3,6 +3,7 @@ import ClusterClient
 import Cryptography
 import HTTPTransport
 import IORuntime
+import Mail
 import PeerTransport
 import Primitives
 import Synchronization
@@ -23,10 +24,15 @@ package final class MetaConfig: Sendable {
     /// This node's `--public-url`, without a trailing slash. Links in mail and redirects use only
     /// this, because whoever sends a request chooses its `Host`.
     let publicURL: String?
+    let mail: (any MailTransport)?
     private let network: OutboundNetwork
     private let runningTests = Atomic(0)
 
-    package init(publicURL: String? = nil, network: OutboundNetwork = OutboundNetwork()) {
+    package init(
+        publicURL: String? = nil, network: OutboundNetwork = OutboundNetwork(),
+        mail: (any MailTransport)? = nil
+    ) {
+        self.mail = mail
         self.publicURL = publicURL
         self.network = network
     }

@@ -1,6 +1,7 @@
 import Catalog
 import ClusterClient
 import Consensus
+import Health
 import Primitives
 import Synchronization
 import Telemetry
@@ -18,6 +19,9 @@ package final class DutyReports: Sendable {
     private let blockedWork: Gauge
     private let work = Mutex<[GroupID: [WorkBacklog]]>([:])
     private let repairs = Mutex<[GroupID: RepairProgress]>([:])
+    let mailSent: Counter
+    let mailFailures: Counter
+    private let outboxes = Mutex<[GroupID: NodeReport.Outbox]>([:])
 
     init(_ registry: MetricsRegistry) {
         self.sweep = SweepCounters(registry)
@@ -31,6 +35,10 @@ package final class DutyReports: Sendable {
                 "holdfast_webhook_failures_total",
                 help: "Failed attempts to send a webhook message.")
         )
+        self.mailSent = registry.counter(
+            "holdfast_mail_sent_total", help: "Messages that the mail server has accepted.")
+        self.mailFailures = registry.counter(
+            "holdfast_mail_failures_total", help: "Attempts to send a message that failed.")
         self.deletionBacklog = registry.gauge(
             "holdfast_deletion_pending_bytes",
             help: "Disk space of chunks that await deletion, in the groups that this node leads.")
@@ -65,6 +73,13 @@ package final class DutyReports: Sendable {
             self.pendingWork.set(Int64(clamping: all.map(\.pending).reduce(0, &+)))
             self.blockedWork.set(Int64(clamping: all.map(\.blocked).reduce(0, &+)))
         }
+    }
+
+    func outbox(of group: GroupID) -> NodeReport.Outbox? { self.outboxes.withLock { $0[group] } }
+
+    /// Pass `nil` when the leadership ends.
+    func noteOutbox(_ outbox: NodeReport.Outbox?, of group: GroupID) {
+        self.outboxes.withLock { $0[group] = outbox }
     }
 
     func recounted(_ result: RecountResult) {

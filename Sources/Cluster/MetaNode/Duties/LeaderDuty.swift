@@ -1,6 +1,7 @@
 import Catalog
 import ClusterClient
 import Consensus
+import Cryptography
 import IORuntime
 import OrderedStorage
 import Placement
@@ -66,6 +67,7 @@ struct LeaderContext: Sendable {
         RetentionSync.self,
         ShareDelivery.self, JobRecovery.self, SlotMover.self, BucketAccounting.self,
         DeletionBacklog.self, WorkDispatch.self, HoldingsScan.self, WebhookDispatch.self,
+        MailDelivery.self, HealthMail.self,
     ]
 
     init(_ meta: MetaNode, _ group: GroupID, _ term: Term) {
@@ -113,6 +115,17 @@ struct LeaderContext: Sendable {
     func noteClock(error: Duration) async {
         await self.meta.noteClock(error: error, of: self.group)
     }
+
+    // MARK: Calling out
+
+    var config: MetaConfig { self.meta.config }
+    var masterKeys: MasterKeyRing { self.meta.secrets.masterKeys }
+
+    func unlock(_ section: ConfigSection, deadline: Instant) async throws -> UnlockedConfig {
+        try await self.config.unlock(section, on: self.meta, deadline: deadline)
+    }
+
+    func spawn(_ work: @escaping @Sendable () async -> Void) { self.meta.loop.spawn(work) }
 
     // MARK: Leadership
 

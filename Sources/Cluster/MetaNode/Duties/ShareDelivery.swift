@@ -79,11 +79,7 @@ struct ShareDelivery: LeaderDuty {
 
     private func deliver(_ notification: UserNotification) async throws(ClusterError) {
         let cluster = self.lead.cluster
-        let query = TeamQuery(notification.recipient)
-        let team = try await cluster.query(query, deadline: self.deadline).found
-        let users =
-            team?.members.filter { notification.concerns($0.user, as: $0.role) }.map(\.user)
-            ?? [notification.recipient]
+        let users = try await self.recipients(of: notification)
         for start in stride(from: 0, to: users.count, by: Self.maxConcurrency) {
             let deadline = self.deadline
             let batch = users[start...].prefix(Self.maxConcurrency)
@@ -94,6 +90,19 @@ struct ShareDelivery: LeaderDuty {
             if let failure = failures.first { throw failure.error }
         }
         _ = try await cluster.submit(ConfirmNotification(notification), deadline: self.deadline)
+    }
+
+    private func recipients(of notification: UserNotification) async throws(ClusterError)
+        -> [UserName]
+    {
+        let cluster = self.lead.cluster
+        guard notification.kind != .configChanged else {
+            return try await cluster.users(deadline: self.deadline).map(\.user.name)
+        }
+        let query = TeamQuery(notification.recipient)
+        let team = try await cluster.query(query, deadline: self.deadline).found
+        return team?.members.filter { notification.concerns($0.user, as: $0.role) }.map(\.user)
+            ?? [notification.recipient]
     }
 
     /// Delivers all items concurrently, and returns those that failed.

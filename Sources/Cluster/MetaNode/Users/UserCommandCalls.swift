@@ -40,8 +40,15 @@ struct UserCommandCalls: Sendable {
         guard let secret = BearerToken(text),
             let token = TokenHash(sha256: SHA256.hash(Array(text.utf8)))
         else { return nil }
-        guard secret.kind == .session else { return .secret(token) }
         let environment = self.meta.environment
+        if secret.kind == .confirmation {
+            let found = try await self.meta.cluster.query(
+                MailTokenQuery(token, in: secret.slot),
+                deadline: environment.now + Self.proofTimeout
+            ).found
+            return found.flatMap { $0.purpose == .confirmation ? .confirmation($0) : nil }
+        }
+        guard secret.kind == .session else { return .secret(token) }
         let signedIn = try await self.meta.cluster.query(
             UserSessionQuery(token, in: secret.slot),
             deadline: environment.now + Self.proofTimeout

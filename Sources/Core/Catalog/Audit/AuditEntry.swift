@@ -70,6 +70,11 @@ public enum AuditAction: UInt8, CaseIterable, WireMessage {
     case driveTransferred = 42
     /// Somebody failed to sign in as the entry's user.
     case signInFailed = 43
+    /// An administrator set the email address of the drive's owner.
+    case emailChanged = 56
+    /// The password was reset with a link from a mail.
+    case passwordRecovered = 57
+    case linkMailed = 58
     /// An administrator changed the named `ConfigSection`.
     case configChanged = 44
 }

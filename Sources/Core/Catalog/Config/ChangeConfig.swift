@@ -59,6 +59,7 @@ import Wire
         if changed.contains(where: \.isAnnounced) { row.announced = row.revision }
         try entry.set(key, to: row)
         if section.name == ConfigSection.links.name { entry.invalidate(.linkRules) }
+        if row.announced == row.revision { entry.notifications.announce(changeOf: section) }
         return .configChanged
     }
 }

@@ -86,6 +86,12 @@ public enum CommandTable {
         RemoveTeam.self,
         RecordJob.self,
 
+        // Mail.
+        QueueMail.self,
+        RequestPasswordReset.self,
+        IssueMailToken.self,
+        RemoveMail.self,
+
         // Drives.
         PutFile.self,
         PutFiles.self,

@@ -27,6 +27,7 @@ public enum QueryTable {
         UserSessionQuery.self,
         UserSessionsQuery.self,
         LoginApprovalQuery.self,
+        MailTokenQuery.self,
         TwoFactorQuery.self,
         TeamQuery.self,
         TeamsQuery.self,
@@ -35,6 +36,7 @@ public enum QueryTable {
         // Drives.
         DriveQuery.self,
         ItemQuery.self,
+        ItemRoleQuery.self,
         ChildrenQuery.self,
         TreeQuery.self,
         FilesQuery.self,

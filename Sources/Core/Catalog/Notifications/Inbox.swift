@@ -108,9 +108,18 @@ extension Inbox {
     public var slot: Slot? { self.user.slot }
 
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        guard try entry.view.users.user(self.user)?.isRemoved == false else { return .noSuchUser }
+        guard let user = try entry.view.users.user(self.user), !user.isRemoved else {
+            return .noSuchUser
+        }
         var inbox = try Inbox(of: self.user, in: entry.view)
-        if inbox.add(self.notification, as: entry.version) { inbox.write(of: self.user, in: entry) }
+        let event = self.notification
+        guard inbox.add(event, as: entry.version) else { return .inboxUpdated }
+        inbox.write(of: self.user, in: entry)
+        // A restore resets this date, and may bring back notifications that were mailed long ago.
+        let restored = try entry.anyBucket(self.user.drive)?.created ?? event.time
+        if inbox.entries.first?.id == entry.version, event.time + GroupClock.tolerance >= restored {
+            try entry.outbox.queue(.notification(event.kind, event.item), for: user)
+        }
         return .inboxUpdated
     }
 }

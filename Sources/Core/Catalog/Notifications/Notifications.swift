@@ -36,9 +36,25 @@ struct Notifications {
         self.entry.put(warning.topic, warning)
     }
 
+    /// Notifies all users that a section of the configuration has changed.
+    func announce(changeOf section: ConfigSection) {
+        let (everyone, version) = (UserName.everyone, self.entry.version)
+        let topic = ItemNumber(rawValue: StableHash.of(section.name.utf8))
+        let notification = UserNotification(
+            recipient: everyone, kind: .configChanged, item: DriveItem(topic, in: everyone.drive),
+            origin: everyone.drive, name: section.title, actors: [], time: self.entry.now,
+            first: version, last: version, count: 1)
+        self.entry.put(notification.topic, notification)
+    }
+
     /// Notifies the users whom an entry of a drive's audit log concerns, if any.
     func audited(_ event: AuditEntry, in drive: Bucket) throws(StoreError) {
         guard let owner = UserName(drive.owner.text) else { return }
+        if event.action == .accessKeyCreated, drive.name == owner.drive,
+            let user = try self.entry.view.users.user(owner)
+        {
+            try self.entry.outbox.report(.accessKeyCreated, event.name, to: user)
+        }
         // A reset is logged in all of the user's drives, but one notification is enough.
         let isByOther = event.user != owner && drive.name == owner.drive
         var recipient = owner
@@ -47,6 +63,8 @@ struct Notifications {
             kind = .passwordReset
         } else if event.action == .twoFactorChanged, isByOther {
             kind = .twoFactorReset
+        } else if event.action == .emailChanged, isByOther {
+            kind = .emailChanged
         } else if event.action == .memberAdded, let member = UserName(event.name) {
             kind = member == event.user ? .teamJoined : .addedToTeam
             if kind == .addedToTeam { recipient = member }
@@ -69,4 +87,14 @@ struct Notifications {
             .filesReceived, for: subject.user, about: item, named: tree.title(of: folder),
             by: sender, from: tree.name)
     }
+}
+
+extension UserName {
+    /// Stands for all users in a notification. It was chosen for being in `AccountPolicy.slot`.
+    public static let everyone: UserName = {
+        guard let name = UserName("all-users-74928"), name.slot == AccountPolicy.slot else {
+            brokenInvariant("the name is valid, and in the configuration's slot")
+        }
+        return name
+    }()
 }

@@ -21,6 +21,17 @@ import Wire
         case massChange = 7
         /// A webhook on the item was disabled. The name is the host of its URL.
         case webhookDisabled = 28
+        /// An administrator set the recipient's email address.
+        case emailChanged = 15
+        /// The recipient's password was reset with a link from a mail.
+        case passwordRecovered = 16
+        /// A setting with `ConfigField.isAnnounced` changed. All users are notified.
+        case configChanged = 17
+
+        /// Whether only those with access to the item may learn of the event.
+        public var concernsItem: Bool {
+            [.shared, .filesReceived, .addedToTeam, .teamJoined, .massChange].contains(self)
+        }
     }
 
     /// A user, or a team whose members are notified. See `concerns`.

@@ -43,6 +43,14 @@ import Wire
     /// Whether caches may serve the link's downloads.
     public var isPublic: Bool { self.options.isPublic(hasPassword: self.password != nil) }
 
+    /// The nonce of `encryptedSecret`. It can be constant, because each link has its own key.
+    public static let secretNonce = [UInt8](repeating: 0, count: 12)
+
+    /// Returns what the key of `encryptedSecret` is derived for.
+    public static func keyPurpose(of token: TokenHash) -> [UInt8] {
+        Array("link secret".utf8) + token.sha256
+    }
+
     /// What the fingerprints of resumable uploads through this link begin with.
     public var uploadPrefix: [UInt8] { Array(self.token.sha256.suffix(Self.uploadPrefixBytes)) }
 }

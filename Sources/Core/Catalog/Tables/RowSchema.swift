@@ -35,6 +35,8 @@ public enum RowSchema {
         Tables.workTasks.kind, Tables.readyTasks.kind, Tables.webhooks.kind,
         Tables.webhookMessages.kind, Tables.idleWebhooks.kind, Tables.dueWebhooks.kind,
         Tables.linksByCreator.kind,
+        // Mail.
+        Tables.outbox.kind, Tables.mailCounts.kind, Tables.mailTokens.kind,
         // Users.
         Tables.branding.kind, Tables.configSections.kind,
         Tables.users.kind, Tables.teams.kind, Tables.accountPolicy.kind, Tables.emailClaims.kind,

@@ -41,6 +41,25 @@ extension Tables {
         0x73, section: 38, isRestored: false,
         lifespan: { Lifespan(until: $0.expires, for: .seconds(LoginApproval.lifetimeSeconds)) })
 
+    // MARK: Mail
+
+    /// The mail that hasn't been sent yet, by user, queue and ID.
+    static let outbox = Table<Key3<InBucket, UInt8, UInt64>, QueuedMail>(
+        0xc8, section: 55, isRestored: false,
+        lifespan: { Lifespan(from: $0.queued, for: $0.lifetime).stamped() },
+        restamp: { (old, key, entry) throws(StoreError) in
+            var mail = old
+            mail.queued = entry.now
+            try entry.set(key, to: mail)
+        })
+    static let mailCounts = Table<Key2<InBucket, EscapedBytes>, MailCount>(
+        0xc9, section: 56, isRestored: false,
+        lifespan: { Lifespan(start: $0.start, end: $0.end).stamped() })
+    /// The tokens that were sent by mail, by hash.
+    static let mailTokens = Table<Key2<Slot, HashBytes>, MailToken>(
+        0xca, section: 57, isRestored: false,
+        lifespan: { Lifespan(until: $0.expires, for: $0.purpose.lifetime).stamped() })
+
     // MARK: Lists
 
     /// The items shared with each user or team.

@@ -8,6 +8,7 @@ public struct BearerToken: Equatable, Sendable {
         case session = "hf"
         case invitation = "hi"
         case link = "hl"
+        case confirmation = "hc"
     }
 
     /// The number of random bytes in a new token.

@@ -19,7 +19,10 @@ import Wire
     public var slot: Slot? { self.name.slot }
 
     public func isAllowed(to proof: VerifiedCredential) -> Bool {
-        proof.isAdministrator
+        if case .confirmation(let token) = proof {
+            return token.user == self.name && self.changes == UserChanges(confirming: token.address)
+        }
+        return proof.isAdministrator
             || !self.changes.affectsPermissions && proof.isUser(self.name.owner)
     }
 
@@ -30,6 +33,9 @@ import Wire
         let before = user
         self.changes.apply(to: &user)
         if user != before { try entry.set(user) }
+        if let old = before.confirmedEmail, old != user.confirmedEmail {
+            try entry.outbox.queue(.event(.addressReplaced, detail: ""), for: user, to: [old])
+        }
         return .userChanged
     }
 }
@@ -43,12 +49,14 @@ import Wire
     @Limit(CatalogLimits.userLabelBytes) public var email: String?
     /// Whether an administrator vouches for `email`.
     public var confirmsEmail = false
+    @Limit(MailTopic.allCases.count) public var mutedMail: [MailTopic]?
 
     public func apply(to user: inout User) {
         user.isAdministrator = self.isAdministrator ?? user.isAdministrator
         user.isDisabled = self.isDisabled ?? user.isDisabled
         user.mayCreateBuckets = self.mayCreateBuckets ?? user.mayCreateBuckets
         user.displayName = self.displayName ?? user.displayName
+        user.mutedMail = self.mutedMail ?? user.mutedMail
         guard let email else { return }
         let address = EmailAddress(email)
         user.isEmailConfirmed =
@@ -60,6 +68,14 @@ import Wire
     var affectsPermissions: Bool {
         self.isAdministrator != nil || self.isDisabled != nil || self.mayCreateBuckets != nil
             || self.confirmsEmail
+    }
+}
+
+extension UserChanges {
+    /// The changes that the token from a confirmation mail allows.
+    public init(confirming address: EmailAddress) {
+        self.init()
+        (self.email, self.confirmsEmail) = (address.text, true)
     }
 }
 

@@ -50,6 +50,10 @@ import Wire
         session.authenticated = entry.now
         try entry.set(Tables.userSessions[self.user.slot, self.token.sha256], to: session)
         if !isReauthentication {
+            if user.lastSignIn != nil, let origin = self.options.origin {
+                try entry.outbox.report(
+                    .signedIn, "“\(origin.device)” at \(origin.address)", to: user)
+            }
             // Not `entry.set(user)`: no permission changes, so the user's clients needn't wake.
             user.lastSignIn = entry.now
             try entry.set(Tables.users[self.user], to: user)

@@ -42,7 +42,10 @@ public struct EmailAddress: Hashable, Sendable, CustomStringConvertible {
 
     public var slot: Slot? { self.address.slot }
 
-    public func isAllowed(to proof: VerifiedCredential) -> Bool { proof.isAdministrator }
+    public func isAllowed(to proof: VerifiedCredential) -> Bool {
+        guard case .confirmation(let token) = proof else { return proof.isAdministrator }
+        return token.user == self.user && token.address == self.address
+    }
 
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let claimant = try EmailClaimQuery(self.address).answer(from: entry.view).found

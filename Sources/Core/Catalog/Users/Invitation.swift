@@ -10,6 +10,7 @@ import Wire
 }
 
 /// Invites a user to set a password, and revokes their old password, sessions and access keys.
+/// If they have a confirmed address, a second link for the same invitation is mailed to it.
 @Wire public struct InviteUser: Command {
     public static let rules = CommandRules(
         tag: 53, scope: .dataGroups, proposer: .operator, isIdempotent: true)
@@ -34,6 +35,7 @@ import Wire
         user.invitation = Invitation(
             token: self.token, expires: entry.now + .seconds(Int64(self.lifetimeSeconds)))
         try entry.set(user)
+        try entry.outbox.queue(.token(.invitation), for: user)
         // Also reset two-factor authentication, for users who have lost their authenticator.
         if try entry.view.users.twoFactor(of: self.name) != nil {
             try entry.set(nil, of: self.name)
@@ -42,8 +44,8 @@ import Wire
     }
 }
 
-/// Sets an invited user's password. Only the leader proposes this, after verifying the invitation's
-/// secret.
+/// Sets a password with the token of an invitation or a reset link. Only the leader proposes this,
+/// after verifying the secret.
 @Wire public struct AcceptInvitation: Command {
     public static let rules = CommandRules(
         tag: 54, scope: .dataGroups, proposer: .leader, isIdempotent: true)
@@ -51,6 +53,8 @@ import Wire
     @Label("_") public let token: TokenHash
     @Label("of") public let name: UserName
     public let password: PasswordRecord
+    /// The client, for the audit log.
+    public var origin: RequestOrigin? = nil
 
     public enum Outcome: UInt8, CommandOutcome {
         case passwordSet = 50
@@ -67,12 +71,29 @@ import Wire
             return .invitationExpired
         }
         if user.password == self.password { return .passwordSet }
-        guard let invitation = user.invitation, invitation.token == self.token,
-            invitation.expires > entry.now
+        let mailed = try entry.view.get(Tables.mailTokens[self.name.slot, self.token.sha256])
+        let purpose = mailed?.isValid(for: user, at: entry.now) == true ? mailed?.purpose : nil
+        if purpose == .reset { return try self.reset(&user, in: entry) }
+        guard let invitation = user.invitation, invitation.expires > entry.now,
+            invitation.token == self.token || purpose == .invitation
         else { return .invitationExpired }
         user.invitation = nil
         user.password = self.password
         try entry.set(user)
+        return .passwordSet
+    }
+
+    /// Leaves two-factor authentication on, which a stolen mailbox must not defeat.
+    private func reset(_ user: inout User, in entry: OpenEntry) throws(StoreError) -> Outcome {
+        let (name, drive) = (self.name, self.name.drive)
+        user.replacePassword(with: self.password)
+        try entry.set(user)
+        var subject = Subject(name)
+        subject.origin = self.origin ?? RequestOrigin(address: "", label: "")
+        try entry.audit(.passwordRecovered, by: subject, name: name.text, in: drive)
+        try entry.notifications.queue(
+            .passwordRecovered, for: name, about: DriveItem(.root, in: drive), named: name.text,
+            by: name.text, from: drive)
         return .passwordSet
     }
 }

@@ -29,6 +29,7 @@ import Wire
         guard user.password != self.password else { return .passwordSet }
         user.replacePassword(with: self.password)
         try entry.set(user)
+        try entry.outbox.report(.passwordChanged, to: user)
         return .passwordSet
     }
 }

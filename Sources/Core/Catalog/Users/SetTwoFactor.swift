@@ -25,10 +25,14 @@ import Wire
     }
 
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        guard try entry.view.users.user(self.user) != nil else { return .noSuchUser }
+        guard let user = try entry.view.users.user(self.user) else { return .noSuchUser }
         if let factor {
             let refusal: Outcome? = try entry.secrets.refusal(of: factor.wrappedSecret)
             if let refusal { return refusal }
+        }
+        if try entry.view.users.twoFactor(of: self.user) != self.factor {
+            try entry.outbox.report(
+                self.factor == nil ? .twoFactorDisabled : .twoFactorEnabled, to: user)
         }
         try entry.set(self.factor, of: self.user)
         entry.wakeClients(of: self.user)

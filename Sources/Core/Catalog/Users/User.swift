@@ -15,7 +15,7 @@ import Wire
     @Limit(CatalogLimits.userLabelBytes) public var displayName = ""
     /// The user's email address, as it was entered.
     @Limit(CatalogLimits.userLabelBytes) public var email = ""
-    /// Whether an administrator has set or confirmed `email`.
+    /// Whether an administrator has set `email`, or a link that was sent to it was used.
     public var isEmailConfirmed = false
     /// When a password last opened a session, or `nil` if none has.
     public var lastSignIn: Timestamp?
@@ -31,6 +31,8 @@ import Wire
     public var sessionEpoch: UInt32 = 0
     /// The current key epoch. Access keys and signed URLs from other epochs are revoked.
     public var keyEpoch: UInt32 = 0
+    /// The mail that the user has turned off.
+    @Limit(MailTopic.allCases.count) public var mutedMail: [MailTopic] = []
 
     /// The address that signs the user in, provided that they also hold its claim (`ClaimEmail`).
     public var confirmedEmail: EmailAddress? {

@@ -8,6 +8,8 @@ public enum VerifiedCredential: Equatable, Sendable {
     case session(SignedInUser, age: Duration)
     /// A secret with this hash. The command checks what it authorizes.
     case secret(TokenHash)
+    /// A valid token from a confirmation mail.
+    case confirmation(MailToken)
 
     /// Whether the user is an administrator and has recently entered the password.
     public var isAdministrator: Bool {

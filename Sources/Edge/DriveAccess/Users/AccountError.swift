@@ -19,6 +19,10 @@ package enum AccountError: Error, Equatable, Sendable, CustomStringConvertible {
     case wrongCode
     case badPassword
     case invitationExpired
+    /// The token from a mail isn't valid.
+    case linkExpired
+    case mailOff
+    case tooMuchMail
     case noSuchKey
     case tooManyKeys(Int)
     case noSuchWebhook
@@ -52,6 +56,11 @@ package enum AccountError: Error, Equatable, Sendable, CustomStringConvertible {
         case .badPassword: "A password must be 8 to 1,024 bytes long"
         case .invitationExpired:
             "This invitation has expired or was already used. Ask an administrator for a new one"
+        case .linkExpired: "This link has expired, was already used, or is for another account"
+        case .mailOff: "This server isn't set up to send email. Ask your administrator"
+        case .tooMuchMail:
+            "That is too much email for one day. You can send links to "
+                + "\(MailContent.linksPerDay) addresses, and ask for 10 confirmations"
         case .noSuchKey: "You have no such access key"
         case .tooManyKeys(let limit): "You already have \(limit) access keys. Delete one first"
         case .noSuchWebhook: "There is no such webhook"

@@ -145,7 +145,7 @@ package struct Accounts: Sendable {
             switch try await self.submit(create) {
             case .userCreated:
                 guard user.changes != UserChanges() else { return }
-                return try await self.change(name, user.changes)
+                return try await self.change(name, user.changes, isNew: true)
             case .nameTaken: throw AccountError.nameTaken(name)
             case .limitReached: throw AccountError.masterKeyRotating
             case .wrongMasterKey: continue
@@ -158,12 +158,19 @@ package struct Accounts: Sendable {
     ///
     /// - Throws: `.noSuchUser`, `.badEmail`, `.emailTaken`, or `.lastAdministrator` if no
     ///   administrator would be left.
-    package func change(_ name: UserName, _ changes: UserChanges) async throws {
+    package func change(_ name: UserName, _ changes: UserChanges, isNew: Bool = false) async throws
+    {
         try await self.requireUser(name)
         if changes.isAdministrator == false || changes.isDisabled == true {
             try await self.requireOtherAdministrator(name)
         }
         try await self.claimEmail(in: changes, for: name)
+        // Whoever has the address can reset the password.
+        if let email = changes.email, name != self.user, !isNew,
+            try await self.find(UserQuery(name))?.confirmedEmail != EmailAddress(email)
+        {
+            try await self.audit(.emailChanged, name: name.text, in: [name.drive])
+        }
         let change = ChangeUser(name, changes)
         guard try await self.submit(change) == .userChanged else {
             throw AccountError.noSuchUser(name)
@@ -305,7 +312,7 @@ package struct Accounts: Sendable {
     }
 
     /// Revokes a user's password, sessions and access keys. Returns an invitation token with which
-    /// they can set a new password.
+    /// they can set a new password. The invitation is also mailed to `invitationAddress`.
     ///
     /// - Throws: `.noSuchUser`.
     package func invite(_ name: UserName, isReset: Bool = true) async throws -> BearerToken {
@@ -332,8 +339,9 @@ package struct Accounts: Sendable {
     package func accept(
         invitation secret: String, of name: UserName, password: String
     ) async throws {
-        let accept = AcceptInvitation(
+        var accept = AcceptInvitation(
             TokenHash(of: secret), of: name, password: try await self.record(of: password))
+        accept.origin = self.origin
         var invited = self
         invited.credential = .signedInUser(secret: secret)
         let outcome: AcceptInvitation.Outcome
@@ -352,6 +360,9 @@ package struct Accounts: Sendable {
 }
 
 extension TokenHash {
+    /// The public ID of a session or link. It can't be used as a credential.
+    package var id: String { Hex.encode(self.sha256.prefix(12)) }
+
     /// Hashes a secret token.
     package init(of secret: String) {
         guard let token = Self(sha256: SHA256.hash(Array(secret.utf8))) else {

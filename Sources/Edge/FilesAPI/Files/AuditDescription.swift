@@ -64,6 +64,9 @@ struct AuditDescription {
             (self.details[.twoFactor].map { "Turned \($0)" } ?? "Changed")
                 + " two-factor authentication"
         case .passwordReset: "Reset the password of \(name)"
+        case .passwordRecovered: "Reset the password with a link from an email"
+        case .emailChanged: "Changed the email address of \(name)"
+        case .linkMailed: "Emailed a link to \(name)" + self[.user, " to "]
         case .accessKeyCreated: "Created the access key \(name)"
         case .accessKeyDeleted: "Deleted the access key \(name)"
         case .webhookCreated: "Created a webhook to \(name)"

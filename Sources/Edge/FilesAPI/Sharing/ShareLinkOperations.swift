@@ -4,6 +4,7 @@ import DriveAccess
 import Formats
 import Gateway
 import HTTPSyntax
+import IORuntime
 import Primitives
 
 /// Share links, which give anyone who has the URL access to a file or folder.
@@ -122,6 +123,32 @@ enum ShareLinkOperations {
         let secrets = try await request.drive(file.drive).revealSecrets(of: [(link, item)])
         guard let secret = secrets[link.token] else { throw Refusal(.internalError) }
         await request.respond(.ok, self.describe(secret: secret, request))
+    }
+
+    /// Sends a link by email. That hands out its secret, so it is audited.
+    static func mail(_ request: FilesRequest) async throws {
+        let file = try request.file
+        let listed = try await self.find(request, of: file)
+        if let reason = self.describe(listed).detail {
+            throw Refusal(.conflict, code: "link-inactive", "The link doesn't work: \(reason)")
+        }
+        let document = try await request.document()
+        try document.allow(only: ["to"])
+        let emails = try document.members("to", limit: QueueMail.maxRecipients).map {
+            $0.text ?? ""
+        }
+        let (item, subject) = (try await request.find(file).item, try request.subject)
+        try await request.accounts.send(listed.link, from: subject.user, to: emails)
+        let entries = emails.map {
+            AuditEntry(
+                .linkMailed, by: subject.user,
+                from: subject.origin ?? RequestOrigin(address: request.address, label: ""),
+                at: request.drives.environment.wallClock, item: item.number,
+                name: item.number == .root ? file.drive.text : item.name.description,
+                details: [.user: $0])
+        }
+        _ = try await request.submit(RecordAudit(entries, in: file.drive))
+        await request.respond(.accepted)
     }
 
     private static func describe(secret: String, _ request: FilesRequest) -> ShareLinkURLDocument {

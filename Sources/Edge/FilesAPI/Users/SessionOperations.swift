@@ -1,5 +1,6 @@
 import APIDocuments
 import Catalog
+import DriveAccess
 import Formats
 import Gateway
 import HTTPSyntax
@@ -128,9 +129,4 @@ enum SessionOperations {
         _ = try await request.users.revoke(session.token, of: user, for: request.exchange)
         await request.respond(.noContent)
     }
-}
-
-extension TokenHash {
-    /// The public ID of a session or link. It can't be used as a credential.
-    var id: String { Hex.encode(self.sha256.prefix(12)) }
 }

@@ -71,12 +71,9 @@ enum UserOperations {
         user.changes.mayCreateBuckets = try document.choice("may_create_buckets")
         let new = user
         try await request.accounts.create(new)
-        let secret =
-            new.password == nil
-            ? try await request.accounts.invite(new.name, isReset: false)
-            : nil
+        let invitation =
+            new.password == nil ? try await self.invite(new.name, isReset: false, request) : nil
         request.audit(.userChanged, new.name, [.created])
-        let invitation = secret.map { self.describe($0, of: user.name) }
         await request.respond(
             .created, NewUserDocument(username: user.name.text, invitation: invitation))
     }
@@ -162,15 +159,18 @@ enum UserOperations {
     // MARK: Invitations
 
     static func invite(_ request: FilesRequest) async throws {
-        let name = try self.name(request)
-        let secret = try await request.accounts.invite(name)
-        await request.respond(.created, self.describe(secret, of: name))
+        let invitation = try await self.invite(try self.name(request), isReset: true, request)
+        await request.respond(.created, invitation)
     }
 
-    private static func describe(_ secret: BearerToken, of name: UserName) -> InvitationDocument {
-        InvitationDocument(
+    static func invite(_ name: UserName, isReset: Bool, _ request: FilesRequest) async throws
+        -> InvitationDocument
+    {
+        let address = try await request.accounts.invitationAddress(of: name)
+        let secret = try await request.accounts.invite(name, isReset: isReset)
+        return InvitationDocument(
             token: secret.text, path: "/ui/#/invitation/\(name)/\(secret.text)",
-            lifetimeSeconds: Int(Accounts.invitationSeconds))
+            lifetimeSeconds: Int(Accounts.invitationSeconds), mailedTo: address?.text)
     }
 
     /// Sets the password of an invited user, and signs them in.

@@ -13,15 +13,15 @@ export function profileFields({display_name: name = "", email = ""}, emailHint) 
     ];
 }
 
-/** @returns whether it was changed */
-export async function showProfileDialog(user) {
+/** @returns the changed user, or null */
+export async function showProfileDialog(user, hasMail) {
     const changed = await showFormDialog({
         title: "Edit profile", action: "Save",
-        content: profileFields(user, user.email_confirmed
-            ? "You can sign in with this address. An administrator has to confirm a new one"
-            : "Optional. Once an administrator confirms it, you can sign in with it"),
+        content: profileFields(user, hasMail ? "You can sign in with it, once you have opened the link that we send to it"
+            : user.email_confirmed ? "You can sign in with this address. An administrator has to confirm a new one"
+                : "Optional. Once an administrator confirms it, you can sign in with it"),
         save: ({display_name: name, email}) => updateProfile({display_name: name.trim(), email: email.trim()}),
     });
     if (changed) toast("Profile updated");
-    return changed !== null;
+    return changed;
 }

@@ -106,11 +106,12 @@ export async function resetPassword(user) {
 }
 
 /** Shows the invitation link, which can't be retrieved later. */
-function showInvitation({username, display_name: name}, {path, lifetime_seconds: seconds}) {
+function showInvitation({username, display_name: name}, {path, lifetime_seconds: seconds, mailed_to: address}) {
     const days = format.count(Math.round(seconds / 86_400), "day");
     const opened = openDialog({
-        title: `Send this link to ${name || username}`,
+        title: address ? `Invited ${name || username}` : `Send this link to ${name || username}`,
         content: element("div", {class: "result"},
+            address && element("p", {}, `An email is on its way to ${address}. You can also send them this link.`),
             copyField("Invitation link", edgeURL(name ? `${path}/${encodeURIComponent(name)}` : path)),
             element("p", {class: "hint"},
                 `The link lets them set a password. It works once, expires in ${days}, and won’t be shown again.`)),

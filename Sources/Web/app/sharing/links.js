@@ -1,10 +1,11 @@
 // A link's row and settings. The row always describes what the server has saved.
 
 import {edgeURL} from "../api/edges.js";
+import {mailLink, mailPreferences} from "../api/mail.js";
 import {updateLink, deleteLink, revealLink} from "../api/sharing.js";
 import {copyField} from "../components/copy-field.js";
 import {openDialog, showConfirmDialog, showFormDialog} from "../components/dialog.js";
-import {labelled, select} from "../components/form.js";
+import {field as inputField, labelled, select} from "../components/form.js";
 import {choice} from "../components/saving-dialog.js";
 import {toast, showError} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
@@ -62,12 +63,16 @@ export class LinkCard {
                 && {text: "Public caching", icon: "settings", run: () => this.#chooseCaching()},
             {text: "Remove link", icon: "trash", kind: "danger", run: () => this.#remove(onRemove)},
         ];
+        const mail = element("div", {class: "setting", hidden: true}, icon("share"), element("span", {}, "Email"),
+            button("Send link…", () => this.#mail()));
+        // Without an answer, the link can still be copied.
+        mailPreferences().then(({available}) => { mail.hidden = !available || !rules.allow_links; }, () => {});
         const events = {onchange: () => this.#save(), oninput: () => dialog.showStatus()};
         this.element = element("div", {class: "link-card", ...events},
             element("div", {class: "entry"}, element("span", {class: "avatar large on"}, icon("link")),
                 element("p", {}, choice(element("strong", {}, titleOfLink(link)), menu), this.#summary),
                 button("Copy link", () => this.#copy(), {icon: "copy", disabled: !rules.allow_links})),
-            this.#settings.map(({row}) => row),
+            this.#settings.map(({row}) => row), mail,
             rules.allow_links && describeRules(rules) !== "" && element("p", {class: "hint"}, describeRules(rules)));
     }
 
@@ -113,6 +118,17 @@ export class LinkCard {
             && {...await revealLink(this.#file, this.#link), note: summaryOf(this.#link)});
         copy(pending, () => this.#dialog.showStatus("Link copied"))
             .catch(error => showError(error, "Couldn’t copy the link"));
+    }
+
+    async #mail() {
+        if (!await this.flush()) return;
+        const isSent = await showFormDialog({
+            title: "Send link by email", action: "Send",
+            content: [inputField("To", "to", {type: "email", multiple: true, required: true, autocomplete: "email",
+                hint: "Separate addresses with commas"}), element("p", {class: "hint"}, `${summaryOf(this.#link)}.`)],
+            save: ({to}) => mailLink(this.#file, this.#link, to.split(",").map(text => text.trim())).then(() => true),
+        });
+        if (isSent) this.#dialog.showStatus("Email is on its way");
     }
 
     /** Also offers the link's current time, which the command line may have set. */

@@ -3,11 +3,13 @@
 import {AccessKeyCard} from "../accounts/access-keys.js";
 import {createAppPassword} from "../accounts/app-password.js";
 import {showConnectDialog} from "../accounts/connect-device.js";
+import {MailCard} from "../accounts/mail.js";
 import {showPasswordDialog} from "../accounts/password.js";
 import {showProfileDialog} from "../accounts/profile.js";
 import {TwoFactorCard} from "../accounts/two-factor.js";
 import {WebhookCard} from "../accounts/webhooks.js";
 import {send} from "../api/client.js";
+import {confirmEmail} from "../api/mail.js";
 import {currentUser} from "../api/session.js";
 import {avatar} from "../components/avatar.js";
 import {toast, showError} from "../components/toasts.js";
@@ -16,6 +18,7 @@ import * as format from "../core/format.js";
 import {retentionNote} from "../files/retention.js";
 import {nameOf} from "../core/display-names.js";
 import {titleOfRole} from "../core/roles.js";
+import {linkTo} from "../core/route.js";
 
 export class AccountView {
     element;
@@ -28,6 +31,7 @@ export class AccountView {
     #keys;
     #twoFactor = new TwoFactorCard();
     #webhooks = new WebhookCard();
+    #mail = new MailCard();
     #user;
     #refresh;
     #onLoad;
@@ -40,14 +44,15 @@ export class AccountView {
         this.element = element("div", {class: "view account"},
             element("header", {class: "top"}, element("h1", {}, "Settings")),
             element("div", {class: "cards"},
-                this.#profile, this.#storage, this.#uploads, this.#twoFactor.element, this.#sessions,
-                this.#webhooks.element,
+                this.#profile, this.#storage, this.#uploads, this.#mail.element, this.#twoFactor.element,
+                this.#sessions, this.#webhooks.element,
                 element("details", {class: "card"}, element("summary", {}, "Advanced"), this.#keys.element)));
         this.#showUser();
         this.showUsage(user.drive);
     }
 
-    async open() {
+    async open([action, token] = []) {
+        if (action === "confirm" && token) await this.#confirmEmail(token);
         const user = await currentUser();
         if (!user) return;
         this.#onLoad(user);
@@ -55,7 +60,7 @@ export class AccountView {
         this.#showUser();
         this.showUsage(user.drive);
         await Promise.all([this.#loadSessions(), this.#loadUploads(), this.#keys.load(), this.#twoFactor.load(),
-            this.#webhooks.load()]);
+            this.#webhooks.load(), this.#mail.load(user)]);
     }
 
     close() {}
@@ -72,7 +77,23 @@ export class AccountView {
     }
 
     async #changeProfile() {
-        if (await showProfileDialog(this.#user)) await this.#refresh();
+        const before = this.#user.email;
+        const user = await showProfileDialog(this.#user, this.#mail.isAvailable);
+        if (!user) return;
+        const needsConfirmation = user.email && user.email !== before && !user.email_confirmed;
+        if (needsConfirmation && this.#mail.isAvailable) await this.#mail.confirm(user.email);
+        await this.#refresh();
+    }
+
+    async #confirmEmail(token) {
+        try {
+            await confirmEmail(token);
+            toast("Your email address is confirmed");
+        } catch (error) {
+            if (error.isTransient) throw error;
+            showError(error, "Couldn’t confirm the address");
+        }
+        history.replaceState(null, "", linkTo("account"));
     }
 
     async #changePassword() {

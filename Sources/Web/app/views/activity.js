@@ -23,6 +23,7 @@ const icons = {
     accessKeyCreated: "key", accessKeyDeleted: "key", driveTransferred: "move", configChanged: "settings",
     linksListed: "link",
     webhookCreated: "link", webhookDeleted: "link",
+    emailChanged: "user", passwordRecovered: "key", linkMailed: "link",
 };
 
 /** The colon keeps the key distinct from drive names. */

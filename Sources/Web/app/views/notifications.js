@@ -18,6 +18,9 @@ const kinds = {
     teamJoined: {text: ({who, item}) => [who, " gave themselves access to the team drive ", item]},
     passwordReset: {text: ({who}) => [who, " reset your password"]},
     twoFactorReset: {text: ({who}) => [who, " reset your two-factor authentication"]},
+    emailChanged: {text: ({who}) => [who, " changed your email address"]},
+    passwordRecovered: {icon: "key", text: () => "Your password was reset with a link from an email"},
+    configChanged: {icon: "settings", text: ({notification}) => `The server’s settings for “${notification.name}” were changed`},
     massChange: {icon: "rewind", text: ({notification}) => element("b", {}, damageOf(notification))},
     webhookDisabled: {icon: "warning", text: ({notification}) =>
         ["Your ", element("a", {href: linkTo("account")}, "webhook"), ` to ${notification.name} was disabled`]},

@@ -4,6 +4,7 @@ import {isConnectionSecure, signIn} from "../api/session.js";
 import {brandHeading} from "../components/brand.js";
 import {connectionWarning} from "../components/connection-warning.js";
 import {element} from "../core/dom.js";
+import {linkTo} from "../core/route.js";
 
 export class SignInView {
     element;
@@ -36,7 +37,8 @@ export class SignInView {
         return element("form", {onsubmit: event => this.#send(event)},
             element("label", {}, "Username or email", this.#username),
             element("label", {}, "Password", this.#password),
-            this.#codeField, this.#problem, this.#submit);
+            this.#codeField, this.#problem, this.#submit,
+            element("p", {class: "other-way"}, element("a", {href: linkTo("reset")}, "Forgot password?")));
     }
 
     async #send(event) {

@@ -1,0 +1,34 @@
+// SMTP with libcurl. The library is loaded on first use, because it needs some thirty others, which
+// would delay every start of the command line.
+#ifndef HOLDFAST_CURL_SHIM_H
+#define HOLDFAST_CURL_SHIM_H
+
+#include <stdbool.h>
+
+typedef enum __attribute__((enum_extensibility(closed))) SMTPResult {
+    SMTPResultSent,
+    SMTPResultNoLibrary,
+    SMTPResultUnreachable,
+    SMTPResultTimedOut,
+    SMTPResultNoTLS,
+    SMTPResultUntrusted,
+    SMTPResultDenied,
+    /// The server refused the recipient.
+    SMTPResultBadRecipient,
+    /// The server refused the message after receiving it.
+    SMTPResultBadMessage,
+    SMTPResultFailed,
+} SMTPResult;
+
+/// Receives the result, libcurl's error code, and the server's last reply code or 0.
+typedef void (*holdfast_smtp_done)(void *context, SMTPResult, int error, long reply);
+
+/// Sends a message on a new thread, which then calls `done`. The strings are copied.
+///
+/// `connect_to` is as for CURLOPT_CONNECT_TO. `username` and `authorities` may be empty.
+void holdfast_smtp_send(const char *url, const char *connect_to, const char *username,
+                        const char *password, const char *authorities, const char *sender,
+                        const char *recipient, const char *message, long timeout_milliseconds,
+                        holdfast_smtp_done done, void *context);
+
+#endif

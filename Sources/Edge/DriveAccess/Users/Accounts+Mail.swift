@@ -1,0 +1,72 @@
+import Catalog
+import ClusterClient
+import IORuntime
+import Primitives
+
+/// The mail that users ask for. Each method returns once it is in the outbox.
+///
+/// Those that queue a mail throw `.mailOff` if no mail server is set.
+extension Accounts {
+    package func requireMail() async throws {
+        guard try await self.config().sendsMail else { throw AccountError.mailOff }
+    }
+
+    /// Returns the address to which `invite` sends a user's invitation, if any.
+    package func invitationAddress(of name: UserName) async throws -> EmailAddress? {
+        guard let user = try await self.find(UserQuery(name)), !user.isDisabled,
+            let address = user.confirmedEmail, address.mailbox != nil
+        else { return nil }
+        return try await self.config().sendsMail ? address : nil
+    }
+
+    /// Sends a link that confirms the address in a user's profile.
+    ///
+    /// - Throws: `.badEmail`, or `.tooMuchMail`.
+    package func requestConfirmation(of name: UserName) async throws {
+        try await self.requireMail()
+        let email = try await self.find(UserQuery(name))?.email ?? ""
+        try await self.queue(.token(.confirmation), for: name, to: [email])
+    }
+
+    /// Confirms a user's address with the token that was sent to it.
+    ///
+    /// - Throws: `.linkExpired` unless the token is valid for this user, or `.emailTaken`.
+    package func confirmEmail(of name: UserName, token secret: String) async throws {
+        let token = try await self.find(MailTokenQuery(TokenHash(of: secret), in: name.slot))
+        guard let token, token.purpose == .confirmation, token.user == name else {
+            throw AccountError.linkExpired
+        }
+        var owner = self
+        owner.credential = .signedInUser(secret: secret)
+        do {
+            try await owner.change(name, UserChanges(confirming: token.address))
+        } catch AccountError.forbidden { throw AccountError.linkExpired }
+    }
+
+    /// Sets a password with the token from a reset link, and revokes the sessions and access keys.
+    ///
+    /// - Throws: `.linkExpired`, or `.badPassword`.
+    package func resetPassword(of name: UserName, token secret: String, to password: String)
+        async throws
+    {
+        do {
+            try await self.accept(invitation: secret, of: name, password: password)
+        } catch AccountError.invitationExpired { throw AccountError.linkExpired }
+    }
+
+    /// Sends a share link to any addresses, or to none of them.
+    ///
+    /// - Throws: `.badEmail`, or `.tooMuchMail`.
+    package func send(_ link: ShareLink, from name: UserName, to emails: [String]) async throws {
+        try await self.requireMail()
+        try await self.queue(.shareLink(link.token, link.item), for: name, to: emails)
+    }
+
+    private func queue(_ content: MailContent, for name: UserName, to emails: [String]) async throws
+    {
+        let addresses = emails.compactMap { EmailAddress($0) }.filter { $0.mailbox != nil }
+        guard !emails.isEmpty, addresses.count == emails.count else { throw AccountError.badEmail }
+        guard try await self.submit(QueueMail(content, for: name, to: addresses)) == .mailQueued
+        else { throw AccountError.tooMuchMail }
+    }
+}
