@@ -355,6 +355,7 @@ let all: [Target] = [
     tests("Tests/Core/FormatsTests", "Formats Primitives"),
     tests("Tests/Core/HTTPSyntaxTests", "HTTPSyntax Primitives"),
     tests("Tests/Core/HealthTests", "Health Primitives Wire"),
+    tests("Tests/Core/MailTests", "Mail Primitives"),
     tests("Tests/Core/PlacementTests", "Placement Primitives Wire"),
     tests("Tests/Core/SigningTests", "Cryptography Primitives Signing"),
     tests("Tests/Core/SyncPlanTests", "OrderedStorage Primitives SyncPlan TestSupport"),
@@ -410,7 +411,7 @@ let all: [Target] = [
         """
         APIDocuments Backup CacheNode Catalog ClusterClient Compression Cryptography Delta
         DriveAccess EdgeNode FileClient FilesAPI Formats Gateway HTTPSyntax HTTPTransport Health
-        IORuntime MetaNode Node ObjectAccess Primitives Signing SimulatedAPI SimulatedRuntime
+        IORuntime Mail MetaNode Node ObjectAccess Primitives Signing SimulatedAPI SimulatedRuntime
         Simulation Telemetry TestSupport Wire
         """),
     tests(

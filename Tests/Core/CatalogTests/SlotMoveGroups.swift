@@ -219,6 +219,7 @@ struct SlotMoveGroups {
             .first { (Self.slots.first...Self.slots.last).contains($0.slot) }
         try world.send(ClaimEmail(unwrap(address), for: Self.user, replacing: nil))
         try world.send(SetBranding(Branding(name: "Fernhill")))
+        try OutboxTests.addRows(to: world)
         try world.send(ChangeConfig("network", values: ["allow": "mail:25"]))
         try world.send(ChangeAccountPolicy(hasDirectory: false, requiresTwoFactor: nil))
         try world.send(SetTwoFactor(DriveSamples.twoFactor, of: Self.user))

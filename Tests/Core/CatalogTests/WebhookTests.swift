@@ -5,6 +5,7 @@ import OrderedStorage
 import Primitives
 import Synchronization
 import Testing
+import Wire
 
 @Suite struct WebhookTests {
     private let world: DriveWorld

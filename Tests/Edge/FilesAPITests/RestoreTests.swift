@@ -2,9 +2,12 @@ import Backup
 import Catalog
 import ClusterClient
 import Cryptography
+import EdgeNode
 import Formats
+import Gateway
 import HTTPSyntax
 import IORuntime
+import Mail
 import MetaNode
 import Node
 import Primitives
@@ -58,6 +61,31 @@ import Testing
                 expectEqual(
                     try await writer.get("content/writer/\(number)").body, Self.body(number))
             }
+        }
+    }
+
+    @Test func `a restored cluster sends no old mail, and accepts no old link`() throws {
+        let store = BackupStore()
+        let token = try Self.cluster(nodes: 1, seed: 1) { testbed in
+            let world = try await MailFixture(testbed)
+            try await world.askForReset()
+            let token = try await world.mail("Reset your password").token
+            world.server.set(.fail(.unreachable))
+            try await world.askForReset()
+            try await store.backUp(testbed)
+            return token
+        }
+        try Self.cluster(nodes: 1, seed: 2) { testbed in
+            testbed.simulator.network.names["smtp.example.com"] = ["93.184.216.99"]
+            _ = try await store.restore(into: testbed).get()
+            let client = APIClient(testbed, "ben", token: "").anonymous
+            try await client.wait(.seconds(12))
+            expectEqual(testbed.cluster.mailServer.received.count, 0)
+            try await client.expect(
+                410, "PUT password-reset",
+                ["username": "ben", "token": token, "password": "brand new"])
+            try await client.expect(202, "POST password-reset", ["username": "ben"])
+            try await client.eventually { testbed.cluster.mailServer.received.count == 1 }
         }
     }
 
@@ -250,7 +278,8 @@ import Testing
         settings.nodeCount = nodes
         settings.release = release
         settings.hasAllSlots = hasAllSlots
-        settings.buckets += ["ben", "root"].compactMap { BucketName($0) }
+        settings.buckets += ["ada", "ben", "root"].compactMap { BucketName($0) }
+        settings.edge.publicURL = hasAllSlots ? nil : PublicURL(MailFixture.site)
         settings.sweep.uploadTimeout = .seconds(86_400)
         let testbed = try Testbed(seed: seed, settings)
         for machine in testbed.cluster.machines + [testbed.cluster.clientMachine] {

@@ -13,6 +13,7 @@ import pytest
 import yaml
 
 from support.cluster import PROGRAM, ROOT, Cluster, find_chunk, flip_chunk, free_base_port, wait_for
+from support.smtp import MailServer
 
 MONITORING = ROOT / "ops/monitoring"
 RULES = [rule for group in yaml.safe_load((MONITORING / "alerts.yaml").read_text())["groups"] for rule in group["rules"]]
@@ -248,6 +249,14 @@ class Outages:
         back_up(self.cluster)
         with shifted_clock(self.cluster.directory, 8 * 86_400):
             restart(self.cluster, 1, 2, 3)
+
+    def mail_failing(self):
+        self.cluster.node_options = ("--public-url", self.cluster.url())
+        restart(self.cluster, 1, 2, 3)
+        self.cleanup.enter_context(MailServer(self.cluster.directory / "smtp")).serve(self.cluster)
+        user = self.cluster.add_user()
+        link = f"files/{user.name}:1/links/" + user.send("POST", f"files/{user.name}:1/links", {}, status=201)["id"]
+        user.send("POST", f"{link}/mail", {"to": [f"unknown@{name}.example" for name in "abc"]}, status=202)
 
     def all_targets_down(self):
         for node in self.cluster.nodes:

@@ -89,10 +89,13 @@ class Cluster:
         self.prefix = prefix
         self.processes = {}
 
-    def __enter__(self):
+    def create(self):
         if not (self.directory / "node-1").exists():
             self.admin("init", "--nodes", str(len(self.nodes)), "--base-port", str(free_base_port()),
                        "--zones", ",".join(f"node-{node}" for node in self.nodes))
+
+    def __enter__(self):
+        self.create()
         try:
             self.start(*self.nodes)
         except BaseException:

@@ -1,0 +1,78 @@
+import Catalog
+import EdgeNode
+import Formats
+import Gateway
+import Mail
+import SimulatedAPI
+import SimulatedRuntime
+import Simulation
+import Testing
+
+/// A cluster with a mail server, in which `ada` and `ben` have addresses.
+struct MailFixture: Sendable {
+    /// The claims of these addresses are in `AccountPolicy.slot`, which every cluster has.
+    static let (adas, bens) = ("ada198688@example.org", "ben40079@example.org")
+    static let unused = "new11438@example.org"
+    static let site = "https://files.example.com"
+
+    let ada: APIClient
+    let ben: APIClient
+    var server: SimulatedMailServer { self.ada.testbed.cluster.mailServer }
+
+    static func run(_ test: @escaping @Sendable (MailFixture) async throws -> Void) throws {
+        var settings = SimulatedClusterSettings()
+        settings.nodeCount = 3
+        settings.edge.publicURL = PublicURL(Self.site)
+        settings.buckets += ["ada", "ben", "cleo", "crew"].compactMap { BucketName($0) }
+        try Testbed(settings).run(within: .seconds(3_000)) { try await test(MailFixture($0)) }
+    }
+
+    init(_ testbed: Testbed) async throws {
+        testbed.simulator.network.names["smtp.example.com"] = ["93.184.216.99"]
+        try await testbed.configure(
+            .mail,
+            [
+                "host": "smtp.example.com", "from": "files@example.com", "username": "files",
+                "password": "sesame", "unread_minutes": "1",
+            ])
+        // The announcement of that change finds no users.
+        try await testbed.simulator.loop.sleep(for: .seconds(2))
+        self.ada = try await APIClient(testbed, "ada")
+        self.ben = try await APIClient(testbed, "ben")
+        try await self.ada.expect(204, "PATCH users/ada", ["email": .text(Self.adas)])
+        try await self.ada.expect(204, "PATCH users/ben", ["email": .text(Self.bens)])
+        try await self.mail("ada changed your email address")
+    }
+
+    /// The subjects of the messages to an address, without the one that the setup has caused.
+    func subjects(to address: String) -> [String] {
+        self.server.received.dropFirst().map(\.message)
+            .filter { "\($0.recipient)" == address }.map(\.body.subject)
+    }
+
+    /// Waits for the `count`th message with a subject.
+    @discardableResult
+    func mail(
+        _ subject: String, to address: String = Self.bens, count: Int = 1,
+        sourceLocation: SourceLocation = #_sourceLocation
+    ) async throws -> MailMessage {
+        var found: [MailMessage] = []
+        try await self.ada.eventually(sourceLocation: sourceLocation) {
+            found = self.server.received.map(\.message)
+                .filter { $0.body.subject == subject && "\($0.recipient)" == address }
+            return found.count >= count
+        }
+        return found[count - 1]
+    }
+
+    func askForReset(_ login: String = "ben") async throws {
+        try await self.ada.anonymous.expect(202, "POST password-reset", ["username": .text(login)])
+    }
+}
+
+extension MailMessage {
+    /// The token at the end of the link.
+    var token: JSONValue {
+        .text(String(self.body.button?.url.split(separator: "/").last ?? ""))
+    }
+}

@@ -1,0 +1,151 @@
+"""Mail through libcurl to aiosmtpd, and its links in a browser."""
+
+import socket
+import time
+
+import pytest
+from playwright.sync_api import expect
+
+from cli.shell import FAILED, Shell
+from support.cluster import Cluster, wait_for
+from support.smtp import MailServer, link_in
+from web.visitor import PHONE
+
+ADDRESS = "ada@example.org"
+
+
+@pytest.fixture
+def node(tmp_path):
+    """One node, whose public URL is its own. libcurl must ignore the proxy."""
+    cluster = Cluster(tmp_path / "cluster", nodes=1, prefix=("env", "all_proxy=http://127.0.0.1:1", "no_proxy="))
+    cluster.create()
+    cluster.node_options = ("--public-url", cluster.url())
+    with cluster:
+        yield cluster
+        assert "sésame" not in (cluster.directory / "node-1/log").read_text()
+
+
+@pytest.fixture
+def smtp(node, tmp_path):
+    with MailServer(tmp_path / "smtp") as server:
+        server.serve(node)
+        yield server
+
+
+def test_a_forgotten_password_is_reset_by_mail(node, smtp, visit):
+    user = node.add_user("--email", ADDRESS)
+    visitor = visit(f"{user.url}/ui/", device=PHONE)
+    visitor.open("Forgot password?")
+    expect(visitor.heading("Reset your password")).to_be_visible()
+    visitor.field("Username or email").fill(ADDRESS)
+    visitor.press("Send link")
+    expect(visitor.heading("Check your email")).to_be_visible()
+    message = smtp.take(ADDRESS, "Reset your password")
+    assert (message["From"], message.greeting) == ("Holdfast <files@example.com>", "example.com")
+    assert message["Date"].datetime and message["Message-ID"].endswith("@example.com>")
+    user.send("GET", "me")
+
+    reader = visit("about:blank", device=PHONE)
+    reader.page.set_content(message.get_body("html").get_content())
+    assert reader.link("Choose a new password").get_attribute("href") == link_in(message)
+    reader.open("Choose a new password")
+    user.password = "a new password"
+    reader.field("New password").fill(user.password)
+    reader.field("Confirm new password").fill(user.password)
+    reader.expect_accessible()
+    reader.press("Set password")
+    expect(reader.heading("Password changed")).to_be_visible()
+    reader.open("Sign in")
+    reader.sign_in(user)
+
+
+@pytest.mark.long
+def test_a_user_confirms_an_address_chooses_mail_and_sends_a_link(node, smtp, visit, sign_in):
+    user = node.add_user("--display-name", "Zoë <b>")
+    user.send("PUT", f"content/{user.name}/Größe.txt", b"hello", status=201)
+    visitor = sign_in(user)
+    visitor.go("Settings")
+    expect(visitor.text("Add an address to your profile")).to_be_visible()
+    visitor.press("Edit profile")
+    visitor.field("Email").fill(ADDRESS)
+    visitor.press_in_dialog("Save")
+
+    phone = visit(link_in(smtp.take(ADDRESS, "Confirm your email address")), device=PHONE)
+    phone.submit_password(user)
+    phone.field("New sign-ins to my account").uncheck()
+    wait_for("the preference is saved", lambda: not user.send("GET", "me/mail")["sign_ins"])
+    phone.expect_accessible()
+
+    visitor.go("My files")
+    visitor.open_sharing("Größe.txt")
+    url = visitor.create_link()
+    visitor.press("Send link…")
+    visitor.field("To").fill("a@example.net, b@example.net")
+    visitor.press("Send")
+    for address in "a@example.net", "b@example.net":
+        message = smtp.take(address, f"Zoë <b> ({user.name}) sent you “Größe.txt”")
+        assert (link_in(message), message["Reply-To"]) == (url, ADDRESS)
+        assert "<b>" not in message.get_body("html").get_content()
+
+
+@pytest.mark.long
+def test_the_command_line_invites_sends_links_and_chooses_mail(node, smtp, tmp_path):
+    user = node.add_user("--email", ADDRESS)
+    shell = Shell(node, tmp_path, user.name, user.password)
+    shell.login(node.url())
+    smtp.take(ADDRESS, "New sign-in")
+    assert shell.json("mail", "--sign-ins", "off") == [
+        {"available": True, "shares": True, "files": True, "signIns": False, "health": True}]
+    shell.put("notes", "hello")
+    delays = []
+    for number in range(10):
+        url = shell.run("link", "notes", "--email", f"{number}@example.net").strip()
+        queued = time.monotonic()
+        message = smtp.take(f"{number}@example.net", "sent you “notes”")
+        assert link_in(message) == url
+        delays.append(message.time - queued)
+    print(f"seconds until the server has a mail: {sorted(round(delay, 2) for delay in delays)}")
+    assert sorted(delays)[5] < 2
+    assert "Enter an email address" in shell.stderr(FAILED, "link", "notes", "--email", "a@b>")
+
+    node.admin("user", "invite", user.name)
+    assert f"/ui/#/invitation/{user.name}/hi_" in link_in(smtp.take(ADDRESS, "Your invitation"))
+    (tmp_path / "users.csv").write_text("username,email\ngrace,grace@example.org\n")
+    node.admin("user", "import", tmp_path / "users.csv")
+    smtp.take("grace@example.org", "Your invitation")
+
+
+@pytest.mark.long
+def test_the_test_button_says_what_is_wrong(node, tmp_path):
+    admin = node.add_user("--administrator")
+
+    def finding(recipient=ADDRESS):
+        return admin.send("POST", "config/mail/test", {"input": recipient})["findings"][0]["text"]
+
+    assert "Email is off" in finding()
+    with MailServer(tmp_path / "implicit", "tls") as server:
+        server.serve(node, trusted=False)
+        assert "certificate" in finding()
+        server.serve(node, password="wrong")
+        assert "refused the username or password" in finding()
+        server.serve(node, username="")
+        assert "SMTP code 530" in finding()
+        server.serve(node)
+        assert finding("unknown@example.org").endswith("rejected the recipient or the message with SMTP code 550")
+        assert "accepted" in finding()
+        server.take(ADDRESS, "Test email")
+    assert "Can't connect" in finding()
+    with MailServer(tmp_path / "plain", None) as server:
+        for encryption in "starttls", "tls":
+            server.serve(node, encryption=encryption)
+            assert "Can't start TLS" in finding()
+        assert (server.passwords, server.messages) == ([], [])
+    with MailServer(tmp_path / "other", name="other.example") as server:
+        server.serve(node)
+        assert "certificate" in finding()
+        assert server.passwords == []
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        node.configure("mail", port=silent.getsockname()[1])
+        assert "network allow" in finding()
+        node.allow(f"localhost:{silent.getsockname()[1]}")
+        assert "didn't respond in time" in finding()
