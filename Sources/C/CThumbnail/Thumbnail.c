@@ -51,6 +51,8 @@ enum { size_both = 0, size_down = 2, interpretation_srgb = 22 };
     F(int, min, Image *in, double *out, ...) \
     F(int, jpegsave_buffer, Image *in, const void **bytes, size_t *count, ...) \
     F(int, webpsave_buffer, Image *in, const void **bytes, size_t *count, ...) \
+    F(Image *, image_new_from_buffer, const void *bytes, size_t count, const char *options, ...) \
+    F(int, image_get_orientation_swap, Image *) \
     F(Image *, image_copy_memory, Image *) \
     F(int, image_get_width, const Image *) \
     F(int, image_get_height, const Image *) \
@@ -180,6 +182,17 @@ static struct bytes describe(Image *largest, Image *smallest, struct bytes video
     return fclose(out) == 0 ? (struct bytes){start, text.count} : (struct bytes){"", 0};
 }
 
+/// Returns the lines with the size of the upright image in a file. Only its header is read.
+static struct bytes describe_size(struct bytes file) {
+    static char text[64];
+    Image *image = vips.image_new_from_buffer(file.start, file.count, "", NULL);
+    if (image == NULL) return (struct bytes){"", 0};
+    int size[] = {vips.image_get_width(image), vips.image_get_height(image)};
+    bool swaps = vips.image_get_orientation_swap(image);
+    snprintf(text, sizeof text, "full-width: %d\nfull-height: %d\n", size[swaps], size[!swaps]);
+    return (struct bytes){text, strlen(text)};
+}
+
 static bool write_record(struct bytes record) {
     uint32_t count = htole32((uint32_t)record.count);
     return fwrite(&count, sizeof count, 1, stdout) == 1
@@ -217,6 +230,7 @@ static enum status create_thumbnails(const char *format, int64_t size) {
         return UNSUPPORTED;
     Image *image = open_image(input, is_pdf);
     if (image == NULL || (image = decode(image)) == NULL) return UNREADABLE;
+    if (!is_pdf && strcmp(format, "video") != 0) tags = describe_size(input);
     return write_thumbnails(image, tags, allowance);
 }
 

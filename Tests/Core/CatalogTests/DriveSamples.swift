@@ -385,6 +385,7 @@ enum DriveSamples {
             )),
         AnyQuery(
             ThumbnailQuery(of: deep, size: .large, version: revision, in: drive, for: subject)),
+        AnyQuery(MediaDetailsQuery(of: deep, in: drive, for: subject)),
     ]
 
     /// Returns query results produced by a real drive.
@@ -460,6 +461,7 @@ enum DriveSamples {
                 AnyQuery(LocksQuery(path("Ä"), in: world.drive, for: ada, at: world.group.time)),
                 AnyQuery(AuditQuery(of: world.drive, for: ada, limit: 1)),
                 AnyQuery(ThumbnailQuery(of: path("Ä/b"), in: world.drive, for: ada)),
+                AnyQuery(MediaDetailsQuery(of: path("Ä/b"), in: world.drive, for: ada)),
             ]
         return try all.map { query in
             let answer = try world.group.view.answer(query)

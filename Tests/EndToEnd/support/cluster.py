@@ -230,7 +230,7 @@ class Client:
     def send(self, method, path, body=None, status=200, **headers):
         """Sends a request, checks its status unless that is None, and returns JSON or bytes.
 
-        A relative `path` is below `/v1/`. The response's headers are left in `self.headers`.
+        A relative `path` is below `/v1/`. The response's status and headers are left in `self`.
         """
         headers = {name.replace("_", "-"): value for name, value in headers.items()}
         if self.token:
@@ -243,7 +243,7 @@ class Client:
             response = connection.getresponse()
             content = response.read()
         assert status in (None, response.status), (method, path, response.status, content[:400])
-        self.headers = response.headers
+        self.status, self.headers = response.status, response.headers
         is_json = response.headers["Content-Type"] in ("application/json", "application/problem+json")
         return json.loads(content) if is_json and content else content
 

@@ -248,6 +248,8 @@ extension UInt64 {
     /// Who saved the content. No client supplies it: the drive fills it in, unless the content was
     /// moved or restored and already has an author.
     public var author: UserName?
+    /// When the file was created on the client, in seconds since 1970, if it has said so.
+    public var createdSeconds: Int64?
 
     public static let maxSenderBytes = 100
 

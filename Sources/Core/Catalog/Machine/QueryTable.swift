@@ -59,6 +59,7 @@ public enum QueryTable {
         ThumbnailQuery.self,
         WebhookQuery.self,
         WebhooksQuery.self,
+        MediaDetailsQuery.self,
 
         // Sharing.
         GrantsQuery.self,

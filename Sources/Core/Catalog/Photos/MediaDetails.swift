@@ -13,6 +13,9 @@ import Wire
     public var color: UInt32 = 0
     public var durationMilliseconds: UInt32?
     @Limit(Self.maxCameraBytes) public var camera: String?
+    /// The size of the upright image itself, or 0 if it is unknown.
+    public var fullWidth: UInt32 = 0
+    public var fullHeight: UInt32 = 0
 }
 
 /// When a photo or video was taken.

@@ -32,6 +32,23 @@ import Wire
     }
 }
 
+/// Returns what is known about a photo that the subject may read, which is nothing until it has
+/// been decoded.
+@Wire public struct MediaDetailsQuery: SubjectQuery {
+    public static let rules = QueryRules(tag: 183, mayAnswerFromMemory: true)
+
+    @Label("of") public let path: ItemPath
+    @Label("in") public let drive: BucketName
+    @Label("for") @Convertible public let subject: Subject
+
+    public func answer(in drive: DriveView, from view: CatalogView) throws -> MediaDetails {
+        let target = try drive.require(self.path, for: self.subject, trash: .visible)
+        let file = try drive.requireFile(of: target, version: nil)
+        return try view.thumbnails(of: file.head.manifest, in: self.drive)?.details
+            ?? MediaDetails()
+    }
+}
+
 /// The result of a `ThumbnailQuery`.
 @Wire public enum FoundThumbnail: WireMessage, Equatable {
     @Tag(1) case stored(FoundObject)

@@ -26,6 +26,8 @@ extension MediaDetails {
         details.width = UInt16(tags["width"] ?? "") ?? 0
         details.height = UInt16(tags["height"] ?? "") ?? 0
         details.color = UInt32(tags["color"] ?? "") ?? 0
+        details.fullWidth = UInt32(tags["full-width"] ?? "") ?? 0
+        details.fullHeight = UInt32(tags["full-height"] ?? "") ?? 0
         // As in `00:01:02.50, start: 0.000000`.
         let length = (tags["Duration"] ?? "").prefix { $0 != "," }.split { !$0.isNumber }
             .compactMap { UInt8($0) }

@@ -40,6 +40,7 @@ extension ChunkedUploads {
         parts.keep(only: chunks.map(\.number))
         var file = FileMethods.upload(to: target, self.request)
         file.details.modifiedNanoseconds = try FileMethods.modified(self.request.head.headers)
+        file.details.createdSeconds = FileMethods.created(self.request.head.headers)
         file.precondition = precondition
         file.declared.sizeBytes = chunks.reduce(0) { $0 + $1.size }
         file.declared.md5 = sums.md5

@@ -99,6 +99,7 @@ package enum FileMethods {
             upload.declared.sizeBytes = size
         }
         upload.details.modifiedNanoseconds = try self.modified(head.headers)
+        upload.details.createdSeconds = self.created(head.headers)
         upload.createsParents = head.headers.text("x-nc-webdav-auto-mkcol") == "1"
         let sums = try ClientChecksums(head.headers)
         upload.declared.md5 = sums.md5
@@ -110,6 +111,11 @@ package enum FileMethods {
     /// - Throws: `DAVProblem` if it is malformed.
     package static func modified(_ headers: Headers) throws -> Int64? {
         try self.modified(headers.nonEmptyText("x-oc-mtime"))
+    }
+
+    /// Parses `X-OC-Ctime`, the creation time in Unix seconds, and drops any fraction.
+    package static func created(_ headers: Headers) -> Int64? {
+        headers.text("x-oc-ctime").flatMap { Int64($0.prefix { $0 != "." }) }
     }
 
     /// Converts a time in Unix seconds to nanoseconds.

@@ -130,9 +130,17 @@ struct Listing {
         if self.wanted.includesFingerprint {
             driveCreated = try await self.request.drive(self.drive).open().bucket.created
         }
+        var media: MediaDetails?
+        if case .named(let names) = self.wanted, names.contains(LiveProperty.photoSizeName),
+            located.item.mayHaveThumbnail, located.role >= .viewer
+        {
+            media = try await self.request.drives.query(
+                MediaDetailsQuery(of: self.folder, in: self.drive, for: self.request.subject),
+                deadline: self.request.deadline)
+        }
         self.describe(
             located.item, in: located, at: isOpen ? self.href + "/" : self.href,
-            locks: page.locks(located.item), driveCreated: driveCreated, &response)
+            locks: page.locks(located.item), driveCreated: driveCreated, media: media, &response)
         guard self.hasChildren else { return }
         for found in self.mounts.present {
             let (mount, item) = (found.mount, found.located.item)
@@ -195,7 +203,8 @@ struct Listing {
 
     private func describe(
         _ item: Item, in located: LocatedItem, at href: String, as role: DriveRole? = nil,
-        locks: [Lock] = [], driveCreated: Timestamp? = nil, _ response: inout MultiStatus
+        locks: [Lock] = [], driveCreated: Timestamp? = nil, media: MediaDetails? = nil,
+        _ response: inout MultiStatus
     ) {
         let isSelf = item.number == located.item.number
         var view = ItemView(
@@ -208,6 +217,7 @@ struct Listing {
                 now: self.request.drives.clusterTime)
         }
         view.driveCreated = driveCreated
+        view.media = media
         view.isFavorite = self.favorites.contains(DriveItem(item.number, in: self.drive))
         view.availableBytes = self.availableBytes
         view.displayName = isSelf ? self.displayName : nil

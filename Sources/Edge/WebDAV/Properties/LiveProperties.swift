@@ -28,6 +28,8 @@ package struct ItemView {
     var modified: Timestamp?
     /// When the drive was created or restored, if `oc:data-fingerprint` was requested.
     var driveCreated: Timestamp?
+    /// What is known about an image, if the request is for that file alone.
+    var media: MediaDetails?
 
     package init(_ item: Item, id: SyncID, owner: OwnerID, role: DriveRole, mount: MountedItem?) {
         self.item = item
@@ -103,6 +105,7 @@ struct LiveProperty: Sendable {
     }
 
     static let favoriteName = XMLName.ownCloud("favorite")
+    static let photoSizeName = XMLName.nextcloud("metadata-photos-size")
 
     static let all: [LiveProperty] = [
         LiveProperty(.dav("resourcetype"), isInAllprop: true) {
@@ -153,6 +156,15 @@ struct LiveProperty: Sendable {
         .text(.ownCloud("owner-id")) { $0.owner.text },
         .text(.ownCloud("owner-display-name")) { $0.owner.text },
         .text(.nextcloud("has-preview")) { $0.item.mayHaveThumbnail ? "true" : "false" },
+        // The Android app reports a conflict with its own upload unless these two match.
+        .text(.nextcloud("creation_time")) { $0.item.file?.details.createdSeconds.map { "\($0)" } },
+        LiveProperty(Self.photoSizeName) {
+            guard let media = $0.media, media.fullWidth > 0 else { return nil }
+            return .elements { xml in
+                xml.element("width", "\(media.fullWidth)")
+                xml.element("height", "\(media.fullHeight)")
+            }
+        },
         LiveProperty(.ownCloud("checksums")) {
             guard let sums = $0.item.file.map({ FileChecksums($0.head).all }), !sums.isEmpty else {
                 return nil
