@@ -81,7 +81,7 @@ package actor MetaNode {
     nonisolated var stores: any StoreFactory { self.services.stores }
     nonisolated var peers: any Peers { self.services.peers }
     nonisolated var secrets: MetaSecrets { self.services.secrets }
-    nonisolated var config: MetaConfig { self.services.config }
+    package nonisolated var config: MetaConfig { self.services.config }
     nonisolated var cluster: ClusterClient { self.services.cluster }
     package nonisolated var clock: ClockView { self.services.clock }
     nonisolated var logger: Logger { self.services.logger }

@@ -37,6 +37,23 @@ import Wire
         return group
     }
 
+    @Test func `a secret of the configuration is counted, rewrapped and released`() throws {
+        let group = CatalogGroup()
+        try group.own([AccountPolicy.slot])
+        let (old, new) = (Self.envelope(Self.old, 1), Self.envelope(Self.new, 1))
+        let set = ChangeConfig("mail", values: [:], wrappedSecret: old)
+        #expect(try group.apply(operation: set) == .configChanged)
+        _ = try group.apply(operation: self.choose(Self.new, 1, former: [Self.old]))
+        #expect(try group.apply(operation: set) == .wrongMasterKey)
+        let found = try group.view.secrets(notUnder: Self.new, from: nil, rows: 10).items
+        #expect(found == [StoredSecret(place: .config("mail"), envelope: old)])
+        let rewrap = RewrapSecrets([RewrappedSecret(place: .config("mail"), old: old, new: new)])
+        #expect(try group.apply(operation: rewrap) == .secretsRewrapped(count: 1))
+        #expect(try self.counts(group) == [0, 1, 0])
+        _ = try group.apply(operation: ChangeConfig("mail", values: ["password": ""]))
+        #expect(try self.counts(group) == [0, 0, 0])
+    }
+
     private let otherBucket = unwrap(BucketName("other-bucket"))
 
     private func choose(

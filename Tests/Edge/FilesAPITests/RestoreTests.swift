@@ -185,6 +185,18 @@ import Testing
         }
     }
 
+    @Test func `the configuration's secrets are restored under the new master key`() throws {
+        let store = BackupStore()
+        try Self.cluster(nodes: 1, seed: 1) { testbed in
+            try await testbed.configure(.mail, ["password": "hunter2"])
+            try await store.backUp(testbed)
+        }
+        try Self.cluster(nodes: 1, seed: 2) { testbed in
+            _ = try await store.restore(into: testbed).get()
+            expectEqual(try await ConfigTests.secret(testbed), "hunter2")
+        }
+    }
+
     @Test func `a chunk that is garbled only once is restored`() throws {
         let store = try Self.backUpFiles(count: 1)
         store.garblesNextChunk.withLock { $0 = true }

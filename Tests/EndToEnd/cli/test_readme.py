@@ -82,7 +82,7 @@ def test_the_user_guide_downloads_what_it_uploads(follow, checkout):
 @pytest.mark.long
 def test_the_operator_guide_rotates_the_master_key_and_replaces_nodes(follow):
     output = follow("ops/guide/operate.md")
-    assert re.search("dropped master key.*new intermediate.*removed node 5.*node 6 is ready.*removed node 2", output, re.S)
+    assert re.search("responded with status 200.*dropped master key.*new intermediate.*removed node 5.*node 6 is ready.*removed node 2", output, re.S)
 
 
 @pytest.mark.long

@@ -125,7 +125,7 @@ def test_requiring_two_factor_authentication_leads_to_its_setup(own_cluster, sig
     user = own_cluster.add_user("--administrator")
     admin = sign_in(user, allow=["status of 403", "WebSocket"])
     admin.go("Admin console")
-    admin.press("Settings")
+    admin.press("Policy")
     admin.field("Require two-factor authentication").check()
     admin.expect_accessible()
     admin.press("Save")

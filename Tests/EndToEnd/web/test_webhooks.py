@@ -37,7 +37,7 @@ def test_a_webhook_is_added_tested_enabled_and_revoked(tmp_path, visit):
         ada.press(f"Enable the webhook to {receiver.address}")
         expect(ada.text("· Active")).to_be_visible()
 
-        ada.go("Admin console", "Configuration", "Webhooks")
+        ada.go("Admin console", "Settings", "Webhooks")
         expect(ada.text("Users have 1 webhook.")).to_be_visible()
         ada.press(f"Delete the webhook to {receiver.address}")
         ada.press_in_dialog("Delete webhook")

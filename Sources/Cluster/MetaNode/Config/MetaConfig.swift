@@ -10,10 +10,10 @@ import Synchronization
 import Telemetry
 
 /// A section as a meta node uses it to call out. All of it is from the same moment.
-struct UnlockedConfig: Sendable {
+package struct UnlockedConfig: Sendable {
     let values: ConfigValues
     /// The section's secret in plain text, if it is set.
-    let secret: Redacted<String>?
+    package let secret: Redacted<String>?
     let outbound: OutboundClient
 }
 
@@ -40,7 +40,7 @@ package final class MetaConfig: Sendable {
     /// Reads a section from the group that has it, and decrypts its secret.
     ///
     /// - Throws: `ClusterError`, or `UnwrapError` if this node lacks the master key.
-    func unlock(
+    package func unlock(
         _ section: ConfigSection, on meta: MetaNode, deadline: Instant
     ) async throws -> UnlockedConfig {
         let config = try await meta.cluster.configWithSecrets(deadline: deadline)

@@ -7,7 +7,7 @@ const groups = [
     {label: "Shared", views: {"shared": "Shared with me", "shared-by-me": "Shared by me", "my-links": "My links"}},
     {label: "Recents", views: {recent: "Recent files", activity: "Activity"}},
     {label: "Admin console", views: {users: "Users", teams: "Teams", links: "Links",
-        settings: "Configuration", cluster: "Status", setup: "Setup"}},
+        settings: "Settings", cluster: "Status", setup: "Setup"}},
 ];
 
 export function tabs(current) {

@@ -55,7 +55,7 @@ const views = [
     {name: "users", title: "Users", isForAdministrators: true, View: "UsersView"},
     {name: "teams", title: "Teams", isForAdministrators: true, View: "TeamsView"},
     {name: "links", title: "Links", isForAdministrators: true, View: "AllLinksView"},
-    {name: "settings", title: "Configuration", isForAdministrators: true, View: "SettingsView"},
+    {name: "settings", title: "Server settings", isForAdministrators: true, View: "SettingsView"},
     {name: "cluster", title: "Status", isForAdministrators: true, View: "ClusterView"},
     {name: "setup", title: "Setup", isForAdministrators: true, View: "SetupView"},
     {name: "account", title: "Settings", View: "AccountView"},

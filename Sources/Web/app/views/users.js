@@ -45,7 +45,7 @@ export class UsersView {
             onMenu: ([user], place) => openMenu(this.#menuItems(user, place), place),
         });
         const add = button("Invite", () => this.#add(), {icon: "user-plus", kind: "primary"});
-        const settings = button("Settings", () => this.#run(actions.changePolicy()), {icon: "settings"});
+        const settings = button("Policy", () => this.#run(actions.changePolicy()), {icon: "settings"});
         this.element = element("div", {class: "view users"},
             element("header", {class: "top"},
                 tabs("users"),
