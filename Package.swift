@@ -126,6 +126,7 @@ let all: [Target] = [
     module("Sources/Core/HTTPSyntax", "Primitives"),
     module("Sources/Core/Health", "Primitives Wire"),
     module("Sources/Core/Mail", "HTTPSyntax Primitives Telemetry"),
+    module("Sources/Core/OpenID", "Formats Primitives"),
     module("Sources/Core/Placement", "Primitives Wire"),
     module("Sources/Core/Signing", "Formats Primitives"),
     module("Sources/Core/SyncPlan", "OrderedStorage Primitives Wire"),
@@ -158,7 +159,7 @@ let all: [Target] = [
         "Sources/Cluster/MetaNode",
         """
         ACME CachePolicy Catalog ChunkProtocol ClusterClient Consensus Cryptography Formats
-        HTTPSyntax HTTPTransport Health IORuntime Mail OrderedStorage PeerTransport Placement
+        HTTPSyntax HTTPTransport Health IORuntime Mail OpenID OrderedStorage PeerTransport Placement
         Primitives Signing Telemetry Wire
         """),
     module(
@@ -356,6 +357,7 @@ let all: [Target] = [
     tests("Tests/Core/HTTPSyntaxTests", "HTTPSyntax Primitives"),
     tests("Tests/Core/HealthTests", "Health Primitives Wire"),
     tests("Tests/Core/MailTests", "Mail Primitives"),
+    tests("Tests/Core/OpenIDTests", "Cryptography Formats OpenID Primitives"),
     tests("Tests/Core/PlacementTests", "Placement Primitives Wire"),
     tests("Tests/Core/SigningTests", "Cryptography Primitives Signing"),
     tests("Tests/Core/SyncPlanTests", "OrderedStorage Primitives SyncPlan TestSupport"),

@@ -25,6 +25,7 @@ tests:
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="certificate_expiring"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="acme_failing"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="scrub_errors"}', values: 0 1x40}
+      - {series: 'holdfast_health_check{job="holdfast", instance="a", check="sso_failing"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="no_backup"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="backup_incomplete"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="backup_damaged"}', values: 0 1x40}
@@ -160,6 +161,14 @@ tests:
             exp_annotations:
               summary: A scrub found corrupt chunks
               runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#scrub_errors
+      - {alertname: HoldfastSSOFailing, eval_time: 1m30s}
+      - alertname: HoldfastSSOFailing
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: warning}
+            exp_annotations:
+              summary: Single sign-on doesn't work
+              runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#sso_failing
       - {alertname: HoldfastNoBackup, eval_time: 5m30s}
       - alertname: HoldfastNoBackup
         eval_time: 6m

@@ -132,6 +132,14 @@ groups:
           summary: A scrub found corrupt chunks
           runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#scrub_errors
 
+      - alert: HoldfastSSOFailing
+        expr: max by (job) (holdfast_health_check{check="sso_failing"}) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Single sign-on doesn't work
+          runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#sso_failing
+
       - alert: HoldfastNoBackup
         expr: max by (job) (holdfast_health_check{check="no_backup"}) == 1
         for: 5m

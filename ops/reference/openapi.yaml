@@ -113,8 +113,89 @@ paths:
               type: object
               properties:
                 label: {type: string, maxLength: 256, nullable: true, description: A name in the list of sessions}
+                scope: {$ref: "#/components/schemas/Scope"}
       responses:
         "201": {$ref: "#/components/responses/Session"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/sso:
+    get:
+      summary: Get the ways to sign in
+      security: []
+      responses:
+        "200":
+          description: The ways
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [provider, passwords, recent_sign_in]
+                properties:
+                  provider: {type: string, nullable: true, description: "The provider's name, or null without single sign-on"}
+                  passwords: {type: boolean, description: Whether users other than local administrators may use passwords}
+                  recent_sign_in: {type: boolean, description: "Whether the request's session, if any, may take sensitive actions"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/sso/sign-ins:
+    post:
+      summary: Begin a browser's sign-in at the identity provider
+      security: []
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                label: {type: string, maxLength: 256, nullable: true}
+                route: {type: string, maxLength: 256, nullable: true, description: What follows `/ui/#/` afterwards}
+                invitation: {type: string, maxLength: 200, nullable: true, description: Links the identity to the invited user}
+                username: {type: string, maxLength: 40, nullable: true, description: Required with an invitation}
+      responses:
+        "201": {$ref: "#/components/responses/Authorization"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/sso/callback:
+    get:
+      summary: Finish a sign-in. This is the redirect URI to register at the provider
+      security: []
+      parameters:
+        - {name: state, in: query, schema: {type: string}}
+        - {name: code, in: query, schema: {type: string}}
+      responses:
+        "303": {description: "To the web app, with the session's cookie, or to a mobile app"}
+        default:
+          description: A page that says that the user is signed in, or why not
+          content:
+            text/html: {schema: {type: string}}
+            application/problem+json: {schema: {type: object}}
+  /v1/sso/logout:
+    post:
+      summary: Sign a user's browsers out. This is the back-channel logout URI to register at the provider
+      security: []
+      requestBody:
+        required: true
+        content:
+          application/x-www-form-urlencoded:
+            schema:
+              type: object
+              required: [logout_token]
+              properties:
+                logout_token: {type: string}
+      responses:
+        "200": {description: "The sessions are revoked, if there were any"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/me/sso:
+    post:
+      summary: Begin a sign-in at the identity provider that allows this session sensitive operations
+      description: If the user has no identity yet, this links one, and is itself sensitive.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                route: {type: string, maxLength: 256, nullable: true, description: "What follows `/ui/#/` afterwards, if anything"}
+      responses:
+        "201": {$ref: "#/components/responses/Authorization"}
         default: {$ref: "#/components/responses/Problem"}
   /v1/me:
     get:
@@ -621,6 +702,14 @@ paths:
           description: The new owner of the user's drive, or `nobody` to delete it
       responses:
         "204": {description: The user is removed. The username can't be reused}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/users/{name}/sso:
+    delete:
+      summary: Unlink a user's identity, and revoke their sessions and access keys. Administrators only. Sensitive
+      parameters:
+        - {name: name, in: path, required: true, schema: {type: string}}
+      responses:
+        "204": {description: "The user has no identity. If they were suspended, they are now disabled"}
         default: {$ref: "#/components/responses/Problem"}
   /v1/users/{name}/two-factor:
     delete:
@@ -1990,12 +2079,13 @@ paths:
                     type: array
                     items:
                       type: object
-                      required: [id, kind, file_id, name, actors, count, time, share_state, read, mass_change]
+                      required: [id, kind, file_id, name, actors, count, time, share_state, read, deadline, mass_change]
                       properties:
                         id: {type: string, description: Changes when another event is added}
                         kind:
                           type: string
                           enum: [shared, filesReceived, addedToTeam, teamJoined, passwordReset, twoFactorReset, massChange,
+                                 identityLinked, identityUnlinked, signInDue, suspended,
                                  webhookDisabled,
                                  emailChanged, passwordRecovered, configChanged]
                         file_id: {type: string, description: The item or drive that it concerns}
@@ -2008,6 +2098,7 @@ paths:
                         time: {type: string, format: date-time}
                         share_state: {type: string, nullable: true, enum: [pending, accepted, declined, null]}
                         read: {type: boolean}
+                        deadline: {type: string, format: date-time, nullable: true, description: "For signInDue, the earliest suspension"}
                         mass_change:
                           type: object
                           nullable: true
@@ -2607,6 +2698,7 @@ paths:
                             [read, created, changed, moved, deleted, permanentlyDeleted, shared, unshared, linkCreated,
                              linksListed,
                              linkDeleted, linkChanged, linkCopied, signedIn, passwordChanged, userChanged, userRemoved,
+                             identityLinked, identityUnlinked, suspended, resumed, promotedByGroup, demotedByGroup,
                              twoFactorChanged, passwordReset, accessKeyCreated, accessKeyDeleted, memberAdded,
                              webhookCreated, webhookDeleted,
                              memberRemoved, driveTransferred, versionsDeleted, lockBroken, renamed, restored,
@@ -2920,6 +3012,15 @@ components:
               name: {type: string, minLength: 3, maxLength: 40}
               quota_bytes: {type: integer, minimum: 0, nullable: true}
   responses:
+    Authorization:
+      description: Send the browser to this URL. It needs the cookie that this response sets when it comes back
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [url]
+            properties:
+              url: {type: string}
     Name:
       description: Created
       content:
@@ -3285,7 +3386,8 @@ components:
         health: {type: boolean, description: Failing health checks. Only administrators get them}
     User:
       type: object
-      required: [username, display_name, email, email_confirmed, administrator, disabled, may_create_buckets, created_at]
+      required: [username, display_name, email, email_confirmed, administrator, disabled, may_create_buckets, created_at,
+                 sso, may_have_password, suspended]
       properties:
         username: {type: string}
         display_name: {type: string}
@@ -3294,6 +3396,9 @@ components:
         administrator: {type: boolean}
         disabled: {type: boolean}
         may_create_buckets: {type: boolean, description: Administrators can always create buckets}
+        sso: {type: boolean, description: Whether an identity of single sign-on is linked}
+        may_have_password: {type: boolean, description: "False with a linked identity, except for a local administrator"}
+        suspended: {type: boolean, description: Whether the user must sign in at the provider before their credentials work again}
         created_at: {type: string, format: date-time}
     Node:
       type: object

@@ -55,6 +55,10 @@ package enum CallTable {
                 ],
                 commands: [SetEdgePorts.self]),
 
+            // Single sign-on, for which a leader creates users and adds them to teams.
+            Row(callers: .edge, kinds: [MetaCallKind.signOn]),
+            Row(callers: .meta, commands: [CreateUser.self, ClaimEmail.self, SetTeamMember.self]),
+
             // Repair and garbage collection, which involve only chunk names and encrypted frames.
             Row(
                 callers: .store, kinds: [StoreCallKind.copyChunk, StoreCallKind.copyChunks],

@@ -82,13 +82,21 @@ extension ClusterClient {
     package func test(
         _ request: ConfigTestRequest, deadline: Instant
     ) async throws(ClusterError) -> ConfigTestAnswer {
+        try await self.callConfigLeader(
+            request, timeout: ConfigTestRequest.timeout, deadline: deadline)
+    }
+
+    /// Sends a slow call once, to the leader of the group that has the configuration.
+    func callConfigLeader<Call: LeaderCall>(
+        _ request: Call, timeout: Duration, deadline: Instant
+    ) async throws(ClusterError) -> Call.Answer {
         let group = try await self.owner(of: AccountPolicy.slot, deadline: deadline)
         _ = try await self.callLeader(of: group, ReadIndexRequest(group: group), deadline: deadline)
         let node = self.state.withLock { $0.routes.route(to: group) }.node
-        let end = self.environment.now + ConfigTestRequest.timeout + self.settings.attemptTimeout
+        let end = self.environment.now + timeout + self.settings.attemptTimeout
         do {
             let response = try await self.peers.call(node, request.peerRequest, deadline: end)
-            return try ConfigTestRequest.Response(decoding: response.fittedMessage).get()
-        } catch { throw .unavailable("node \(node) did not finish the test: \(error)") }
+            return try Call.Response(decoding: response.fittedMessage).get()
+        } catch { throw .unavailable("node \(node) did not finish the call: \(error)") }
     }
 }

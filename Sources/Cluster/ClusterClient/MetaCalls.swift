@@ -29,6 +29,7 @@ package enum MetaCallKind {
     package static let generateCredential: UInt16 = 0x0128
     package static let signIn: UInt16 = 0x0129
     package static let userCommand: UInt16 = 0x012a
+    package static let signOn: UInt16 = 0x0170
     package static let snapshotManifest: UInt16 = 0x0130
     /// A `SnapshotPieceRequest`, answered with the piece's CRC-32C and its bytes.
     package static let snapshotPiece: UInt16 = 0x0131

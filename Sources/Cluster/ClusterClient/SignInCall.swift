@@ -43,4 +43,6 @@ import Wire
     @Tag(4) case codeNeeded
     /// The password is correct, but the user must set up two-factor authentication first.
     @Tag(5) case twoFactorRequired
+    /// The password is correct, but passwords are turned off.
+    @Tag(6) case passwordsOff
 }

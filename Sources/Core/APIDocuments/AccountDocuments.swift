@@ -10,6 +10,21 @@ import Primitives
     public let disabled: Bool
     public let mayCreateBuckets: Bool
     public let createdAt: String
+    public let sso: Bool
+    public let mayHavePassword: Bool
+    public let suspended: Bool
+}
+
+/// The ways to sign in, and whether the request's session has done so recently.
+@Memberwise public struct SignOnDocument: APIDocument {
+    public let provider: String?
+    public let passwords: Bool
+    public let recentSignIn: Bool
+}
+
+/// The page of the identity provider at which a browser signs in.
+@Memberwise public struct AuthorizationDocument: APIDocument {
+    public let url: String
 }
 
 /// The signed-in user, with their drive unless the session is limited to a part of it.

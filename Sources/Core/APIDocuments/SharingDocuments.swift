@@ -119,6 +119,7 @@ import Primitives
         public let time: String
         public let shareState: String?
         public let read: Bool
+        public let deadline: String?
         public let massChange: Damage?
     }
 

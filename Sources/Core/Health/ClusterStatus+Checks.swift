@@ -50,6 +50,7 @@ extension ClusterStatus {
                 return count == 0 ? [] : ["found \(Self.counted(count, "corrupt chunk"))"]
             }
         case .mailFailing: self.onEachNode { $0.groups.compactMap(Self.unsentMail) }
+        case .signOnFailing: Set(self.reports.compactMap(\.signOnProblem)).sorted()
         case .noBackup: self.absentBackup
         case .backupIncomplete:
             [self.backup?.missingChunks ?? 0].filter { $0 > 0 }

@@ -41,6 +41,8 @@ import Wire
     @Limit(Self.maxTextBytes) public var newestMasterKey: String?
     /// Why the cluster or a cache node can't order a certificate, as far as this edge knows.
     @Limit(Self.maxCount, 1_024) public var acmeProblems: [String]?
+    /// Why this meta node's last probe of the identity provider failed.
+    @Limit(Self.maxTextBytes) public var signOnProblem: String?
 
     @Wire public struct PeerLink: WireMessage, Codable, Equatable {
         @Wire public enum State: String, WireMessage, CaseIterable, Codable {
@@ -236,7 +238,8 @@ import Wire
     }
 
     private var isWellFormed: Bool {
-        ([self.version, self.newestMasterKey ?? ""] + self.clones).allSatisfy(Self.isPrintable)
+        ([self.version, self.newestMasterKey ?? "", self.signOnProblem ?? ""] + self.clones)
+            .allSatisfy(Self.isPrintable)
             && self.acmeProblems?.allSatisfy(Self.isPrintable) != false
     }
 }

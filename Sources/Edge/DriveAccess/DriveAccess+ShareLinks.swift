@@ -119,7 +119,7 @@ extension DriveAccess {
     package func state(of link: ShareLink, deadline: Instant) async throws -> ShareLinkState {
         do {
             let creator = try await self.query(UserQuery(link.creator), deadline: deadline)
-            guard !creator.isDisabled else {
+            guard creator.isActive else {
                 return creator.isRemoved ? .creatorRemoved : .creatorDisabled
             }
             var subject = Subject(link.creator)

@@ -44,7 +44,7 @@ package final class LiveSubject: Sendable {
         if self.metadata.cluster.node == CommandProposer.operatorNode { return subject }
         let found = try await self.metadata.query(UserQuery(subject.user), deadline: deadline)
         if let user = found.found {
-            guard !user.isDisabled else { throw DriveRefusal.forbidden }
+            guard user.isActive else { throw DriveRefusal.forbidden }
             subject.teams = user.teams
         } else if !subject.teams.isEmpty {
             // The owner of an access key need not be a user, but a team member must be.

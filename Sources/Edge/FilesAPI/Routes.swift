@@ -9,6 +9,12 @@ extension FilesRoute {
         .init(.post, "me/file-sessions", for: .recentSignIn, SessionOperations.derive),
         .init(
             .post, "me/reauthenticate", for: .users, setup: true, SessionOperations.reauthenticate),
+        .init(.get, "sso", for: .anyone, SignOnOperations.get),
+        .init(.post, "sso/sign-ins", for: .anyone, SignOnOperations.begin),
+        .init(.get, "sso/callback", for: .anyone, SignOnOperations.finish),
+        .init(.post, "sso/logout", for: .anyone, SignOnOperations.logOut),
+        .init(.post, "me/sso", for: .users, SignOnOperations.confirm),
+        .init(.delete, "users/{}/sso", for: .administrators, SignOnOperations.unlink),
         .init(.get, "me", setup: true, UserOperations.me),
         .init(.patch, "me", for: .users, UserOperations.changeMe),
         .init(.put, "me/password", for: .users, UserOperations.changePassword),

@@ -110,6 +110,7 @@ extension Refusal {
             case .wrongCode: make(.badRequest, "wrong-code", field: "code")
             case .newOwnerIsSame: make(.badRequest, "invalid", field: "new_owner")
             case .badPassword: make(.badRequest, "invalid", field: "password")
+            case .noPassword: make(.conflict, "sso-required")
             case .invitationExpired: make(.gone, "invitation-expired")
             case .linkExpired: make(.gone, "link-expired")
             case .mailOff: make(.conflict, "mail-off")

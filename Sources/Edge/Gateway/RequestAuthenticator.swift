@@ -253,7 +253,7 @@ package final class RequestAuthenticator: Sendable {
     /// since.
     private func principal(of key: AccessKey, deadline: Instant) async throws -> Principal? {
         let user = try await self.cluster.user(key.owner, deadline: deadline)
-        guard user?.isDisabled != true, !key.isRevoked(by: user) else { return nil }
+        guard user?.isActive != false, !key.isRevoked(by: user) else { return nil }
         return Principal(key, teams: user?.teams ?? [])
     }
 

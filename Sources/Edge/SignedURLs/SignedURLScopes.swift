@@ -26,7 +26,7 @@ package final class SignedURLScope: Sendable {
         self.revocations = revocations
         self.revoked = revoked
         self.epochs = SignedURLAPI.epochs(of: revocations, keyEpoch: user?.keyEpoch ?? 0)
-        self.isSuspended = user?.isDisabled == true || bucket.isDrive
+        self.isSuspended = user?.isActive == false || bucket.isDrive
     }
 
     /// Returns all that a signed URL to one of the bucket's objects depends on.

@@ -147,6 +147,7 @@ final class MemberStatus: AdminSource {
         guard let meta = self.meta else { return report }
         report.lacksMasterKey = meta.masterKeys.isIncomplete
         report.newestMasterKey = meta.masterKeys.ring.ids.last?.description
+        report.signOnProblem = meta.dutyReports.signOnProblem.map(NodeReport.text)
         report.groups = await meta.replicaReports()
         report.disk = await meta.diskReport
         report.growth = self.growth.latest

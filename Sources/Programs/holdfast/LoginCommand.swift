@@ -23,8 +23,9 @@ enum LoginCommand {
             Sensitive commands such as team delete prompt for the password again if you
             signed in more than ten minutes ago. Scripts can pass it on standard input.
 
-              --browser             sign in with a browser, on any device. The session can
-                                    use and share files, but not manage teams or buckets
+              --browser             sign in with a browser on any device, as single sign-on
+                                    requires. The session can use and share files, but not
+                                    manage teams or buckets
               --username NAME       your username or email address, instead of a prompt
               --password-file FILE  read the password from the first line of FILE instead
                                     of prompting

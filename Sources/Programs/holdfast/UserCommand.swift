@@ -54,6 +54,13 @@ enum UserCommand {
             "invite", "NAME",
             help: "like reset, but print a link where the user sets their own password",
             run: Self.invite),
+        Verb(
+            "unlink", "NAME",
+            help: "remove a user's single sign-on identity, sessions and access keys"
+        ) { call in
+            let name = try Self.name(call.operands[0])
+            try await call.cluster().withAccounts { try await $0.unlinkIdentity(of: name) }
+        },
         Verb("reset-two-factor", "NAME", run: Self.resetTwoFactor),
         Verb("allow-buckets", "NAME") { try await Self.change($0) { $0.mayCreateBuckets = true } },
         Verb("deny-buckets", "NAME") { try await Self.change($0) { $0.mayCreateBuckets = false } },
@@ -254,6 +261,7 @@ enum UserCommand {
             "name": user.name.text, "displayName": user.displayName, "email": user.email,
             "administrator": user.isAdministrator, "disabled": user.isDisabled,
             "mayCreateBuckets": user.mayCreateBuckets, "emailConfirmed": user.isEmailConfirmed,
+            "sso": user.identity != nil, "suspended": user.identity?.isSuspended == true,
             "twoFactor": listed.hasTwoFactor, "usedBytes": listed.usedBytes,
             "quotaBytes": listed.quotaBytes, "lastSignIn": user.lastSignIn.map { ISOTime.text($0) },
         ]
@@ -273,6 +281,7 @@ enum UserCommand {
         let flags = [
             user.isAdministrator ? "administrator" : nil, user.isDisabled ? "disabled" : nil,
             user.mayCreateBuckets ? "buckets" : nil, listed.hasTwoFactor ? "two-factor" : nil,
+            user.identity.map { $0.isSuspended ? "sso,suspended" : "sso" },
         ].compactMap { $0 }
         let quota = listed.quotaBytes.map { " of \(TransferText.size($0))" } ?? ""
         let isUnconfirmed = !user.email.isEmpty && !user.isEmailConfirmed

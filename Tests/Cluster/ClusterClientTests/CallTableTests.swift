@@ -74,7 +74,11 @@ import Wire
         func names(_ isIncluded: (CommandProposer?) -> Bool) -> Set<String> {
             Set(CommandTable.commands.filter { isIncluded($0.rules.proposer) }.map { "\($0)" })
         }
-        #expect(Self.commands(of: nodes) == names { $0 != .leader && $0 != .operator })
+        let signOn: Set = ["CreateUser", "ClaimEmail", "SetTeamMember"]
+        let shared = names { $0 != .leader && $0 != .operator }
+        #expect(Self.commands(of: nodes) == shared.union(signOn))
+        let edge = Self.commands(of: Caller(Self.node, roles: [.edge, .store]))
+        #expect(edge.isDisjoint(with: signOn.union(["CreateIdentitySession", "LinkIdentity"])))
         let operators = names { $0 == .edge || $0 == .operator }
             .union(["ClearImport", "ImportRows", "AdoptSlots", "SetBackupHold", "RecordBackup"])
             .union(["SetNodeAddress", "SetNodeVersion"])

@@ -314,7 +314,7 @@ enum DriveSamples {
             AnyCommand(DeleteShareLink(UsersTests.token(3), in: drive, by: ada)),
             AnyCommand(DeleteOwnAccessKey(unwrap(AccessKeyID("HF1")), of: ada.owner)),
             AnyCommand(RemoveUser(user("bob"), newOwner: ada)),
-        ] + InboxTests.samples + self.transfers + self.locks + [
+        ] + InboxTests.samples + IdentityTests.samples + self.transfers + self.locks + [
             AnyCommand(RemoveUser(ada, newOwner: nil))
         ]
     }
@@ -335,7 +335,7 @@ enum DriveSamples {
     static let queries: [AnyQuery] = [
         AnyQuery(UserQuery(ada)), AnyQuery(UsersQuery(after: ada, limit: 5)),
         AnyQuery(UsersQuery()), AnyQuery(UserSessionQuery(UsersTests.token(1), in: ada.slot)),
-        AnyQuery(UserSessionsQuery(of: ada)),
+        AnyQuery(UserSessionsQuery(of: ada)), AnyQuery(IdentityClaimQuery(UsersTests.token(5))),
         AnyQuery(LoginApprovalQuery(LoginApprovalTests.login)),
         AnyQuery(EmailClaimQuery(EmailTests.address)), AnyQuery(AccountPolicyQuery()),
         AnyQuery(BrandingQuery()), AnyQuery(ConfigQuery()),

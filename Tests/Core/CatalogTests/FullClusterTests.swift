@@ -13,6 +13,7 @@ import Testing
         "TransferDrive", "ApproveLogin", "ClaimUserSession", "SetEdgePorts", "SetNodeAddress",
         "RecordNotification", "ConfirmNotification", "MarkNotificationsRead",
         "FenceWriter", "RequestPasswordReset", "IssueMailToken",
+        "ClaimIdentity", "CreateIdentitySession", "ReviewIdentity", "UnlinkIdentity",
     ]
     private static let removingVerbs = [
         "Delete", "Remove", "Revoke", "Purge", "Empty", "Abort", "Expire", "Unlock",

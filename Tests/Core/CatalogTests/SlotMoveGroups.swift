@@ -222,6 +222,7 @@ struct SlotMoveGroups {
         try OutboxTests.addRows(to: world)
         try world.send(ChangeConfig("network", values: ["allow": "mail:25"]))
         try world.send(ChangeAccountPolicy(hasDirectory: false, requiresTwoFactor: nil))
+        try world.send(IdentityTests.claim(nonce: 1))
         try world.send(SetTwoFactor(DriveSamples.twoFactor, of: Self.user))
         try world.change(world.put(path("\(folder)/large"), block: 1))
         let plan = FileUpload.Plan(sizeBytes: 5, chunkBytes: 4)

@@ -68,6 +68,9 @@ struct HealthCheckTests {
             cluster.reports[2]?.groups[1].outbox = .init(
                 length: 2, oldestSeconds: 180, lastError: "Refused")
             return "node 2 has 2 mails waiting in group 1, the oldest for 3 minutes: Refused"
+        case .signOnFailing:
+            cluster.reports[2]?.signOnProblem = "id.example.com:443 didn't respond in time"
+            return "id.example.com:443 didn't respond in time"
         case .noBackup, .backupIncomplete, .backupDamaged, .backupForeign, .backupTooOld:
             return self.cause(forBackups: check, in: &cluster)
         }

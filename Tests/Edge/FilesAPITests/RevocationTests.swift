@@ -19,11 +19,13 @@ import Testing
         /// Each credential is revoked individually.
         case revokeCredentials
         case revokeShare, leaveTeam
+        /// The user hasn't signed in at the identity provider for too long.
+        case suspendUser
 
         /// Whether the request must stop. All others must still be served.
         func stops(_ probe: RevocationProbe) -> Bool {
             switch self {
-            case .disableUser, .deleteUser: true
+            case .disableUser, .deleteUser, .suspendUser: true
             case .resetPassword, .changePassword:
                 probe.credential != .shareLink && probe.credential != .cloudFrontURL
             case .enableTwoFactor: probe.credential == .password
@@ -183,6 +185,7 @@ import Testing
     ) async throws {
         let (ben, password) = (account.ben, JSONValue.text(APIClient.password))
         switch revocation {
+        case .suspendUser: try await ForgingProvider.suspend(account.ben)
         case .disableUser: try await ada.call("PATCH", "/v1/users/\(ben.name)", ["disabled": true])
         case .deleteUser: try await ada.call("DELETE", "/v1/users/\(ben.name)?new_owner=ada")
         case .resetPassword: try await ada.call("POST", "/v1/users/\(ben.name)/invitation")

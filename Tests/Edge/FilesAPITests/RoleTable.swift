@@ -64,6 +64,13 @@ enum RoleTable {
         Row("GET sessions", unscoped),
         Row("DELETE sessions/<0123>", unscoped, 404),
         Row("POST me/file-sessions", "{}", unscoped, 201),
+        Row("GET sso", everyone),
+        // No provider is set.
+        Row("POST sso/sign-ins", "{}", everyone, 400),
+        Row("GET sso/callback", everyone, 400),
+        Row("POST sso/logout", everyone, 400),
+        Row("POST me/sso", "{}", unscoped, 400),
+        Row("DELETE users/<guest>/sso", admins, 204),
         Row("GET me", signedIn),
         Row("PATCH me", #"{"display_name": "Name"}"#, unscoped),
         Row("PUT me/password", #"{"password": "long enough"}"#, unscoped, 400),

@@ -13,6 +13,7 @@ import pytest
 import yaml
 
 from support.cluster import PROGRAM, ROOT, Cluster, find_chunk, flip_chunk, free_base_port, wait_for
+from support.glewlwyd import Glewlwyd
 from support.smtp import MailServer
 
 MONITORING = ROOT / "ops/monitoring"
@@ -221,6 +222,10 @@ class Outages:
 
     def scrub_errors(self):
         corrupt_chunk(self.cluster, 1)
+
+    def sso_failing(self):
+        with Glewlwyd(self.cluster) as provider:
+            provider.sign_in_without_browser(provider.add_user())
 
     def no_backup(self):
         user = self.cluster.add_user()

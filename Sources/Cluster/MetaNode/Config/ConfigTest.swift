@@ -12,6 +12,7 @@ struct ConfigTest: Sendable {
 
     /// The test of each section that has a `testHelp`.
     static let all: [String: Function] = [
+        ConfigSection.signOn.name: IdentityProvider.test,
         ConfigSection.mail.name: MailRelay.test,
         ConfigSection.links.name: Self.links,
         ConfigSection.retention.name: Self.retention,

@@ -22,6 +22,7 @@ package final class DutyReports: Sendable {
     let mailSent: Counter
     let mailFailures: Counter
     private let outboxes = Mutex<[GroupID: NodeReport.Outbox]>([:])
+    let signOnProblems = Mutex<[GroupID: String]>([:])
 
     init(_ registry: MetricsRegistry) {
         self.sweep = SweepCounters(registry)
@@ -54,6 +55,9 @@ package final class DutyReports: Sendable {
     package var repairProgress: [(group: GroupID, result: RepairProgress)] {
         self.repairs.withLock { $0 }.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
     }
+
+    /// Why the identity provider doesn't work, if a group's leader has found that.
+    package var signOnProblem: String? { self.signOnProblems.withLock { $0.values.min() } }
 
     func repairs(of group: GroupID) -> RepairProgress? { self.repairs.withLock { $0[group] } }
 

@@ -63,6 +63,7 @@ struct LeaderContext: Sendable {
 
     /// The duties of a data group's leader. Add a new one here.
     private static let duties: [any LeaderDuty.Type] = [
+        IdentityReview.self,
         Sweeper.self, Placer.self, ReferenceRecount.self, VersionExpiry.self, RowExpiry.self,
         RetentionSync.self,
         ShareDelivery.self, JobRecovery.self, SlotMover.self, BucketAccounting.self,

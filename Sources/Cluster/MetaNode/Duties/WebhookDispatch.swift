@@ -71,7 +71,7 @@ struct WebhookDispatch: LeaderDuty {
         let advance = AdvanceWebhook(
             id, for: Subject(creator, teams: user?.teams ?? []),
             epoch: user.flatMap { $0.isRemoved ? nil : $0.keyEpoch },
-            isSuspended: user?.isDisabled != false || !settings.values.flag("enabled"))
+            isSuspended: user?.isActive != true || !settings.values.flag("enabled"))
         switch try await self.propose(advance) {
         case .nothingToSend: return false
         case .cursorAdvanced: return true

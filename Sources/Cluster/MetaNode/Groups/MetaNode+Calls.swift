@@ -51,6 +51,8 @@ extension MetaNode {
                 return try await request.serve {
                     try await self.secrets.signIns.answer($0, on: self)
                 }
+            case MetaCallKind.signOn:
+                return try await request.serve { await self.secrets.signOns.answer($0, on: self) }
             case MetaCallKind.userCommand:
                 return try await request.serve(UserCommandCalls(self).answer)
             case MetaCallKind.configSecrets, MetaCallKind.testConfig:

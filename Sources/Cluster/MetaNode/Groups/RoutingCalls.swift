@@ -14,7 +14,7 @@ struct RoutingCalls {
     private static let directKinds: Set<UInt16> = [
         MetaCallKind.forward, MetaCallKind.forwarded, MetaCallKind.clock, MetaCallKind.mayLeave,
         MetaCallKind.snapshotManifest, MetaCallKind.snapshotPiece, MetaCallKind.snapshotWanted,
-        MetaCallKind.testConfig,
+        MetaCallKind.testConfig, MetaCallKind.signOn,
     ]
 
     private let meta: MetaNode

@@ -144,7 +144,11 @@ struct MailText {
         case .passwordRecovered: "Your password was reset with a link from an email"
         case .configChanged: "The server's settings for \(item) were changed"
         case .webhookDisabled: "Your webhook for \(item) was disabled"
-        default: "You have a new notification about \(item)"
+        case .identityLinked: "Your account was linked to single sign-on"
+        case .identityUnlinked: "\(who) unlinked your account from single sign-on"
+        case .signInDue:
+            "Sign in by \(HTTPDate.text(event.deadline ?? event.time)), or your devices will stop"
+        case .suspended: "Your devices, keys and links are suspended until you sign in again"
         }
     }
 }

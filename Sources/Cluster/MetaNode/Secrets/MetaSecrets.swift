@@ -9,6 +9,7 @@ import Synchronization
 /// secret and uses it for a single purpose.
 package final class MetaSecrets: Sendable {
     let signIns = SignInCalls()
+    let signOns = SignOnCalls()
     /// The associated data of wrapped secrets. **Never change these strings**, or stored secrets
     /// can no longer be unwrapped.
     package enum Context {

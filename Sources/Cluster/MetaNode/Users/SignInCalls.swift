@@ -34,6 +34,12 @@ final class SignInCalls: Sendable {
         guard let password = account?.password, ConstantTime.equal(proof, password.sha256) else {
             return .wrongPassword
         }
+        if let account, !account.isDisabled,
+            await !meta.secrets.signOns.allowsPassword(of: account, on: meta)
+        {
+            forgive()
+            return .passwordsOff
+        }
         var options = SessionOptions()
         options.scope = request.scope
         options.purpose = request.purpose

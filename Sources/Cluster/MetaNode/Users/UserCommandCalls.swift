@@ -26,6 +26,12 @@ struct UserCommandCalls: Sendable {
         guard let proof, command.identity == nil, command.operation.isAllowed(to: proof) else {
             return .forbidden
         }
+        if let name = (command.operation.command as? any PasswordCommand)?.name,
+            let user = try await self.meta.read(UserQuery(name), of: request.group),
+            await !self.meta.secrets.signOns.allowsPassword(of: user, on: self.meta)
+        {
+            return .forbidden
+        }
         let proposal = ProposeRequest(
             group: request.group, commands: [request.command], deadline: request.deadline)
         let result = try await self.meta.commit(proposal).results.first ?? .refused(.malformed)

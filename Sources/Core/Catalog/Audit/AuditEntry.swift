@@ -55,6 +55,13 @@ public enum AuditAction: UInt8, CaseIterable, WireMessage {
     case passwordChanged = 33
     case userChanged = 34
     case userRemoved = 35
+    case identityLinked = 50
+    case identityUnlinked = 51
+    /// The user hadn't signed in at the identity provider for too long.
+    case suspended = 52
+    case resumed = 53
+    case promotedByGroup = 54
+    case demotedByGroup = 55
     case twoFactorChanged = 36
     /// An administrator reset the password of the drive's owner.
     case passwordReset = 37

@@ -7,6 +7,7 @@ import Wire
 @Memberwise public struct ConfigSection: Sendable {
     /// All sections, in the order in which they are shown.
     public static let all: [ConfigSection] = [
+        .signOn,
         .mail,
         .links,
         .retention,

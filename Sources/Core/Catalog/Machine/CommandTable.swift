@@ -92,6 +92,14 @@ public enum CommandTable {
         IssueMailToken.self,
         RemoveMail.self,
 
+        // Single sign-on.
+        ClaimIdentity.self,
+        LinkIdentity.self,
+        UnlinkIdentity.self,
+        CreateIdentitySession.self,
+        RevokeIdentitySessions.self,
+        ReviewIdentity.self,
+
         // Drives.
         PutFile.self,
         PutFiles.self,
@@ -187,6 +195,7 @@ public enum CommandTable {
             RevokeUserSession.rules, SetTeamMember.rules, SetMembership.rules, RemoveTeam.rules,
             AllowMemberLinks.rules, ChangeWebhook.rules,
             RevokeShareLink.rules, ChangeConfig.rules,
+            UnlinkIdentity.rules, RevokeIdentitySessions.rules,
             SetGrant.rules, DeleteShareLink.rules, ChangeShareLink.rules,
             RevokeNestedShareLinks.rules, DeleteAccessKey.rules, DeleteOwnAccessKey.rules,
             SetAccessKeyState.rules, RevokeClaims.rules, FenceWriter.rules, OpenCommandStream.rules,

@@ -28,6 +28,7 @@ public enum QueryTable {
         UserSessionsQuery.self,
         LoginApprovalQuery.self,
         MailTokenQuery.self,
+        IdentityClaimQuery.self,
         TwoFactorQuery.self,
         TeamQuery.self,
         TeamsQuery.self,

@@ -65,6 +65,8 @@ struct Notifications {
             kind = .twoFactorReset
         } else if event.action == .emailChanged, isByOther {
             kind = .emailChanged
+        } else if event.action == .identityUnlinked, isByOther {
+            kind = .identityUnlinked
         } else if event.action == .memberAdded, let member = UserName(event.name) {
             kind = member == event.user ? .teamJoined : .addedToTeam
             if kind == .addedToTeam { recipient = member }

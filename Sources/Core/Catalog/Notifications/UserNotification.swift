@@ -19,6 +19,11 @@ import Wire
         case passwordReset = 5
         case twoFactorReset = 6
         case massChange = 7
+        case identityLinked = 10
+        case identityUnlinked = 11
+        /// The recipient must sign in at the identity provider by the `deadline`.
+        case signInDue = 12
+        case suspended = 13
         /// A webhook on the item was disabled. The name is the host of its URL.
         case webhookDisabled = 28
         /// An administrator set the recipient's email address.
@@ -52,6 +57,7 @@ import Wire
     /// The number of events from `first` to `last`.
     var count: UInt32
     public internal(set) var massChange: MassChange?
+    public internal(set) var deadline: Timestamp?
 
     private static let maxActors = 3
     /// Keeps a full inbox within `CatalogLimits.rowValueBytes`.

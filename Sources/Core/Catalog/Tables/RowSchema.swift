@@ -40,6 +40,7 @@ public enum RowSchema {
         // Users.
         Tables.branding.kind, Tables.configSections.kind,
         Tables.users.kind, Tables.teams.kind, Tables.accountPolicy.kind, Tables.emailClaims.kind,
+        Tables.identityClaims.kind, Tables.identitiesBySession.kind,
         Tables.accessKeys.kind, Tables.twoFactors.kind, Tables.userSessions.kind,
         Tables.sessionsByUser.kind, Tables.loginApprovals.kind, Tables.shares.kind,
         Tables.mounts.kind, Tables.favorites.kind, Tables.jobs.kind, Tables.inboxes.kind,

@@ -36,6 +36,15 @@ extension Tables {
         indexes: { IndexEntries(keys: [Self.sessionsByUser[$1.user.drive, $0.1]]) },
         lifespan: { $0.lifespan }, restamp: UserSession.restamp)
     static let sessionsByUser = IndexTable<Key2<InBucket, HashBytes>>(0x66)
+    /// The users of the provider's identities, by `LinkedIdentity.id`.
+    static let identityClaims = Table<Key2<Slot, HashBytes>, IdentityClaim>(
+        0xc0, section: 58,
+        indexes: { key, claim in
+            let sessions = claim.signIns.compactMap(\.session)
+            return IndexEntries(
+                keys: sessions.map { Self.identitiesBySession[key.0, $0.sha256, key.1] })
+        })
+    static let identitiesBySession = IndexTable<Key3<Slot, HashBytes, HashBytes>>(0xc1)
     /// The approvals of sign-ins, by ID.
     static let loginApprovals = Table<Key2<Slot, HashBytes>, LoginApproval>(
         0x73, section: 38, isRestored: false,

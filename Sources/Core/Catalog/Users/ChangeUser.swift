@@ -81,7 +81,7 @@ extension UserChanges {
 
 extension OpenEntry {
     func set(_ user: User) throws(StoreError) {
-        try self.set(Tables.users[user.name], to: user)
+        try self.set(Tables.users[user.name], to: user.consistent)
         self.wakeClients(of: user.name)
         self.invalidateAccess(to: user.name.drive)
     }

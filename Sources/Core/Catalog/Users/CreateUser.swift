@@ -15,6 +15,8 @@ import Wire
     @Limit(CatalogLimits.wrappedBytes) public let wrappedKey: [UInt8]
     /// The drive's quota in bytes, or `nil` if it is unlimited.
     public private(set) var quotaBytes: UInt64?
+    /// The `LinkedIdentity.id` of a user who has just signed in at the identity provider.
+    public private(set) var identity: TokenHash?
 
     public enum Outcome: UInt8, CommandOutcome, SecretOutcome {
         case userCreated = 48
@@ -38,6 +40,9 @@ import Wire
         var user = User(
             name: self.name, created: entry.now, isAdministrator: self.isAdministrator)
         user.password = self.password
+        user.identity = self.identity.map {
+            LinkedIdentity(id: $0, signedIn: entry.now, groupsConfirmed: entry.now)
+        }
         try entry.set(user)
         try DriveTree.create(
             self.name.drive, of: self.name, wrappedKey: self.wrappedKey,

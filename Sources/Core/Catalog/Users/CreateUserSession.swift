@@ -42,10 +42,8 @@ import Wire
         }
         if existing == nil { try Self.evictIfFull(sessions, in: entry) }
         var session = UserSession(
-            token: self.token, user: self.user, epoch: user.sessionEpoch, label: self.label,
-            created: entry.now, expires: entry.now + .seconds(Int64(self.lifetimeSeconds)))
-        session.scope = self.options.scope
-        session.isPending = self.options.purpose == .pendingSession
+            self.token, of: user, label: self.label, self.options, at: entry.now,
+            lifetimeSeconds: self.lifetimeSeconds)
         if let existing { session = existing }
         session.authenticated = entry.now
         try entry.set(Tables.userSessions[self.user.slot, self.token.sha256], to: session)

@@ -12,6 +12,7 @@ import Wire
     @Label("of") public let user: UserName
     /// The client's address, and the new session's label.
     public let origin: RequestOrigin
+    public var scope: AccessScope = .allFiles
 
     public enum Outcome: UInt8, CommandOutcome {
         case signedIn = 53
@@ -31,7 +32,7 @@ import Wire
         var session = UserSession(
             token: self.token, user: self.user, epoch: parent.epoch, label: self.origin.label,
             created: entry.now, expires: parent.expires)
-        session.scope = .allFiles
+        session.scope = self.scope
         try entry.set(Tables.userSessions[self.user.slot, self.token.sha256], to: session)
         var subject = Subject(self.user)
         subject.origin = self.origin

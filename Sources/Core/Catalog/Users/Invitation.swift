@@ -22,6 +22,7 @@ import Wire
     public enum Outcome: UInt8, CommandOutcome {
         case userInvited = 62
         case noSuchUser = 51
+        case hasIdentity = 135
     }
 
     public var slot: Slot? { self.name.slot }
@@ -30,6 +31,7 @@ import Wire
 
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard var user = try entry.view.users.user(self.name) else { return .noSuchUser }
+        guard user.mayHavePassword else { return .hasIdentity }
         guard user.invitation?.token != self.token else { return .userInvited }
         user.replacePassword(with: nil)
         user.invitation = Invitation(
@@ -46,7 +48,7 @@ import Wire
 
 /// Sets a password with the token of an invitation or a reset link. Only the leader proposes this,
 /// after verifying the secret.
-@Wire public struct AcceptInvitation: Command {
+@Wire public struct AcceptInvitation: PasswordCommand {
     public static let rules = CommandRules(
         tag: 54, scope: .dataGroups, proposer: .leader, isIdempotent: true)
 
@@ -67,9 +69,9 @@ import Wire
     public func isAllowed(to proof: VerifiedCredential) -> Bool { proof == .secret(self.token) }
 
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        guard var user = try entry.view.users.user(self.name), !user.isDisabled else {
-            return .invitationExpired
-        }
+        guard var user = try entry.view.users.user(self.name), !user.isDisabled,
+            user.mayHavePassword
+        else { return .invitationExpired }
         if user.password == self.password { return .passwordSet }
         let mailed = try entry.view.get(Tables.mailTokens[self.name.slot, self.token.sha256])
         let purpose = mailed?.isValid(for: user, at: entry.now) == true ? mailed?.purpose : nil

@@ -2,9 +2,15 @@ import OrderedStorage
 import Primitives
 import Wire
 
+/// A command that sets a password. A leader refuses it for a user who may not have one, because the
+/// setting that turns passwords off is in another group.
+public protocol PasswordCommand: Command {
+    var name: UserName { get }
+}
+
 /// Sets a user's password, and revokes their sessions and access keys. Users may change their own
 /// password shortly after entering the old one.
-@Wire public struct SetPassword: Command {
+@Wire public struct SetPassword: PasswordCommand {
     public static let rules = CommandRules(
         tag: 49, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
@@ -14,6 +20,7 @@ import Wire
     public enum Outcome: UInt8, CommandOutcome {
         case passwordSet = 50
         case noSuchUser = 51
+        case hasIdentity = 135
     }
 
     public var slot: Slot? { self.name.slot }
@@ -26,6 +33,7 @@ import Wire
         guard var user = try entry.view.users.user(self.name), !user.isRemoved else {
             return .noSuchUser
         }
+        guard user.mayHavePassword else { return .hasIdentity }
         guard user.password != self.password else { return .passwordSet }
         user.replacePassword(with: self.password)
         try entry.set(user)

@@ -7,7 +7,7 @@ import Wire
     public let created: Timestamp
     public var isAdministrator: Bool
     /// Whether the account is disabled. The user can't sign in, and their sessions, access keys,
-    /// links and signed URLs are suspended until it is enabled again.
+    /// links and signed URLs are suspended until it is enabled again. See also `isActive`.
     public var isDisabled = false
     /// Whether the user may create S3 buckets. Administrators always may.
     public var mayCreateBuckets = false
@@ -33,6 +33,8 @@ import Wire
     public var keyEpoch: UInt32 = 0
     /// The mail that the user has turned off.
     @Limit(MailTopic.allCases.count) public var mutedMail: [MailTopic] = []
+    /// The user's account at the provider of single sign-on, if they have linked one.
+    public var identity: LinkedIdentity?
 
     /// The address that signs the user in, provided that they also hold its claim (`ClaimEmail`).
     public var confirmedEmail: EmailAddress? {

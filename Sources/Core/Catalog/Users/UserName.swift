@@ -45,6 +45,12 @@ public struct UserName: Hashable, Comparable, Sendable, CustomStringConvertible 
         return name
     }()
 
+    /// Who the audit log names for changes that no user has made. The name is reserved.
+    public static let system: UserName = {
+        guard let name = UserName("system") else { brokenInvariant("system is a valid user name") }
+        return name
+    }()
+
     public static func < (a: Self, b: Self) -> Bool { a.text < b.text }
     public var description: String { self.text }
 }

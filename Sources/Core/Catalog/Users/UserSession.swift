@@ -21,6 +21,8 @@ import Wire
     /// Whether the session waits for `ClaimUserSession`. It authenticates nothing until then, and
     /// `token` is the ID of the sign-in that its user approved.
     public internal(set) var isPending = false
+    /// The hash of the identity provider's session ID, by which it can sign this one out.
+    public internal(set) var providerSession: TokenHash?
 
     public init(
         token: TokenHash, user: UserName, epoch: UInt32, label: String, created: Timestamp,
@@ -33,6 +35,17 @@ import Wire
         self.created = created
         self.expires = expires
         self.authenticated = created
+    }
+
+    init(
+        _ token: TokenHash, of user: User, label: String, _ options: SessionOptions,
+        at now: Timestamp, lifetimeSeconds: UInt32
+    ) {
+        self.init(
+            token: token, user: user.name, epoch: user.sessionEpoch, label: label, created: now,
+            expires: now + .seconds(Int64(lifetimeSeconds)))
+        self.scope = options.scope
+        self.isPending = options.purpose == .pendingSession
     }
 
     /// How long after entering the password a user may take sensitive actions.

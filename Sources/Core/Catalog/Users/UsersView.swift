@@ -6,7 +6,7 @@ import Wire
 ///
 /// Reads throw a `StoreError` if the store fails or a row is corrupt.
 public struct UsersView {
-    private let view: CatalogView
+    let view: CatalogView
 
     init(_ view: CatalogView) { self.view = view }
 
@@ -29,7 +29,7 @@ public struct UsersView {
     }
 
     /// Returns a session and its user, or `nil` if it has expired or was revoked, or the user is
-    /// disabled.
+    /// not active.
     ///
     /// - Parameters:
     ///   - time: The latest log time that the caller knows.
@@ -39,7 +39,7 @@ public struct UsersView {
     ) throws(StoreError) -> (session: UserSession, user: User)? {
         guard let session = try self.view.get(Tables.userSessions[slot, token.sha256]),
             session.isPending == isPending, session.expires > time,
-            let user = try self.user(session.user), !user.isDisabled,
+            let user = try self.user(session.user), user.isActive,
             user.sessionEpoch == session.epoch
         else { return nil }
         return (session, user)

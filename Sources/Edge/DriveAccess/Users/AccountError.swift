@@ -18,6 +18,8 @@ package enum AccountError: Error, Equatable, Sendable, CustomStringConvertible {
     case tooManyMembers
     case wrongCode
     case badPassword
+    /// The user has a linked identity, or passwords are turned off.
+    case noPassword
     case invitationExpired
     /// The token from a mail isn't valid.
     case linkExpired
@@ -41,7 +43,8 @@ package enum AccountError: Error, Equatable, Sendable, CustomStringConvertible {
         case .emailTaken(let address): "Another user already has the email address \(address)"
         case .badEmail: "Enter an email address such as ada@example.org"
         case .lastAdministrator(let name):
-            "\(name) is the only administrator. Make another user an administrator first"
+            "\(name) is the only administrator who can have a password. "
+                + "Make another such user an administrator first"
         case .newOwnerIsSame(let name):
             "Can't transfer the drives of \(name) to \(name). Choose another user or team"
         case .noSuchTeam(let name): "There is no team \(name)"
@@ -54,6 +57,7 @@ package enum AccountError: Error, Equatable, Sendable, CustomStringConvertible {
         case .wrongCode:
             "The code is incorrect or has expired. Enter the current code from your app"
         case .badPassword: "A password must be 8 to 1,024 bytes long"
+        case .noPassword: "This account must use single sign-on, and can't have a password"
         case .invitationExpired:
             "This invitation has expired or was already used. Ask an administrator for a new one"
         case .linkExpired: "This link has expired, was already used, or is for another account"

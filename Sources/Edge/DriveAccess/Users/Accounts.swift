@@ -259,10 +259,11 @@ package struct Accounts: Sendable {
         await self.revokeClaims(of: name)
     }
 
-    /// Throws if the user is the only enabled administrator.
+    /// Throws if the user is the only enabled local administrator. The others depend on the
+    /// identity provider.
     private func requireOtherAdministrator(_ name: UserName) async throws {
         let administrators = try await self.users().map(\.user)
-            .filter { $0.isAdministrator && !$0.isDisabled }.map(\.name)
+            .filter { $0.isAdministrator && !$0.isDisabled && $0.mayHavePassword }.map(\.name)
         guard administrators != [name] else { throw AccountError.lastAdministrator(name) }
     }
 
@@ -298,12 +299,14 @@ package struct Accounts: Sendable {
 
     /// Sets a password, and revokes the user's sessions and access keys.
     ///
-    /// - Throws: `.noSuchUser` or `.badPassword`.
+    /// - Throws: `.noSuchUser`, `.noPassword` or `.badPassword`.
     package func setPassword(_ password: String, of name: UserName) async throws {
-        try await self.requireUser(name)
+        try await self.requirePasswordUser(name)
         let set = SetPassword(try await self.record(of: password), of: name)
-        guard try await self.submit(set) == .passwordSet else {
-            throw AccountError.noSuchUser(name)
+        switch try await self.submit(set) {
+        case .passwordSet: break
+        case .noSuchUser: throw AccountError.noSuchUser(name)
+        case .hasIdentity: throw AccountError.noPassword
         }
         // The operator resets passwords for users who are locked out, so turn off two-factor too.
         if case .clusterOperator = self.credential {
@@ -322,8 +325,10 @@ package struct Accounts: Sendable {
             random: self.environment.randomBytes(BearerToken.randomBytes))
         let invite = InviteUser(
             name, token: TokenHash(of: secret.text), lifetimeSeconds: Self.invitationSeconds)
-        guard try await self.submit(invite) == .userInvited else {
-            throw AccountError.noSuchUser(name)
+        switch try await self.submit(invite) {
+        case .userInvited: break
+        case .noSuchUser: throw AccountError.noSuchUser(name)
+        case .hasIdentity: throw AccountError.noPassword
         }
         // A new user has no password to reset.
         if isReset {
@@ -344,11 +349,12 @@ package struct Accounts: Sendable {
         accept.origin = self.origin
         var invited = self
         invited.credential = .signedInUser(secret: secret)
-        let outcome: AcceptInvitation.Outcome
         do {
-            outcome = try await invited.submit(accept)
-        } catch AccountError.forbidden { throw AccountError.invitationExpired }
-        guard outcome == .passwordSet else { throw AccountError.invitationExpired }
+            if try await invited.submit(accept) == .passwordSet { return }
+        } catch AccountError.forbidden {}
+        // The error doesn't depend on the user, since anybody can ask.
+        let allowsPasswords = try await self.config().allowsPasswords
+        throw allowsPasswords ? AccountError.invitationExpired : AccountError.noPassword
     }
 
     private func record(of password: String) async throws -> PasswordRecord {

@@ -59,6 +59,12 @@ struct AuditDescription {
         case .signInFailed: "Failed to sign in" + self[.reason, ": "]
         case .passwordChanged: "Changed the password"
         case .userChanged: self.accountChange
+        case .identityLinked: "Linked \(name) to single sign-on"
+        case .identityUnlinked: "Unlinked \(name) from single sign-on"
+        case .suspended: "Suspended \(name) until the next sign-in at the provider"
+        case .resumed: "Ended the suspension of \(name)"
+        case .promotedByGroup: "Granted admin role to \(name), as a member of a group"
+        case .demotedByGroup: "Removed the admin role that a group gave to \(name)"
         case .userRemoved: "Deleted the account \(name)"
         case .twoFactorChanged:
             (self.details[.twoFactor].map { "Turned \($0)" } ?? "Changed")

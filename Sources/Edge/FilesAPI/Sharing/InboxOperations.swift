@@ -40,6 +40,7 @@ enum InboxOperations {
             fileID: notification.item.fileID, name: notification.name, actors: notification.actors,
             count: Int(entry.count), time: ISOTime.text(notification.time),
             shareState: state.map { "\($0)" }, read: entry.isRead || state ?? .pending != .pending,
+            deadline: notification.deadline.map(ISOTime.text),
             massChange: notification.massChange.map {
                 InboxDocument.Damage(
                     username: notification.actors.first ?? "", device: $0.device,

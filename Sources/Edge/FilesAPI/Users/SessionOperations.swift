@@ -29,11 +29,12 @@ enum SessionOperations {
     /// Creates a session for files only, which a device can keep in place of the request's.
     static func derive(_ request: FilesRequest) async throws {
         let document = try await request.document()
-        try document.allow(only: ["label"])
+        try document.allow(only: ["label", "scope"])
         guard let parent = request.signedIn?.session else { throw Self.noSuchSession }
         let origin = RequestOrigin(
             address: request.address, label: try self.label(document, request))
-        let session = try await request.users.derive(from: parent, origin: origin)
+        let session = try await request.users.derive(
+            from: parent, scope: try self.scope(document) ?? .allFiles, origin: origin)
         await request.respond(.created, self.describe(session))
     }
 

@@ -207,6 +207,7 @@ enum UserOperations {
             username: user.name.text, displayName: user.displayName, email: user.email,
             emailConfirmed: user.isEmailConfirmed, administrator: user.isAdministrator,
             disabled: user.isDisabled, mayCreateBuckets: user.mayCreateBuckets,
-            createdAt: ISOTime.text(user.created))
+            createdAt: ISOTime.text(user.created), sso: user.identity != nil,
+            mayHavePassword: user.mayHavePassword, suspended: user.identity?.isSuspended == true)
     }
 }

@@ -49,7 +49,7 @@ enum WebhookOperations {
         case .gone: ("disabled", "The receiver responded with status 410")
         case .tooFarBehind: ("disabled", "Changes were undelivered for three days")
         case nil where !isOn: ("suspended", Self.turnedOff)
-        case nil where creator.isDisabled: ("suspended", "Its creator's account is suspended")
+        case nil where !creator.isActive: ("suspended", "Its creator's account is suspended")
         case nil where webhook.failures > 0:
             (
                 "retrying",

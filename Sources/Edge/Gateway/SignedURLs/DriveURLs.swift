@@ -160,7 +160,7 @@ package struct DriveURLs: Sendable {
             return Current(user: signedIn.user, signedIn: signedIn)
         }
         let user = try await self.urls.cluster.query(UserQuery(name), deadline: deadline).found
-        guard let user, !user.isDisabled, signedURL.policy.epochs == Self.epochs(of: user) else {
+        guard let user, user.isActive, signedURL.policy.epochs == Self.epochs(of: user) else {
             return nil
         }
         return Current(user: user, signedIn: nil)

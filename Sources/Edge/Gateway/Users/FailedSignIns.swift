@@ -18,6 +18,7 @@ package final class FailedSignIns: Sendable {
         case throttled = "too many attempts"
         /// There is no such user, or they have no password yet.
         case unknownUser = "unknown user"
+        case singleSignOn = "single sign-on refused"
         case invalidAppPassword = "invalid app password"
         case invalidSignature = "invalid S3 key or signature"
     }

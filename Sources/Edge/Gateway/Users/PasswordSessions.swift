@@ -117,8 +117,9 @@ extension UserAuthenticator {
                     named: name, password: password, label: label, address: address,
                     bypassCache: false, deadline: deadline) != nil
             }
-            return try await self.session(session.token, in: session.user.slot, deadline: deadline)?
-                .hasTwoFactor == false
+            let current = try await self.session(
+                session.token, in: session.user.slot, deadline: deadline)
+            return current?.hasTwoFactor == false && current?.user.mayHavePassword == true
         }
         return found
     }
@@ -153,7 +154,12 @@ extension UserAuthenticator {
                 TokenHash(of: token), in: slot, bypassCache: bypassCache, deadline: deadline)
             // With two-factor authentication, the password alone isn't enough.
             let policy = try await self.directory.policy(deadline: deadline)
-            if found?.hasTwoFactor == false, !policy.requiresTwoFactor { return found }
+            let isAllowed = try await self.directory.config(deadline: deadline).allowsPasswords
+            if let found, !found.hasTwoFactor, !policy.requiresTwoFactor,
+                found.user.mayUsePassword(whenAllowed: isAllowed)
+            {
+                return found
+            }
             self.byPassword.known.forget(key)
         }
         return nil

@@ -1,3 +1,6 @@
+import HTTPSyntax
+import Primitives
+
 /// The cookie that holds a browser's session token.
 ///
 /// Pages in buckets are served from subdomains, and may set cookies for the parent domain. Such a
@@ -20,13 +23,32 @@ package struct SessionCookie {
         self.init(host: exchange.host, isSecure: exchange.isSecure)
     }
 
-    private var name: String { self.isPrefixed ? "__Host-holdfast-session" : "holdfast-session" }
+    private var prefix: String { self.isPrefixed ? "__Host-" : "" }
+    private var name: String { self.prefix + "holdfast-session" }
 
     /// Returns the value of the `Set-Cookie` header that stores a token.
     package func header(token: String) -> String {
         "\(self.name)=\(token); Path=/; HttpOnly; SameSite=Strict"
             + "; Max-Age=\(UserAuthenticator.lifetimeSeconds)"
             + (self.isPrefixed ? "; Secure" : "")
+    }
+
+    /// Returns the `Set-Cookie` value of another cookie that only this host can set, and that the
+    /// browser also sends when another site redirects it here.
+    func laxHeader(_ name: String, _ value: String, seconds: Int64) -> String {
+        "\(self.prefix)\(name)=\(value); Path=/; HttpOnly; SameSite=Lax; Max-Age=\(seconds)"
+            + (self.isPrefixed ? "; Secure" : "")
+    }
+
+    /// Returns the cookies of `laxHeader` whose names begin with a text.
+    func all(in head: RequestHead, startingWith start: String) -> [(name: String, value: String)] {
+        (head.headers.text("cookie") ?? "").splitBytes(separator: ";").compactMap { cookie in
+            let words = cookie.drop { $0 == " " }.splitBytes(separator: "=")
+            guard words.count == 2, words[0].hasBytePrefix(self.prefix + start),
+                words[0].utf8.allSatisfy({ (0x21...0x7e).contains($0) })
+            else { return nil }
+            return (String(words[0].dropFirst(self.prefix.count)), String(words[1]))
+        }
     }
 
     /// Returns the token in a `Cookie` header, or `nil` unless there is exactly one. We set only

@@ -125,7 +125,8 @@ package final class UserAuthenticator: Sendable {
             else { return nil }
             self.noteUse(of: found.session)
             // App passwords keep working. A device has no way to set up anything.
-            if found.session.mayManageAccount, !found.hasTwoFactor {
+            // Without a password, two-factor authentication is up to the identity provider.
+            if found.session.mayManageAccount, !found.hasTwoFactor, found.user.mayHavePassword {
                 let policy = try await self.directory.policy(deadline: deadline)
                 found.needsTwoFactor = policy.requiresTwoFactor
             }
@@ -278,11 +279,12 @@ package final class UserAuthenticator: Sendable {
 
     /// Creates a session for files only, for the user of `parent`.
     package func derive(
-        from parent: UserSession, origin: RequestOrigin
+        from parent: UserSession, scope: AccessScope, origin: RequestOrigin
     ) async throws -> NewSession {
         let token = self.makeToken(for: parent.user)
         let command = DeriveUserSession(
-            TokenHash(of: token), from: parent.token, of: parent.user, origin: origin)
+            TokenHash(of: token), from: parent.token, of: parent.user, origin: origin,
+            scope: scope)
         if try await self.cluster.submit(command, deadline: self.deadline) == .signedIn {
             return NewSession(token: token, name: command.token, user: parent.user)
         }
@@ -337,6 +339,10 @@ package final class UserAuthenticator: Sendable {
             if wanted.code?.isEmpty == false { fail(.wrongCode) }
             throw Self.codeNeeded
         case .twoFactorRequired: throw Self.twoFactorRequired
+        case .passwordsOff:
+            throw Refusal(
+                .unauthorized, code: "sso-required",
+                "Passwords are turned off. Use single sign-on in a browser, or an app password")
         case .tooManyAttempts(let seconds):
             fail(.throttled)
             throw Refusal.tooManyPasswords(waitSeconds: UInt64(seconds))

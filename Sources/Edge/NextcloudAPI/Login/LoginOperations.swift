@@ -1,4 +1,5 @@
 import Catalog
+import ClusterClient
 import Formats
 import Gateway
 import HTTPSyntax
@@ -15,8 +16,6 @@ import WebDAV
 /// account.
 struct LoginOperations {
     private static let path = "/index.php/login/"
-    /// The URL scheme through which the mobile apps receive their credentials.
-    private static let phoneScheme = "nc"
 
     let users: UserAuthenticator
     let environment: any Environment
@@ -65,9 +64,11 @@ struct LoginOperations {
         let approver = try await self.users.approver(of: flow.id)
         guard approver == nil else { throw expired }
         let isRemote = !flow.isStarted(from: exchange.clientAddress)
-        try await self.show(exchange, for: flow.app, isRemote: isRemote) { signIn in
+        try await self.show(
+            exchange, for: flow.app, .pendingApp(login: flow.id), isRemote: isRemote
+        ) { signIn in
             guard try await self.users.approve(flow.id, with: signIn) else { throw expired }
-            await self.respond(exchange, LoginPage.done)
+            await self.users.respond(exchange, page: SignInPage.done("Return to the app."))
         }
     }
 
@@ -89,14 +90,10 @@ struct LoginOperations {
     // MARK: Apps with an embedded browser (version 1)
 
     private func redirect(_ exchange: APIExchange) async throws {
-        try await self.show(exchange, for: Self.app(of: exchange), isRemote: false) {
+        try await self.show(exchange, for: Self.app(of: exchange), .app, isRemote: false) {
             signIn in
             let new = try await self.users.signIn(signIn)
-            var headers = exchange.makeHeaders()
-            let login = "server:\(exchange.url(of: ""))&user:\(new.user)&password:\(new.token)"
-            headers.addChecked("Location", "\(Self.phoneScheme)://login/\(login)")
-            headers.addChecked("Cache-Control", "no-store")
-            await exchange.respond(.seeOther, headers)
+            await SignInPage.redirectToApp(exchange, as: new.user, token: new.token)
         }
     }
 
@@ -106,12 +103,18 @@ struct LoginOperations {
     ///
     /// - Parameter isRemote: Whether the app's address differs from the browser's.
     private func show(
-        _ exchange: APIExchange, for app: LoginApp, isRemote: Bool,
+        _ exchange: APIExchange, for app: LoginApp, _ purpose: SignOnFlow.Purpose, isRemote: Bool,
         submit: (UserAuthenticator.SignIn) async throws -> Void
     ) async throws {
-        guard exchange.head.method == .post else {
-            return await self.respond(exchange, LoginPage.form(for: app, isRemote: isRemote))
+        func respond(problem: String?, _ status: Status) async throws {
+            let config = try await self.users.directory.config()
+            let link = await self.providerLink(config, purpose, label: app.name, exchange)
+            let page = LoginPage.form(
+                for: app, isRemote: isRemote, providerLink: link, problem: problem,
+                showsPassword: config.allowsPasswords || problem != nil)
+            await self.users.respond(exchange, page: page, status)
         }
+        guard exchange.head.method == .post else { return try await respond(problem: nil, .ok) }
         let form = try await RequestParameters(exchange)
         var signIn = UserAuthenticator.SignIn(
             name: form["username"] ?? "", password: form["password"] ?? "", label: app.name,
@@ -124,40 +127,51 @@ struct LoginOperations {
             if let wait = refusal.retryAfterSeconds {
                 exchange.extendHeaders { $0.add("Retry-After", number: wait) }
             }
-            let page = LoginPage.form(for: app, isRemote: isRemote, problem: refusal.message)
-            await self.respond(exchange, page, refusal.status)
+            try await respond(problem: refusal.message, refusal.status)
         }
     }
 
-    private func respond(
-        _ exchange: APIExchange, _ page: String, _ status: Status = .ok
-    ) async {
-        var headers = exchange.makeHeaders()
-        headers.addChecked("Content-Type", "text/html; charset=utf-8")
-        headers.addChecked("Cache-Control", "no-store")
-        headers.addChecked("Referrer-Policy", "no-referrer")
-        // Forbid framing, and allow the redirect to the mobile apps.
-        headers.addChecked(
-            "Content-Security-Policy",
-            "default-src 'none'; style-src 'self'; img-src 'self'; base-uri 'none'; "
-                + "form-action 'self' \(Self.phoneScheme):; frame-ancestors 'none'")
-        let html = LoginPage.page(page, await self.users.directory.brand())
-        await exchange.respond(status, headers, body: Array(html.utf8))
+    /// Returns the HTML of a link to the identity provider, if there is one.
+    ///
+    /// The page itself begins the sign-in. An endpoint for that would let an attacker's link or
+    /// form skip the page's warnings, and a user who is signed in at the provider sees no other.
+    private func providerLink(
+        _ config: ClusterConfig, _ purpose: SignOnFlow.Purpose, label: String,
+        _ exchange: APIExchange
+    ) async -> String {
+        guard let name = config.signOn?.name.escapedForXML else { return "" }
+        do {
+            let url = try await self.users.beginSignOn(for: purpose, label: label, exchange)
+            return "<a class=\"button primary\" href=\"\(url.escapedForXML)\">"
+                + "Continue with \(name)</a>"
+        } catch { return SignInPage.alert(Refusal(of: error).message) }
     }
 }
 
-/// The sign-in page. It is plain HTML, so that it works in the apps' embedded browsers.
+/// The content of the `SignInPage`.
 private enum LoginPage {
-    static let done = "<p role=\"status\">You are signed in. Return to the app.</p>"
-
     private static let remoteWarning = """
         <p class="problem"><strong>This sign-in was started from a different network address than
          your browser's.</strong> Unless you use a VPN or a proxy, it is probably
          someone else's.</p>
         """
 
-    static func form(for app: LoginApp, isRemote: Bool, problem: String? = nil) -> String {
-        let alert = problem.map { "<p class=\"problem\" role=\"alert\">\($0.escapedForXML)</p>" }
+    static func form(
+        for app: LoginApp, isRemote: Bool, providerLink: String, problem: String?,
+        showsPassword: Bool
+    ) -> String {
+        let fields = """
+            <label>Username or email <input name="username" type="text" autocomplete="username"
+             autocapitalize="none" required autofocus></label>
+            <label>Password <input name="password" type="password"
+             autocomplete="current-password" required></label>
+            <label>Two-factor code, if you use one <input name="code" type="text"
+             inputmode="numeric" autocomplete="one-time-code"></label>
+            \(problem.map(SignInPage.alert) ?? "")
+            <button class="button\(providerLink.isEmpty ? " primary" : "")">Sign in</button>
+            """
+        let folded =
+            "<details><summary>Administrator sign-in</summary><div>\(fields)</div></details>"
         return """
             <form method="post">
             <p><strong>\(app.name)</strong> asks to read, change and share all your
@@ -166,35 +180,9 @@ private enum LoginPage {
             <p class="problem"><strong>Did someone send you this link?
              Then close this page.</strong> Signing in would give them your files.
              Continue only if you just started to sign in from the app yourself.</p>
-            <label>Username or email <input name="username" type="text" autocomplete="username"
-             autocapitalize="none" required autofocus></label>
-            <label>Password <input name="password" type="password"
-             autocomplete="current-password" required></label>
-            <label>Two-factor code, if you use one <input name="code" type="text"
-             inputmode="numeric" autocomplete="one-time-code"></label>
-            \(alert ?? "")
-            <button class="button primary">Sign in</button>
+            \(providerLink)
+            \(showsPassword ? fields : folded)
             </form>
             """
-    }
-
-    static func page(_ content: String, _ brand: PageBrand) -> String {
-        """
-        <!doctype html>
-        <html lang="en">
-        <meta charset="utf-8">
-        <meta name="viewport" content="width=device-width, initial-scale=1">
-        <title>Sign in</title>
-        \(brand.links)
-        <link rel="stylesheet" href="/ui/link.css">
-        <main class="sign-in">
-        <div class="card">
-        \(brand.heading("h1"))
-        \(content)
-        </div>
-        </main>
-        </html>
-
-        """
     }
 }

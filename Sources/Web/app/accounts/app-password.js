@@ -15,18 +15,19 @@ const roles = [
 ];
 
 /** @returns whether a password was created */
-export async function createAppPassword({username}, {needsCode}) {
+export async function createAppPassword({username, may_have_password: hasPassword}, {needsCode}) {
     const created = await showFormDialog({
         title: "New app password", action: "Create",
         content: [
             field("App or device name", "label", {required: true, maxlength: 60, placeholder: "Files on my phone"}),
             labelled("Access", select(roles, roles[0].key, {name: "role"})),
-            field("Your password", "password",
+            hasPassword && field("Your password", "password",
                 {type: "password", autocomplete: "current-password", required: true, maxlength: 200}),
             needsCode && codeField(),
         ],
-        save: ({label, role, password, code}) => send("POST", "sessions",
-            {body: {username, password, label, code: code?.trim(), scope: {role}}}),
+        save: ({label, role, password, code}) => hasPassword
+            ? send("POST", "sessions", {body: {username, password, label, code: code?.trim(), scope: {role}}})
+            : send("POST", "me/file-sessions", {body: {label, scope: {role}}}),
     });
     if (!created) return false;
     // The password can't be shown again, so it must not depend on the library.

@@ -28,19 +28,20 @@ const systems = [
         desktopClient(), mount("In File Explorer, choose “Map network drive”")]},
     {key: "macos", title: "macOS", agent: /Mac/, steps: () => [
         desktopClient(), mount("In Finder, choose Go, then “Connect to Server”")]},
-    {key: "linux", title: "Linux", agent: /^/, steps: username => [
+    {key: "linux", title: "Linux", agent: /^/, steps: ({username, may_have_password: hasPassword}) => [
         desktopClient(),
         step("Or sync from a terminal", element("code", {},
-            `holdfast login ${edgeURL("")} --username ${username}\nholdfast sync ~/Holdfast ${username}`)),
+            `holdfast login ${edgeURL("")} ${hasPassword ? `--username ${username}` : "--browser"}\n`
+                + `holdfast sync ~/Holdfast ${username}`)),
         mount("Use your file manager or davfs2")]},
 ];
 
-export async function showConnectDialog({username}) {
+export async function showConnectDialog(user) {
     const code = await qrCode(edgeURL("/"), "QR code of the server address");
     const instructions = element("div", {class: "result"});
     const show = key => {
         const {steps, isPhone} = systems.find(system => system.key === key);
-        instructions.replaceChildren(...steps(username), copyField("Server address", edgeURL("")),
+        instructions.replaceChildren(...steps(user), copyField("Server address", edgeURL("")),
             isPhone ? code : copyField("WebDAV address", edgeURL("/dav/")));
     };
     const {key} = systems.find(({agent}) => agent.test(navigator.userAgent));

@@ -6,6 +6,8 @@ import {field} from "../components/form.js";
 import {newPassword, newPasswordFields} from "../components/new-password.js";
 import {toast} from "../components/toasts.js";
 import {element} from "../core/dom.js";
+import {cachedUser} from "../core/storage.js";
+import {confirmAtProvider} from "./sign-on.js";
 import {codeField} from "./two-factor.js";
 
 /** @returns whether it was changed */
@@ -38,6 +40,7 @@ export async function showPasswordDialog({username}, {needsCode}) {
  * @returns false if the user cancels
  */
 export async function confirmPassword() {
+    if (cachedUser()?.may_have_password === false) return confirmAtProvider();
     const {enabled: needsCode} = await twoFactorStatus();
     const isConfirmed = await showFormDialog({
         title: "Confirm your password", action: "Confirm",

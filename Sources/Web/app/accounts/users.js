@@ -1,6 +1,6 @@
 // Dialogs for administering users. Each resolves when it is finished or cancelled.
 
-import {accountPolicy, addUser, invite, removeUser, resetTwoFactor as reset, updatePolicy, updateUser}
+import {accountPolicy, addUser, invite, removeUser, resetTwoFactor as reset, unlinkIdentity, updatePolicy, updateUser}
     from "../api/accounts.js";
 import {setQuota as limitDrive} from "../api/cluster.js";
 import {edgeURL} from "../api/edges.js";
@@ -103,6 +103,17 @@ export async function resetPassword(user) {
     } catch (error) {
         showError(error, `Couldn’t reset the password of ${fullName(user.username)}`);
     }
+}
+
+export async function unlink(user) {
+    const name = fullName(user.username);
+    const choice = await showConfirmDialog(`Unlink ${name} from single sign-on?`,
+        element("p", {}, "They lose the roles that their groups gave them. Unless they have a password, they are signed out "
+            + "everywhere, their access keys stop working, and they need “Reset password” to get back in."), [
+            {text: "Cancel", outcome: null},
+            {text: "Unlink", outcome: "unlink", kind: "primary danger"},
+        ]);
+    if (choice) await unlinkIdentity(user).then(() => toast(`Unlinked ${name}`), error => showError(error, `Couldn’t unlink ${name}`));
 }
 
 /** Shows the invitation link, which can't be retrieved later. */

@@ -25,6 +25,10 @@ export function removeUser({username}, newOwner) {
     return send("DELETE", `users/${username}`, {query: {new_owner: newOwner}});
 }
 
+export function unlinkIdentity({username}) {
+    return send("DELETE", `users/${username}/sso`);
+}
+
 export function resetTwoFactor({username}) {
     return send("DELETE", `users/${username}/two-factor`);
 }

@@ -42,6 +42,21 @@ export function reauthenticate(password, code = null) {
     return send("POST", "me/reauthenticate", {body: {password, code}});
 }
 
+/** @returns `{provider, passwords, recent_sign_in}` */
+export function signInMethods() {
+    return send("GET", "sso");
+}
+
+/** @returns the URL at which the user signs in at the provider */
+export function beginSignOn(request) {
+    return send("POST", "sso/sign-ins", {body: {...request, label: deviceLabel()}}).then(response => response.url);
+}
+
+/** Like `beginSignOn`, for this session. Without a route, the browser ends on a page that says to close it. */
+export function beginConfirmation(route = null) {
+    return send("POST", "me/sso", {body: {route}}).then(response => response.url);
+}
+
 /** @returns `{enabled, required}` */
 export function twoFactorStatus() {
     return send("GET", "me/two-factor");

@@ -6,6 +6,7 @@ import {showConnectDialog} from "../accounts/connect-device.js";
 import {MailCard} from "../accounts/mail.js";
 import {showPasswordDialog} from "../accounts/password.js";
 import {showProfileDialog} from "../accounts/profile.js";
+import {SignOnCard} from "../accounts/sign-on.js";
 import {TwoFactorCard} from "../accounts/two-factor.js";
 import {WebhookCard} from "../accounts/webhooks.js";
 import {send} from "../api/client.js";
@@ -32,6 +33,7 @@ export class AccountView {
     #twoFactor = new TwoFactorCard();
     #webhooks = new WebhookCard();
     #mail = new MailCard();
+    #signOn = new SignOnCard();
     #user;
     #refresh;
     #onLoad;
@@ -44,8 +46,8 @@ export class AccountView {
         this.element = element("div", {class: "view account"},
             element("header", {class: "top"}, element("h1", {}, "Settings")),
             element("div", {class: "cards"},
-                this.#profile, this.#storage, this.#uploads, this.#mail.element, this.#twoFactor.element,
-                this.#sessions, this.#webhooks.element,
+                this.#profile, this.#storage, this.#uploads, this.#mail.element, this.#signOn.element,
+                this.#twoFactor.element, this.#sessions, this.#webhooks.element,
                 element("details", {class: "card"}, element("summary", {}, "Advanced"), this.#keys.element)));
         this.#showUser();
         this.showUsage(user.drive);
@@ -60,20 +62,21 @@ export class AccountView {
         this.#showUser();
         this.showUsage(user.drive);
         await Promise.all([this.#loadSessions(), this.#loadUploads(), this.#keys.load(), this.#twoFactor.load(),
-            this.#webhooks.load(), this.#mail.load(user)]);
+            this.#webhooks.load(), this.#mail.load(user), this.#signOn.load(user)]);
     }
 
     close() {}
 
     #showUser() {
-        const {username, display_name: name, email, administrator} = this.#user;
+        const {username, display_name: name, email, administrator, may_have_password: hasPassword} = this.#user;
         const details = [email, administrator && "Administrator"].filter(Boolean).join(" · ");
         this.#profile.replaceChildren(
             avatar(username, name),
             element("div", {}, element("h2", {}, name || username),
                 element("p", {}, name ? username : "", name && details ? " · " : "", details)),
             button("Edit profile", () => this.#changeProfile(), {icon: "rename"}),
-            button("Change password", () => this.#changePassword(), {icon: "key"}));
+            hasPassword ? button("Change password", () => this.#changePassword(), {icon: "key"}) : "");
+        this.#twoFactor.element.hidden = !hasPassword;
     }
 
     async #changeProfile() {

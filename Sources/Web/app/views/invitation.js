@@ -5,6 +5,7 @@ import {brandHeading} from "../components/brand.js";
 import {connectionWarning} from "../components/connection-warning.js";
 import {field, createForm} from "../components/form.js";
 import {newPassword, newPasswordFields} from "../components/new-password.js";
+import {withProviderButton} from "../components/provider-button.js";
 import {element} from "../core/dom.js";
 import {navigate, linkTo} from "../core/route.js";
 
@@ -20,8 +21,9 @@ export class InvitationView {
         this.element = element("main", {class: "sign-in"}, this.#card);
         const isComplete = Boolean(username && token);
         if (!isComplete) this.#explain("This invitation link is incomplete. Check that you copied all of it");
-        else if (isConnectionSecure()) this.#show(`Welcome, ${name}`, this.#createForm());
-        else this.#show(`Welcome, ${name}`, connectionWarning());
+        else if (isConnectionSecure()) {
+            this.#show(`Welcome, ${name}`, withProviderButton(this.#createForm(), {username, invitation: token}));
+        } else this.#show(`Welcome, ${name}`, connectionWarning());
     }
 
     focus() {

@@ -1,5 +1,6 @@
 // The user's notifications. Seeing them marks them as read.
 
+import {visitProvider} from "../accounts/sign-on.js";
 import {markRead} from "../api/sharing.js";
 import {button, element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
@@ -21,6 +22,11 @@ const kinds = {
     emailChanged: {text: ({who}) => [who, " changed your email address"]},
     passwordRecovered: {icon: "key", text: () => "Your password was reset with a link from an email"},
     configChanged: {icon: "settings", text: ({notification}) => `The server’s settings for “${notification.name}” were changed`},
+    identityLinked: {icon: "key", text: () => "Your account was linked to single sign-on"},
+    identityUnlinked: {text: ({who}) => [who, " unlinked your account from single sign-on"]},
+    signInDue: {icon: "clock", text: ({notification}) =>
+        `Sign in again by ${format.fullDate(notification.deadline)}, or your devices, keys and links will be suspended`},
+    suspended: {icon: "block", text: () => "Your devices, keys and links were suspended until you signed in again"},
     massChange: {icon: "rewind", text: ({notification}) => element("b", {}, damageOf(notification))},
     webhookDisabled: {icon: "warning", text: ({notification}) =>
         ["Your ", element("a", {href: linkTo("account")}, "webhook"), ` to ${notification.name} was disabled`]},
@@ -101,6 +107,7 @@ export class NotificationsView {
                 element("p", {}, text({who, item, count, notification})),
                 element("small", {}, isWarning ? causeOf(notification) : details.filter(Boolean).join(" · "))),
             isWarning && element("span", {class: "answers"}, rewindButton(notification, this.#received)),
+            kind === "signInDue" && element("span", {class: "answers"}, button("Sign in", visitProvider)),
             state === "pending" && element("span", {class: "answers"},
                 answer("Decline", "declined"), answer("Accept", "accepted", {kind: "primary"})));
     }

@@ -3,6 +3,7 @@
 import {isConnectionSecure, signIn} from "../api/session.js";
 import {brandHeading} from "../components/brand.js";
 import {connectionWarning} from "../components/connection-warning.js";
+import {withProviderButton} from "../components/provider-button.js";
 import {element} from "../core/dom.js";
 import {linkTo} from "../core/route.js";
 
@@ -23,10 +24,11 @@ export class SignInView {
 
     constructor(onSignedIn) {
         this.#onSignedIn = onSignedIn;
+        const route = location.hash.length > 1_000 ? null : location.hash.slice("#/".length);
         this.element = element("main", {class: "sign-in"},
             element("div", {class: "card"},
                 brandHeading(),
-                isConnectionSecure() ? this.#createForm() : connectionWarning()));
+                isConnectionSecure() ? withProviderButton(this.#createForm(), {route}) : connectionWarning()));
     }
 
     focus() {

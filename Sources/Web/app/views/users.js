@@ -37,7 +37,7 @@ export class UsersView {
                 {key: "email", title: "Email", cell: user => element("span", {},
                     (user.email && !user.email_confirmed ? "Unconfirmed: " : "") + user.email)},
                 {key: "user", title: "Role", cell: describe},
-                {key: "two-factor", title: "Two-factor", cell: user => user.two_factor ? "On" : "Off"},
+                {key: "two-factor", title: "Two-factor", cell: user => user.two_factor ? "On" : user.may_have_password ? "Off" : "Single sign-on"},
                 {key: "storage-used", title: "Storage", cell: usage},
                 {key: "modified", title: "Last sign-in", cell: lastSignIn},
             ],
@@ -101,7 +101,9 @@ export class UsersView {
         return [
             {text: "Edit profile", icon: "rename", run: () => this.#run(actions.edit(user))},
             {text: "Set quota", icon: "space", run: () => this.#run(actions.setQuota(user))},
-            isOther && {text: "Reset password", icon: "key", run: () => this.#run(actions.resetPassword(user))},
+            isOther && user.may_have_password
+                && {text: "Reset password", icon: "key", run: () => this.#run(actions.resetPassword(user))},
+            isOther && user.sso && {text: "Unlink single sign-on", icon: "link", run: () => this.#run(actions.unlink(user))},
             isOther && user.two_factor && {text: "Reset two-factor", icon: "key",
                 run: () => this.#run(actions.resetTwoFactor(user))},
             isOther && (administrator
@@ -134,7 +136,8 @@ function lastSignIn({last_sign_in_at: time}) {
     return time ? format.date(time) : "–";
 }
 
-function describe({administrator, disabled}) {
+function describe({administrator, disabled, suspended}) {
     if (disabled) return "Disabled";
+    if (suspended) return "Suspended";
     return administrator ? "Administrator" : "User";
 }

@@ -1,0 +1,232 @@
+import Catalog
+import ClusterClient
+import Cryptography
+import Formats
+import HTTPSyntax
+import HTTPTransport
+import IORuntime
+import OpenID
+import Primitives
+import Synchronization
+import Telemetry
+
+/// Why single sign-on didn't succeed. The descriptions may be shown to anybody.
+enum SignOnError: Error, Equatable, CustomStringConvertible {
+    case notConfigured, expired, replayed, tooFrequent, busy
+    case noAccount, disabled, otherAccount, linkedElsewhere, cannotLink, noFreeName
+    case badStatus(endpoint: String, UInt16)
+    case wrongClient
+    case wrongCode
+
+    var description: String {
+        switch self {
+        case .notConfigured: "Single sign-on isn't set up"
+        case .expired: "This sign-in has expired. Start again"
+        case .replayed: "This sign-in was already used. Start again"
+        case .tooFrequent: "You have signed in too often. Try again in 15 minutes"
+        case .busy: "Too many sign-ins are in progress. Try again in a moment"
+        case .noAccount:
+            "No account is linked to this identity. If you have one, sign in with your password "
+                + "and link it in Settings. Otherwise ask an administrator for an invitation"
+        case .disabled: "Your account is disabled, or its session has ended. Ask an administrator"
+        case .otherAccount: "You signed in at the provider as somebody else. Switch accounts there"
+        case .linkedElsewhere: "This identity is already linked to another account"
+        case .cannotLink: "The invitation or your password confirmation has expired. Start again"
+        case .noFreeName: "Couldn't create your account. Try again"
+        case .badStatus(let endpoint, let status):
+            "The provider's \(endpoint) gave an unexpected response with status \(status)"
+        case .wrongClient: "The provider doesn't accept the client ID and secret"
+        case .wrongCode: "The provider refused the code, which may have been used. Start again"
+        }
+    }
+
+    /// Whether the cause is neither the user nor their request.
+    var isOutage: Bool {
+        if case .badStatus = self {
+            true
+        } else {
+            [.wrongClient, .busy, .noFreeName].contains(self)
+        }
+    }
+}
+
+/// The configured provider, for one operation with one deadline.
+///
+/// Methods throw an `OutboundError`, `OpenIDError` or `SignOnError`.
+struct IdentityProvider: Sendable {
+    typealias Discovery = (metadata: ProviderMetadata, keys: [JSONWebKey])
+    /// The last attempt to read the provider's endpoints and keys.
+    typealias Cached = (revision: UInt64, time: Instant, result: Result<Discovery, any Error>)
+
+    /// How long a key may be used after the provider has withdrawn it.
+    private static let cacheLifetime: Duration = .seconds(300)
+    /// Anybody can send a token with an unknown key, so that causes only so many requests.
+    private static let minCacheLifetime: Duration = .seconds(10)
+    private static let requestTimeout: Duration = .seconds(5)
+    private static let maxResponseBytes = 256 << 10
+
+    let meta: MetaNode
+    let settings: SignOnSettings
+    let deadline: Instant
+    private let config: UnlockedConfig
+
+    init(_ config: UnlockedConfig, on meta: MetaNode, deadline: Instant) throws {
+        guard let settings = SignOnSettings(config.values) else { throw SignOnError.notConfigured }
+        (self.meta, self.settings, self.deadline, self.config) = (meta, settings, deadline, config)
+    }
+
+    init(on meta: MetaNode, deadline: Instant) async throws {
+        let config = try await meta.config.unlock(.signOn, on: meta, deadline: deadline)
+        try self.init(config, on: meta, deadline: deadline)
+    }
+
+    var recipient: SignedToken.Recipient {
+        .init(
+            issuer: self.settings.issuer, clientID: self.settings.clientID,
+            now: self.meta.clock.time)
+    }
+
+    /// Returns the ID of one of this provider's subjects or sessions. No issuer has a line break.
+    func id(_ claim: String, _ value: String) -> TokenHash {
+        TokenHash(hashing: "\(claim)\n\(self.settings.issuer)\n\(value)")
+    }
+
+    func discover(maxAge: Duration = Self.cacheLifetime) async throws -> Discovery {
+        let (now, revision) = (self.meta.environment.now, self.settings.values.row.revision)
+        if let last = self.meta.secrets.signOns.discovery.withLock({ $0 }),
+            last.revision == revision, now - last.time < maxAge
+        {
+            if case .success(let discovery) = last.result { return discovery }
+            if now - last.time < Self.minCacheLifetime { return try last.result.get() }
+        }
+        let result: Result<Discovery, any Error>
+        do {
+            let issuer = self.settings.issuer
+            let metadata = try ProviderMetadata(
+                try await self.get(ProviderMetadata.url(ofIssuer: issuer), "discovery document"),
+                issuer: issuer)
+            let keys = JSONWebKey.keys(in: try await self.get(metadata.keysURL, "jwks_uri"))
+            result = keys.isEmpty ? .failure(OpenIDError.noKeys) : .success((metadata, keys))
+        } catch { result = .failure(error) }
+        self.meta.secrets.signOns.discovery.withLock {
+            $0 = (revision, self.meta.environment.now, result)
+        }
+        return try result.get()
+    }
+
+    /// Checks a token's signature, and reads the keys again if the provider may have a new one.
+    func verify(_ text: String) async throws -> SignedToken.Verified {
+        let token = try SignedToken(text)
+        for maxAge in [Self.cacheLifetime, Self.minCacheLifetime] {
+            let keys = try await self.discover(maxAge: maxAge).keys
+            if let verified = token.verified(by: keys, Self.isValid) { return verified }
+        }
+        throw OpenIDError.wrongSignature
+    }
+
+    private static func isValid(_ key: JSONWebKey, _ signature: [UInt8], _ message: [UInt8]) -> Bool
+    {
+        do {
+            return try SignerPublicKey(bytes: key.bytes)
+                .isValid(signature: signature, of: message, .sha256)
+        } catch { return false }
+    }
+
+    /// Exchanges a code for the provider's tokens.
+    func redeem(_ code: String, verifier: String, redirectURI: String) async throws -> JSONValue {
+        let metadata = try await self.discover().metadata
+        let request = metadata.tokenRequest(
+            [("code", code), ("code_verifier", verifier), ("redirect_uri", redirectURI)],
+            clientID: self.settings.clientID, secret: self.config.secret?.secret ?? "")
+        let (status, document) = try await self.send(
+            to: metadata.tokenURL, "token_endpoint", request.headers, body: request.body)
+        if status == 200, let document { return document }
+        let error = document?["error"]?.text
+        if status == 401 || error == "invalid_client" || error == "unauthorized_client" {
+            throw SignOnError.wrongClient
+        }
+        if status == 400 || status == 403, error != nil { throw SignOnError.wrongCode }
+        throw SignOnError.badStatus(endpoint: "token_endpoint", status)
+    }
+
+    /// Returns the answer of the UserInfo endpoint, or `nil` if there is none. Claims that are
+    /// missing change nothing, so a sign-in doesn't depend on it.
+    func userInfo(accessToken: String?) async -> JSONValue? {
+        do {
+            guard let accessToken, let url = try await self.discover().metadata.userInfoURL else {
+                return nil
+            }
+            let headers = [("Authorization", "Bearer \(accessToken)")]
+            return try await self.get(url, "userinfo_endpoint", headers)
+        } catch {
+            self.meta.logger.warning("cannot read a user's claims", ["reason": "\(error)"])
+            return nil
+        }
+    }
+
+    /// Throws unless users could sign in now. A wrong code shows whether the client's secret is
+    /// accepted, since one that has expired keeps users out too.
+    func probe() async throws {
+        _ = try await self.discover(maxAge: .zero)
+        let random = Hex.encode(self.meta.environment.randomBytes(32))
+        let origin = self.meta.config.publicURL ?? "https://localhost"
+        do {
+            _ = try await self.redeem(
+                random, verifier: random, redirectURI: origin + "/v1/sso/callback")
+        } catch SignOnError.wrongCode { return }
+        throw SignOnError.badStatus(endpoint: "token_endpoint", 200)
+    }
+
+    private func get(
+        _ url: String, _ name: String, _ headers: [(String, String)] = []
+    ) async throws -> JSONValue {
+        let (status, document) = try await self.send(to: url, name, headers, body: nil)
+        guard status == 200, let document else {
+            throw SignOnError.badStatus(endpoint: name, status)
+        }
+        return document
+    }
+
+    private func send(
+        to text: String, _ name: String, _ list: [(String, String)], body: [UInt8]?
+    ) async throws -> (status: UInt16, document: JSONValue?) {
+        guard let url = HTTPURL(text) else { throw OpenIDError.badEndpoint(name) }
+        var headers = HeaderBlock()
+        for (name, value) in list + [("Accept", "application/json")] {
+            do { try headers.add(name, value) } catch { throw OpenIDError.malformedToken }
+        }
+        let response = try await self.config.outbound.send(
+            body == nil ? .get : .post, url, headers: headers, body: body,
+            maxResponseBytes: Self.maxResponseBytes,
+            deadline: min(self.deadline, self.meta.environment.now + Self.requestTimeout))
+        return (response.status.rawValue, JSONValue(response.body))
+    }
+
+    /// The section's Test button.
+    static func test(_ test: ConfigTest) async throws -> [ConfigFinding] {
+        let provider = try Self(test.settings, on: test.meta, deadline: test.deadline)
+        try await provider.probe()
+        let origin = test.meta.config.publicURL ?? "https://HOST"
+        var findings: [ConfigFinding] = [
+            .ok("The provider has a signing key, and doesn't object to the client ID and secret"),
+            .ok("It must allow the redirect URI \(origin)/v1/sso/callback"),
+            .ok("Its back-channel logout URI is \(origin)/v1/sso/logout"),
+        ]
+        for name in Set(provider.settings.rules.map(\.membership.team)).sorted() {
+            let team = try await test.meta.cluster.query(TeamQuery(name), deadline: test.deadline)
+            if team.found?.isRemoved != false {
+                findings.insert(.problem("There is no team \(name). Create it first"), at: 0)
+            }
+        }
+        return findings
+    }
+}
+
+extension TokenHash {
+    init(hashing text: String) {
+        guard let hash = Self(sha256: SHA256.hash(Array(text.utf8))) else {
+            brokenInvariant("a SHA-256 digest must have 32 bytes")
+        }
+        self = hash
+    }
+}

@@ -1,0 +1,92 @@
+import Catalog
+import ClusterClient
+import IORuntime
+import OrderedStorage
+import Primitives
+import Synchronization
+import Telemetry
+
+/// Warns and suspends this group's users who haven't signed in at the provider for too long, and
+/// watches the provider meanwhile. `User.reviewed` has the rules.
+struct IdentityReview: LeaderDuty {
+    static let name = "identity review"
+    private let lead: LeaderContext
+    /// The user after whom the next step continues, or `nil` to start over.
+    private var last: UserName?
+    private var hasFoundUsers = false
+    private var probed: (time: Timestamp, isUp: Bool)?
+
+    private static let pause: Duration = .seconds(30)
+    private static let busyPause: Duration = .milliseconds(50)
+    /// The pause between probes of a provider that works. Each is a refused code in its log.
+    private static let probePause: Duration = .seconds(900)
+    private static let timeout: Duration = .seconds(20)
+    private static let usersPerEntry = 16
+
+    init(_ lead: LeaderContext) { self.lead = lead }
+
+    mutating func defaultPause() -> Duration { Self.pause }
+
+    mutating func step() async throws(StoreError) -> Duration? {
+        guard let reading = await self.lead.reading else { return nil }
+        let found = try await self.lead.read { [last] (view) throws(StoreError) in
+            (try view.users.page(after: last), try view.clock(at: reading))
+        }
+        guard let (page, clock) = found else { return nil }
+        let users = page.items.filter { $0.identity?.isSuspended == false && !$0.isRemoved }
+        if self.last == nil {
+            // A group without such users no longer probes.
+            if !self.hasFoundUsers { self.report(nil) }
+            self.hasFoundUsers = false
+        }
+        self.last = page.next
+        self.hasFoundUsers = self.hasFoundUsers || !users.isEmpty
+        do {
+            if !users.isEmpty { try await self.review(users, by: clock) }
+        } catch SignOnError.notConfigured {
+            self.report(nil)
+        } catch {
+            self.lead.logger.warning("cannot review linked identities", ["reason": "\(error)"])
+        }
+        return page.next == nil ? nil : Self.busyPause
+    }
+
+    private mutating func review(_ users: [User], by clock: GroupClock) async throws {
+        let meta = self.lead.meta
+        let provider = try await IdentityProvider(on: meta, deadline: self.lead.now + Self.timeout)
+        let maxAge = provider.settings.maxAge
+        func due(isUp: Bool) -> [User] {
+            users.filter { $0.reviewed(maxAge: maxAge, isProviderUp: isUp, by: clock) != $0 }
+        }
+        // Nothing happens to a user on the strength of an old probe.
+        let isFresh = self.probed.map {
+            $0.isUp && (.zero..<Self.probePause).contains(clock.age(of: $0.time))
+        }
+        if isFresh != true || !due(isUp: true).isEmpty {
+            var problem: String?
+            do { try await provider.probe() } catch { problem = "\(error)" }
+            self.probed = (clock.time, problem == nil)
+            self.report(problem)
+        }
+        let isUp = self.probed?.isUp == true
+        var rest = due(isUp: isUp)[...]
+        while !rest.isEmpty {
+            let batch = rest.prefix(Self.usersPerEntry)
+            rest = rest.dropFirst(batch.count)
+            let seconds = UInt32(clamping: maxAge.components.seconds)
+            let commands = batch.map {
+                AnyCommand(ReviewIdentity(of: $0.name, maxAgeSeconds: seconds, isProviderUp: isUp))
+            }
+            guard await self.lead.propose(commands, isUrgent: true) != nil else { return }
+            for user in batch {
+                await ProviderSignIn.unlist(user, on: meta, deadline: self.lead.now + Self.timeout)
+            }
+        }
+    }
+
+    func end() async { self.report(nil) }
+
+    private func report(_ problem: String?) {
+        self.lead.reports.signOnProblems.withLock { $0[self.lead.group] = problem }
+    }
+}

@@ -1,0 +1,231 @@
+import Catalog
+import ClusterClient
+import IORuntime
+import OpenID
+import Primitives
+import Telemetry
+
+/// Turns the verified claims of one sign-in into an account, its rights and a session.
+///
+/// The rows are in several groups. Each step is idempotent, and they are ordered so that a crash
+/// between two of them grants nothing.
+struct ProviderSignIn {
+    private let claims: IdentityClaims
+    private let flow: SignOnFlow
+    private let origin: RequestOrigin
+    private let provider: IdentityProvider
+    private let id: TokenHash
+    private let record: IdentityClaim.SignIn
+    private let groups: [String]?
+
+    private var cluster: ClusterClient { self.provider.meta.cluster }
+    private var environment: any Environment { self.provider.meta.environment }
+    private var deadline: Instant { self.provider.deadline }
+
+    init(
+        _ claims: IdentityClaims, of flow: SignOnFlow, from address: String,
+        _ provider: IdentityProvider
+    ) {
+        (self.claims, self.flow, self.provider) = (claims, flow, provider)
+        self.origin = RequestOrigin(address: address, label: flow.label)
+        self.id = provider.id("sub", claims.subject)
+        self.groups = claims.groups(in: provider.settings.values["groups_claim"])
+        self.record = IdentityClaim.SignIn(
+            nonce: TokenHash(hashing: flow.hash("nonce")),
+            attempt: provider.meta.environment.randomBytes(8).reduce(0) { $0 << 8 | UInt64($1) },
+            session: claims.session.map { provider.id("sid", $0) })
+    }
+
+    func finish(lifetimeSeconds: UInt32) async throws -> SignOnAnswer {
+        let name = try await self.account()
+        guard let user = try await self.find(UserQuery(name)), !user.isDisabled else {
+            throw SignOnError.disabled
+        }
+        let random = self.environment.randomBytes(BearerToken.randomBytes)
+        var secret = BearerToken(.session, in: name.slot, random: random).text
+        var (token, lifetime) = (TokenHash(hashing: secret), lifetimeSeconds)
+        var options = SessionOptions()
+        options.origin = self.origin
+        var authenticated = self.claims.authenticated
+        switch self.flow.purpose {
+        case .browser, .invitation: break
+        case .session(let existing):
+            (token, secret, options.purpose) = (TokenHash(hashing: existing), "", .reauthentication)
+            if authenticated == nil, self.provider.settings.values.flag("trust_max_age") {
+                authenticated = self.provider.meta.clock.time
+            }
+        case .app: options.scope = .allFiles
+        case .pendingApp(let login):
+            (token, secret, lifetime) = (login, "", LoginApproval.lifetimeSeconds)
+            (options.scope, options.purpose) = (.allFiles, .pendingSession)
+        }
+        let create = CreateIdentitySession(
+            user: name, identity: self.id, token: token, lifetimeSeconds: lifetime,
+            options: options, authenticated: authenticated,
+            providerSession: self.record.session, rights: try await self.listInTeams(user),
+            profile: try await self.profile(of: user))
+        guard try await self.submit(create) == .signedIn else { throw SignOnError.disabled }
+        await Self.unlist(user, on: self.provider.meta, deadline: self.deadline)
+        if options.purpose == .reauthentication, self.flow.route == nil, authenticated == nil {
+            // The user is waiting to take a sensitive action, and must learn why they can't.
+            throw OpenIDError.staleSignIn
+        }
+        return .signedIn(name, token: secret)
+    }
+
+    private func find<Q: Query>(_ query: Q) async throws -> Q.Answer? {
+        try await self.cluster.query(query, deadline: self.deadline).found
+    }
+
+    private func submit<C: Command>(_ command: C) async throws -> C.Outcome {
+        try await self.cluster.submitIdempotent(command, deadline: self.deadline)
+    }
+
+    // MARK: The account
+
+    /// Finds, links or creates the identity's account, and spends the nonce.
+    private func account() async throws -> UserName {
+        let claimant = try await self.find(IdentityClaimQuery(self.id))
+        var owner: User?
+        if let claimant { owner = try await self.find(UserQuery(claimant)) }
+        if owner?.identity?.id != self.id { owner = nil }
+        let (name, proof): (UserName, TokenHash)
+        switch self.flow.purpose {
+        case .browser, .app, .pendingApp:
+            guard let owner else { return try await self.createAccount(replacing: claimant) }
+            try await self.claim(for: owner.name, replacing: claimant)
+            return owner.name
+        case .invitation(let invitation, let invited): (name, proof) = (invited, invitation)
+        case .session(let token):
+            proof = TokenHash(hashing: token)
+            guard let slot = BearerToken(token)?.slot,
+                let user = try await self.find(UserSessionQuery(proof, in: slot))?.user
+            else { throw SignOnError.disabled }
+            guard user.identity?.id ?? self.id == self.id else { throw SignOnError.otherAccount }
+            name = user.name
+        }
+        if let owner, owner.name != name, !owner.isRemoved { throw SignOnError.linkedElsewhere }
+        // A deleted user's claim keeps them out, so only a proven link may replace it.
+        if owner?.isRemoved != true { try await self.claim(for: name, replacing: claimant) }
+        let link = LinkIdentity(self.id, to: name, proof: proof, origin: self.origin)
+        guard try await self.submit(link) == .userChanged else { throw SignOnError.cannotLink }
+        if owner?.isRemoved == true { try await self.claim(for: name, replacing: claimant) }
+        return name
+    }
+
+    private func claim(for name: UserName, replacing previous: UserName?) async throws {
+        let claim = ClaimIdentity(self.id, for: name, replacing: previous, signIn: self.record)
+        switch try await self.submit(claim) {
+        case .identityClaimed: return
+        case .nameTaken: throw SignOnError.noFreeName
+        case .nonceSpent: throw SignOnError.replayed
+        case .limitReached: throw SignOnError.tooFrequent
+        }
+    }
+
+    /// Creates an account under the first free name. Two sign-ins at once try the same names, and
+    /// so create one account.
+    private func createAccount(replacing claimant: UserName?) async throws -> UserName {
+        let settings = self.provider.settings
+        guard settings.createsAccount(for: self.groups ?? []) else { throw SignOnError.noAccount }
+        // Such a key would have access to the new drive.
+        let owners = Set(try await self.cluster.accessKeys(deadline: self.deadline).map(\.owner))
+        let suffixes = ["", "-2", "-3", "-4", "-" + Hex.encode(self.id.sha256.prefix(4))]
+        let names = suffixes.map { self.claims.username + $0 } + ["user-\(self.record.nonce)"]
+        var previous = claimant
+        for name in names.compactMap(UserName.init)
+        where !UserName.reserved.contains(name.text) && !owners.contains(name.owner) {
+            let existing = try await self.find(UserQuery(name))
+            guard existing == nil || existing?.identity?.id == self.id else { continue }
+            try await self.claim(for: name, replacing: previous)
+            previous = name
+            let key = try await self.cluster.generateBucketKey(
+                for: name.drive, deadline: self.deadline)
+            let create = CreateUser(
+                name: name, isAdministrator: false, password: nil, wrappedKey: key.bytes,
+                quotaBytes: settings.values.number("quota_gb").map { UInt64($0) * 1_000_000_000 },
+                identity: self.id)
+            let outcome = try await self.submit(create)
+            if try await self.find(UserQuery(name))?.identity?.id == self.id { return name }
+            guard outcome == .nameTaken else { break }
+        }
+        throw SignOnError.noFreeName
+    }
+
+    /// Returns what the user's profile lacks. An address counts as confirmed only if the provider
+    /// has verified it, and no other user has it.
+    private func profile(of user: User) async throws -> UserChanges {
+        var changes = UserChanges()
+        if user.displayName.isEmpty {
+            changes.displayName = self.claims.displayName?.prefix(
+                bytes: CatalogLimits.userLabelBytes)
+        }
+        guard user.email.isEmpty, let email = self.claims.email,
+            let address = EmailAddress(email.address)
+        else { return changes }
+        changes.email = email.address
+        guard email.isVerified else { return changes }
+        let claimant = try await self.find(EmailClaimQuery(address))
+        if let claimant, try await self.find(UserQuery(claimant))?.confirmedEmail == address {
+            return changes
+        }
+        let claim = ClaimEmail(address, for: user.name, replacing: claimant)
+        changes.confirmsEmail = try await self.submit(claim) == .emailClaimed
+        return changes
+    }
+
+    // MARK: Teams
+
+    /// Lists and announces the user in the teams that they are about to join, and returns their
+    /// rights. A team that is missing or full doesn't fail the sign-in.
+    private func listInTeams(_ user: User) async throws -> MappedRights? {
+        guard var rights = self.groups.map(self.provider.settings.rights) else { return nil }
+        var mapped = user
+        mapped.map(rights)
+        for new in mapped.teams where !user.teams.contains(new) {
+            let list = SetTeamMember(user.name, as: new.role, in: new.team)
+            guard try await self.submit(list) == .teamMemberSet else {
+                rights.teams.removeAll { $0.team == new.team }
+                continue
+            }
+            // Administrators write the rules, so a team is told when one of them joins.
+            let event = AuditEntry(
+                .memberAdded, by: mapped.isAdministrator ? user.name : .system, from: .provider,
+                at: self.provider.meta.clock.time, name: user.name.text,
+                details: [.role: "\(new.role)"])
+            try await Self.audit(event, in: new.team, self.cluster, self.deadline)
+        }
+        return rights
+    }
+
+    /// Takes a user off the lists of the teams that they have lost since `before`. Those lists
+    /// grant nothing, so a failure is only logged.
+    static func unlist(_ before: User, on meta: MetaNode, deadline: Instant) async {
+        guard let mapped = before.identity?.teams, !mapped.isEmpty else { return }
+        let (cluster, name) = (meta.cluster, before.name)
+        do {
+            let teams = try await cluster.query(UserQuery(name), deadline: deadline).found?.teams
+            for team in mapped where teams?.contains(where: { $0.team == team }) == false {
+                let unlist = SetTeamMember(name, as: nil, in: team)
+                _ = try await cluster.submitIdempotent(unlist, deadline: deadline)
+                let event = AuditEntry(
+                    .memberRemoved, by: .system, from: .provider, at: meta.clock.time,
+                    name: name.text)
+                try await Self.audit(event, in: team, cluster, deadline)
+            }
+        } catch {
+            meta.logger.warning(
+                "cannot remove a former member from a team's list",
+                ["user": "\(name)", "reason": "\(error)"])
+        }
+    }
+
+    private static func audit(
+        _ event: AuditEntry, in team: UserName, _ cluster: ClusterClient, _ deadline: Instant
+    ) async throws {
+        for drive in try await cluster.buckets(of: team.owner, deadline: deadline)
+        where drive.isDrive {
+            _ = try await cluster.submit(RecordAudit([event], in: drive.name), deadline: deadline)
+        }
+    }
+}

@@ -1,0 +1,128 @@
+import Catalog
+import ClusterClient
+import Cryptography
+import Formats
+import HTTPTransport
+import IORuntime
+import OpenID
+import Primitives
+import Synchronization
+import Wire
+
+/// Serves single sign-on. See `Design/sign-on.md`.
+final class SignOnCalls: Sendable {
+    /// The `max_age` before a sensitive action. Some providers take 0 for "no limit".
+    private static let freshSeconds: Int64 = 60
+    private static let configTimeout: Duration = .milliseconds(300)
+
+    let discovery = Mutex<IdentityProvider.Cached?>(nil)
+    /// Anybody can make a node call the provider, which may hang.
+    private let budget = FairBudget(capacity: 16, reserve: 8, maxWaiting: 64)
+    private let lastAllowedPasswords = Atomic(true)
+
+    /// Returns whether a user may set or use a password. While the configuration is unavailable,
+    /// its last known value counts, so that a sign-in still depends only on the user's group.
+    func allowsPassword(of user: User, on meta: MetaNode) async -> Bool {
+        guard !user.mayUsePassword(whenAllowed: false) else { return true }
+        do {
+            let config = try await TenantContext.system.run {
+                try await meta.cluster.config(deadline: meta.environment.now + Self.configTimeout)
+            }
+            self.lastAllowedPasswords.store(config.allowsPasswords, ordering: .relaxed)
+        } catch {}
+        return user.mayUsePassword(whenAllowed: self.lastAllowedPasswords.load(ordering: .relaxed))
+    }
+
+    func answer(_ request: SignOnRequest, on meta: MetaNode) async -> SignOnAnswer {
+        let deadline = meta.environment.now + SignOnRequest.timeout
+        do {
+            let turn = deadline - SignOnRequest.timeout / 2
+            guard let ticket = await self.budget.take(1, on: meta.loop, by: turn) else {
+                throw SignOnError.busy
+            }
+            defer { self.budget.release(ticket) }
+            let provider = try await IdentityProvider(on: meta, deadline: deadline)
+            switch request {
+            case .begin(let flow): return try await Self.begin(flow, provider)
+            case .finish(let flow, let code, let address, let lifetimeSeconds):
+                let signIn = ProviderSignIn(
+                    try await Self.redeem(code, of: flow, provider), of: flow, from: address,
+                    provider)
+                return try await signIn.finish(lifetimeSeconds: lifetimeSeconds)
+            case .logOut(let token): return try await Self.logOut(token, provider)
+            }
+        } catch {
+            let isRefusal = error is OpenIDError || (error as? SignOnError)?.isOutage == false
+            let isPublic = error is SignOnError || error is OutboundError || isRefusal
+            let reason =
+                isPublic
+                ? "\(error)".prefix(bytes: SignOnAnswer.maxReasonBytes)
+                : "The cluster is unavailable. Try again in a moment"
+            return isRefusal ? .refused(reason: reason) : .failed(reason: reason)
+        }
+    }
+
+    private static func begin(_ flow: SignOnFlow, _ provider: IdentityProvider) async throws
+        -> SignOnAnswer
+    {
+        let challenge = Base64.encodeForURL(SHA256.hash(Array(flow.hash("verifier").utf8)))
+        let url = try await provider.discover().metadata.authorizationURL(with: [
+            ("client_id", provider.settings.clientID), ("redirect_uri", flow.redirectURI),
+            ("scope", provider.settings.values["scopes"]), ("state", flow.hash("state")),
+            ("nonce", flow.hash("nonce")), ("code_challenge", challenge),
+            ("code_challenge_method", "S256"),
+            ("max_age", "\(Self.maxAgeSeconds(of: flow, provider))"),
+        ])
+        return .begun(url: url, state: flow.hash("state"))
+    }
+
+    /// Even an ordinary sign-in has a `max_age`. Otherwise an old session at the provider would
+    /// postpone a suspension, as a refresh token would.
+    private static func maxAgeSeconds(of flow: SignOnFlow, _ provider: IdentityProvider) -> Int64 {
+        switch flow.purpose {
+        case .session, .invitation: Self.freshSeconds
+        case .browser, .app, .pendingApp:
+            min(86_400, provider.settings.maxAge.components.seconds / 4)
+        }
+    }
+
+    /// Exchanges a code, and returns the verified claims.
+    private static func redeem(
+        _ code: String, of flow: SignOnFlow, _ provider: IdentityProvider
+    ) async throws -> IdentityClaims {
+        let elapsed = provider.meta.clock.time.seconds - flow.started.seconds
+        guard abs(elapsed) < SignOnFlow.lifetimeSeconds else { throw SignOnError.expired }
+        let tokens = try await provider.redeem(
+            code, verifier: flow.hash("verifier"), redirectURI: flow.redirectURI)
+        var claims = try await provider.verify(tokens["id_token"]?.text ?? "").identity(
+            for: provider.recipient, nonce: flow.hash("nonce"),
+            maxAgeSeconds: Self.maxAgeSeconds(of: flow, provider) + elapsed)
+        if let userInfo = await provider.userInfo(accessToken: tokens["access_token"]?.text) {
+            try claims.add(userInfo: userInfo)
+        }
+        return claims
+    }
+
+    private static func logOut(_ token: String, _ provider: IdentityProvider) async throws
+        -> SignOnAnswer
+    {
+        let logout = try await provider.verify(token).logout(for: provider.recipient)
+        let identity = logout.subject.map { provider.id("sub", $0) }
+        let session = logout.session.map { provider.id("sid", $0) }
+        let (cluster, deadline) = (provider.meta.cluster, provider.deadline)
+        guard let hash = identity ?? session,
+            let user = try await cluster.query(IdentityClaimQuery(hash), deadline: deadline).found
+        else { return .loggedOut }
+        let revoke = RevokeIdentitySessions(
+            of: user, identity: identity, providerSession: session, createdBy: logout.issuedBy)
+        _ = try await cluster.submitIdempotent(revoke, deadline: deadline)
+        return .loggedOut
+    }
+}
+
+extension SignOnFlow {
+    /// Derives one of the flow's values. None of them reveals another.
+    func hash(_ purpose: String) -> String {
+        Base64.encodeForURL(SHA256.hash(Array("\(purpose)\n".utf8) + self.encoded))
+    }
+}

@@ -1,0 +1,102 @@
+import OrderedStorage
+import Primitives
+import Wire
+
+/// Signs a user in whose ID token a leader has verified, ends their suspension, and updates their
+/// mapped rights. It never enables a user whom an administrator has disabled.
+@Wire public struct CreateIdentitySession: Command {
+    public static let rules = CommandRules(
+        tag: 101, scope: .dataGroups, proposer: .metaNode, isIdempotent: true)
+
+    public let user: UserName
+    public let identity: TokenHash
+    public let token: TokenHash
+    public let lifetimeSeconds: UInt32
+    public let options: SessionOptions
+    /// When the user entered their credentials at the provider, if it says so.
+    public var authenticated: Timestamp?
+    /// See `UserSession.providerSession`.
+    public var providerSession: TokenHash?
+    /// The rights from the user's groups, or `nil` if the provider didn't name them.
+    public var rights: MappedRights?
+    /// What the provider adds to the user's profile.
+    public var profile = UserChanges()
+
+    public typealias Outcome = CreateUserSession.Outcome
+
+    public var slot: Slot? { self.user.slot }
+
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        guard let before = try entry.view.users.user(self.user), !before.isDisabled,
+            var identity = before.identity, identity.id == self.identity
+        else { return .signInRefused }
+        let sessions = try entry.view.users.sessions(of: self.user)
+        let existing = sessions.first { $0.token == self.token }
+        let isReauthentication = self.options.purpose == .reauthentication
+        if existing != nil, !isReauthentication { return .signedIn }
+        if existing == nil, isReauthentication { return .signInRefused }
+        if existing == nil { try CreateUserSession.evictIfFull(sessions, in: entry) }
+        var session =
+            existing
+            ?? UserSession(
+                self.token, of: before, label: self.options.origin?.label ?? "", self.options,
+                at: entry.now, lifetimeSeconds: self.lifetimeSeconds)
+        session.authenticated = min(self.authenticated ?? Timestamp(milliseconds: 0), entry.now)
+        session.providerSession = self.providerSession
+        try entry.set(Tables.userSessions[self.user.slot, self.token.sha256], to: session)
+        identity.signedIn = entry.now
+        if self.rights != nil { identity.groupsConfirmed = entry.now }
+        identity.clearWarning()
+        var user = before
+        (user.identity, user.lastSignIn) = (identity, entry.now)
+        self.profile.apply(to: &user)
+        if let rights { user.map(rights) }
+        try entry.set(user)
+        if !isReauthentication, before.lastSignIn != nil, let origin = self.options.origin {
+            try entry.outbox.report(.signedIn, "“\(origin.device)” at \(origin.address)", to: user)
+        }
+        var subject = Subject(self.user)
+        subject.origin = self.options.origin
+        try entry.audit(.signedIn, by: subject, name: self.user.text, in: self.user.drive)
+        try entry.auditProviderChanges(from: before, to: user)
+        return .signedIn
+    }
+}
+
+/// Signs a user's browsers out, because the provider says that they have signed out there. Apps and
+/// devices stay signed in.
+@Wire public struct RevokeIdentitySessions: Command {
+    public static let rules = CommandRules(
+        tag: 102, scope: .dataGroups, proposer: .metaNode, isIdempotent: true)
+
+    @Label("of") public let user: UserName
+    /// The identity, if the provider named it.
+    public let identity: TokenHash?
+    /// The provider's session, or `nil` for all.
+    public let providerSession: TokenHash?
+    /// Later sessions are spared, so that a repeated logout is harmless.
+    public let createdBy: Timestamp
+
+    public enum Outcome: UInt8, CommandOutcome {
+        case sessionRevoked = 55
+    }
+
+    public var slot: Slot? { self.user.slot }
+
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        let linked = try entry.view.users.user(self.user)?.identity?.id
+        guard self.identity == nil || self.identity == linked else { return .sessionRevoked }
+        for session in try entry.view.users.sessions(of: self.user)
+        where session.mayManageAccount && session.created <= self.createdBy {
+            // Some providers name their session only when it ends.
+            let isUnnamed = session.providerSession == nil && self.identity != nil
+            if self.providerSession == nil || session.providerSession == self.providerSession
+                || isUnnamed
+            {
+                try CreateUserSession.delete(session, in: entry)
+            }
+        }
+        entry.wakeClients(of: self.user)
+        return .sessionRevoked
+    }
+}

@@ -1,0 +1,92 @@
+import APIDocuments
+import Catalog
+import ClusterClient
+import DriveAccess
+import Gateway
+import HTTPSyntax
+import Primitives
+
+/// Single sign-on with OpenID Connect.
+enum SignOnOperations {
+    /// Says what the sign-in page offers, and how the request's user signs in.
+    static func get(_ request: FilesRequest) async throws {
+        let config = try await request.users.directory.config()
+        var isRecent = false
+        if let session = request.signedIn?.session {
+            isRecent = try await request.users.isRecentlyAuthenticated(
+                session, of: request.exchange)
+        }
+        let document = SignOnDocument(
+            provider: config.signOn?.name, passwords: config.allowsPasswords,
+            recentSignIn: isRecent)
+        await request.respond(.ok, document)
+    }
+
+    /// Begins a sign-in that creates a session, for an invited user too.
+    static func begin(_ request: FilesRequest) async throws {
+        let document = try await request.document()
+        try document.allow(only: ["label", "route", "username", "invitation"])
+        var purpose = SignOnFlow.Purpose.browser
+        if let secret = try document.text("invitation", limitBytes: 256) {
+            purpose = .invitation(TokenHash(of: secret), of: try document.user("username"))
+        }
+        try await self.begin(
+            purpose, label: try SessionOperations.label(document, request), document, request)
+    }
+
+    /// Begins a sign-in that reauthenticates the request's session, or links its user's identity.
+    static func confirm(_ request: FilesRequest) async throws {
+        let document = try await request.document()
+        try document.allow(only: ["route"])
+        guard let signedIn = request.signedIn,
+            let token = UserAuthenticator.token(of: request.exchange)
+        else { throw Refusal.notSignedIn }
+        // The leader checks this too, but only when the user comes back.
+        if signedIn.user.identity == nil { try await request.require(.recentSignIn) }
+        try await self.begin(
+            .session(token: token), label: signedIn.session.label, document, request)
+    }
+
+    private static func begin(
+        _ purpose: SignOnFlow.Purpose, label: String, _ document: JSONBody, _ request: FilesRequest
+    ) async throws {
+        let route = try document.text("route", limitBytes: SignOnFlow.maxURLBytes)
+        let url = try await request.users.beginSignOn(
+            for: purpose, label: label, route: route, request.exchange)
+        await request.respond(.created, AuthorizationDocument(url: url))
+    }
+
+    /// The redirect URI. A user sees its response, so errors are pages too.
+    static func finish(_ request: FilesRequest) async throws {
+        do {
+            try await request.users.finishSignOn(
+                state: request.parameter("state") ?? "", code: request.parameter("code"),
+                request.exchange)
+        } catch {
+            let refusal = Refusal(of: error)
+            guard refusal.status.rawValue != 500 else { throw error }
+            let page = SignInPage.alert(refusal.message) + "<p><a href=\"/ui/\">Go back</a></p>"
+            await request.users.respond(request.exchange, page: page, refusal.status)
+        }
+    }
+
+    /// The back-channel logout URI, which the provider calls.
+    static func logOut(_ request: FilesRequest) async throws {
+        let limit = UInt64(SignOnRequest.maxTokenBytes)
+        let form = try await ExchangeBody(request.exchange, limitBytes: limit).collect()
+        let field = QueryParameter.split(form[...]).first {
+            $0.name.elementsEqual("logout_token".utf8)
+        }
+        guard let token = field?.value.flatMap(FilesRequest.text) else {
+            throw Refusal.invalid("logout_token", "The body must be a form with a logout_token")
+        }
+        try await request.users.logOut(token: token, request.exchange)
+        await request.respond(.ok)
+    }
+
+    static func unlink(_ request: FilesRequest) async throws {
+        let name = try UserOperations.name(request)
+        try await request.accounts.unlinkIdentity(of: name)
+        await request.respond(.noContent)
+    }
+}

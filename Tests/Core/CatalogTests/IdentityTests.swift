@@ -1,0 +1,78 @@
+import Catalog
+import Primitives
+import Testing
+
+/// The rows of single sign-on. `SignOnTests` has the whole flows.
+@Suite struct IdentityTests {
+    private static let id = UsersTests.token(5)
+    private static let link = LinkIdentity(
+        Self.id, to: ada, proof: UsersTests.token(1), origin: .provider)
+
+    static func claim(nonce: UInt8, attempt: UInt64 = 1) -> ClaimIdentity {
+        let signIn = IdentityClaim.SignIn(
+            nonce: UsersTests.token(nonce), attempt: attempt, session: UsersTests.token(200))
+        return ClaimIdentity(Self.id, for: ada, replacing: nil, signIn: signIn)
+    }
+
+    static var samples: [AnyCommand] {
+        let create = CreateIdentitySession(
+            user: ada, identity: Self.id, token: UsersTests.token(6), lifetimeSeconds: 60,
+            options: SessionOptions(), rights: MappedRights(isAdministrator: true))
+        let revoke = RevokeIdentitySessions(
+            of: ada, identity: Self.id, providerSession: nil, createdBy: Timestamp(milliseconds: 9))
+        return [
+            AnyCommand(Self.claim(nonce: 1)), AnyCommand(Self.link), AnyCommand(create),
+            AnyCommand(ReviewIdentity(of: ada, maxAgeSeconds: 60, isProviderUp: true)),
+            AnyCommand(revoke), AnyCommand(UnlinkIdentity(of: ada)),
+        ]
+    }
+
+    @Test func `a nonce is spent once, and is not forgotten while its token is valid`() throws {
+        let world = try DriveWorld()
+        for nonce in 1...UInt8(IdentityClaim.maxSignIns) {
+            #expect(try world.send(Self.claim(nonce: nonce)) == .identityClaimed)
+        }
+        #expect(try world.send(Self.claim(nonce: 1)) == .identityClaimed)
+        #expect(try world.send(Self.claim(nonce: 1, attempt: 2)) == .nonceSpent)
+        #expect(try world.send(Self.claim(nonce: 101)) == .limitReached)
+        world.group.pass(.seconds(900))
+        #expect(try world.send(Self.claim(nonce: 101)) == .identityClaimed)
+        #expect(try world.query(IdentityClaimQuery(UsersTests.token(200))).found == ada)
+    }
+
+    @Test func `no command gives a linked user a password`() throws {
+        let world = try DriveWorld()
+        try world.send(ChangeUser(ada, UserChanges(isAdministrator: true)))
+        try world.group.apply(operation: UsersTests.signIn(1))
+        #expect(try world.send(Self.link) == .userChanged)
+        let invite = InviteUser(ada, token: UsersTests.token(2), lifetimeSeconds: 60)
+        #expect(try world.send(SetPassword(UsersTests.other, of: ada)) == .passwordSet)
+        // Only a local administrator keeps it, and a later promotion doesn't bring that back.
+        try world.send(ChangeUser(ada, UserChanges(isAdministrator: false)))
+        try world.send(ChangeUser(ada, UserChanges(isAdministrator: true)))
+        #expect(try world.send(SetPassword(UsersTests.other, of: ada)) == .hasIdentity)
+        #expect(try world.send(invite) == .hasIdentity)
+        #expect(try world.query(UserQuery(ada)).found?.password == nil)
+    }
+
+    @Test func `an outage of the provider extends the grace period by its length`() throws {
+        let world = try DriveWorld()
+        try world.send(ChangeUser(ada, UserChanges(isAdministrator: false)))
+        try world.group.apply(operation: UsersTests.signIn(1))
+        try world.send(Self.link)
+        // The warning is due after 300 seconds, and the grace period has 100.
+        let story: [(seconds: Int, isUp: Bool, state: String)] = [
+            (290, true, "active"), (500, false, "active"), (0, true, "warned"),
+            (60, false, "warned"), (500, false, "warned"), (0, true, "warned"),
+            (30, true, "warned"), (11, false, "warned"), (0, true, "suspended"),
+        ]
+        for (number, step) in story.enumerated() {
+            world.group.pass(.seconds(step.seconds))
+            try world.send(ReviewIdentity(of: ada, maxAgeSeconds: 400, isProviderUp: step.isUp))
+            let identity = try #require(try world.query(UserQuery(ada)).found?.identity)
+            let state =
+                identity.isSuspended ? "suspended" : identity.warned == nil ? "active" : "warned"
+            #expect(state == step.state, "step \(number)")
+        }
+    }
+}

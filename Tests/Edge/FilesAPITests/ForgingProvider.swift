@@ -1,0 +1,231 @@
+import Catalog
+import ClusterClient
+import Cryptography
+import DriveAccess
+import Formats
+import HTTPSyntax
+import IORuntime
+import Node
+import ObjectAccess
+import Primitives
+import SimulatedAPI
+import SimulatedRuntime
+import Simulation
+import Synchronization
+import Testing
+
+/// An identity provider that issues whatever token a test asks for.
+final class ForgingProvider: Sendable {
+    static let issuer = "https://id.example.com/realm/"
+    /// It changes when it is escaped.
+    static let secret = "s3cret+with:signs"
+
+    struct State {
+        var key: P256PrivateKey
+        var keyID = "1"
+        var isDown = false
+        var grants: [String: (challenge: String, token: String, userInfo: JSONValue)] = [:]
+        var keyRequests = 0
+    }
+
+    /// A sign-in that a browser has begun.
+    struct Flow {
+        let parameters: [String: String]
+        var cookie: String
+
+        init(url: String, _ response: APIResponse) {
+            self.parameters = ForgingProvider.form(url.drop { $0 != "?" }.dropFirst().utf8)
+            self.cookie = String(response.requiredHeader("set-cookie").prefix { $0 != ";" })
+        }
+    }
+
+    let state: Mutex<State>
+    private let browser: APIClient
+
+    /// Starts the provider, and sets it as the cluster's.
+    init(_ client: APIClient, _ settings: [String: String] = [:]) async throws {
+        self.state = Mutex(State(key: try Self.makeKey()))
+        self.browser = client.anonymous
+        try await client.testbed.serve("https://id.example.com") { try await self.answer($0) }
+        let defaults = [
+            "issuer": Self.issuer, "client_id": "files", "client_secret": Self.secret,
+            "create_accounts": "on", "name": "Example <ID>",
+        ]
+        try await client.testbed.configure(.signOn, defaults.merging(settings) { $1 })
+    }
+
+    static func makeKey() throws -> P256PrivateKey {
+        try P256PrivateKey(pem: P256PrivateKey.generatePEM())
+    }
+
+    var now: Int { Int(self.browser.testbed[0].environment.wallClock.seconds) }
+
+    private static func form(_ bytes: some Sequence<UInt8>) -> [String: String] {
+        func text(_ bytes: ArraySlice<UInt8>?) -> String {
+            String(decoding: PercentCoding.decode(bytes ?? []) ?? [], as: UTF8.self)
+        }
+        let pairs = QueryParameter.split(Array(bytes)[...]).map { (text($0.name), text($0.value)) }
+        return Dictionary(pairs) { $1 }
+    }
+
+    // MARK: The server
+
+    private func answer(_ request: FakeServer.Request) async throws -> FakeServer.Response {
+        func respond(_ status: UInt16, _ json: JSONValue) -> FakeServer.Response {
+            .init(status, String(decoding: json.bytes, as: UTF8.self))
+        }
+        let state = self.state.withLock { $0 }
+        if state.isDown { try await self.browser.wait(.seconds(8)) }
+        let authorization = request.head.headers.text("authorization") ?? ""
+        switch String(decoding: request.head.path, as: UTF8.self) {
+        case "/realm/.well-known/openid-configuration":
+            let base = "https://id.example.com"
+            return respond(
+                200,
+                [
+                    "issuer": .text(Self.issuer), "authorization_endpoint": "\(base)/authorize",
+                    "token_endpoint": "\(base)/token", "jwks_uri": "\(base)/keys",
+                    "userinfo_endpoint": "\(base)/userinfo",
+                ])
+        case "/keys":
+            self.state.withLock { $0.keyRequests += 1 }
+            let key = Self.jwk(state.key).with(["kid": .text(state.keyID)])
+            return respond(200, ["keys": [["kty": "OKP", "crv": "Ed25519", "x": "AA"], key]])
+        case "/token":
+            let pair = Base64.encode(Array("files:s3cret%2Bwith%3Asigns".utf8))
+            guard authorization == "Basic \(pair)" else {
+                return respond(401, ["error": "invalid_client"])
+            }
+            let form = Self.form(request.body)
+            let (code, verifier) = (form["code"] ?? "", form["code_verifier"] ?? "")
+            // A code works any number of times, so that only the nonce stops a replay.
+            guard let grant = state.grants[code],
+                grant.challenge == Base64.encodeForURL(SHA256.hash(Array(verifier.utf8)))
+            else { return respond(400, ["error": "invalid_grant"]) }
+            return respond(200, ["id_token": .text(grant.token), "access_token": .text(code)])
+        case "/userinfo":
+            return respond(200, state.grants[String(authorization.dropFirst(7))]?.userInfo ?? .null)
+        default: return .init(404)
+        }
+    }
+
+    static func jwk(_ key: P256PrivateKey) -> JSONValue {
+        [
+            "kty": "EC", "crv": "P-256", "x": .text(Base64.encodeForURL(key.point.x)),
+            "y": .text(Base64.encodeForURL(key.point.y)),
+        ]
+    }
+
+    /// Returns a token that is valid unless the arguments say otherwise. `null` removes a claim.
+    func token(_ changes: JSONValue, header: JSONValue = [:], key: P256PrivateKey? = nil) throws
+        -> String
+    {
+        let state = self.state.withLock { $0 }
+        let valid: JSONValue = [
+            "iss": .text(Self.issuer), "aud": "files", "iat": .integer(self.now),
+            "exp": .integer(self.now + 300),
+        ]
+        guard case .object(let claims) = valid.with(changes) else { return "" }
+        let parts = [
+            JSONValue(dictionaryLiteral: ("alg", "ES256"), ("kid", .text(state.keyID))).with(
+                header),
+            .object(claims.filter { $0.value != .null }),
+        ]
+        let message = parts.map { Base64.encodeForURL($0.bytes) }.joined(separator: ".")
+        return "\(message).\(Base64.encodeForURL(try (key ?? state.key).sign(Array(message.utf8))))"
+    }
+
+    /// Lets a user in, and returns the code.
+    func authorize(
+        _ flow: Flow, _ claims: JSONValue, userInfo: JSONValue = [:], header: JSONValue = [:],
+        key: P256PrivateKey? = nil
+    ) throws -> String {
+        let known: JSONValue = [
+            "nonce": .text(flow.parameters["nonce"] ?? ""), "auth_time": .integer(self.now),
+        ]
+        let token = try self.token(known.with(claims), header: header, key: key)
+        let subject: JSONValue = ["sub": claims["sub"] ?? .null]
+        return self.state.withLock {
+            let code = "code\($0.grants.count)"
+            $0.grants[code] = (
+                flow.parameters["code_challenge"] ?? "", token, subject.with(userInfo)
+            )
+            return code
+        }
+    }
+
+    // MARK: The browser
+
+    /// Begins a sign-in, or with a client, a sign-in for its session.
+    func begin(_ body: JSONValue = [:], as client: APIClient? = nil) async throws -> Flow {
+        let line = client == nil ? "POST sso/sign-ins" : "POST me/sso"
+        let response = try await (client ?? self.browser).expect(201, line, body)
+        return Flow(url: response.string("url"), response)
+    }
+
+    /// Comes back from the provider, at another edge if there is one.
+    @discardableResult
+    func finish(_ flow: Flow, code: String) async throws -> APIResponse {
+        try await self.browser.at(self.browser.testbed.cluster.machines.count - 1).request(
+            "GET sso/callback?state=\(flow.parameters["state"] ?? "")&code=\(code)",
+            headers: ["Cookie": flow.cookie])
+    }
+
+    @discardableResult
+    func attempt(_ claims: JSONValue, _ body: JSONValue = [:], as client: APIClient? = nil)
+        async throws -> APIResponse
+    {
+        let flow = try await self.begin(body, as: client)
+        return try await self.finish(flow, code: self.authorize(flow, claims))
+    }
+
+    @discardableResult
+    func signIn(_ claims: JSONValue, _ body: JSONValue = [:]) async throws -> APIClient {
+        try await self.client(of: self.attempt(claims, body))
+    }
+
+    /// Returns a client with the session that a response has set.
+    func client(of response: APIResponse) async throws -> APIClient {
+        let cookies = response.headers.all("set-cookie").map { String(decoding: $0, as: UTF8.self) }
+        let tokens = cookies.compactMap { $0.firstMatch(of: /holdfast-session=([^;]+)/)?.1 }
+        let token = try #require(tokens.first, "\(response.text)")
+        let client = APIClient(self.browser.testbed, "", token: String(token))
+        return APIClient(
+            client.testbed, try await client.get("me").string("username"), token: client.token)
+    }
+
+    @discardableResult
+    func logOut(_ claims: JSONValue, key: P256PrivateKey? = nil) async throws -> Int {
+        let event: JSONValue = [
+            "events": ["http://schemas.openid.net/event/backchannel-logout": [:]]
+        ]
+        let form = "logout_token=\(try self.token(event.with(claims), key: key))"
+        return try await self.browser.request("POST sso/logout", text: form).statusCode
+    }
+
+    /// Links a signed-in user to an identity, and suspends them at once.
+    static func suspend(_ client: APIClient) async throws {
+        let (name, testbed) = (try #require(UserName(client.name)), client.testbed)
+        let group = try #require(try testbed.node(0).cluster.group(owning: name.slot))
+        let link = LinkIdentity(
+            TokenHash(of: name.text), to: name, proof: TokenHash(of: client.token),
+            origin: .provider)
+        let review = AnyCommand(ReviewIdentity(of: name, maxAgeSeconds: 0, isProviderUp: true))
+        for command in [AnyCommand(link), review, review] {
+            _ = try await testbed.submit(command, in: group)
+        }
+    }
+}
+
+extension APIResponse {
+    /// Checks that the page of a sign-in refuses it, and says why.
+    func refuses(_ reason: String, sourceLocation: SourceLocation = #_sourceLocation) {
+        let hasSession = self.headers.all("set-cookie").contains {
+            String(decoding: $0, as: UTF8.self).contains("holdfast-session")
+        }
+        expectTrue(
+            self.statusCode >= 400 && self.text.contains(reason) && !hasSession,
+            "\(reason): \(self.statusCode) \(self.text.suffix(300))", sourceLocation: sourceLocation
+        )
+    }
+}
