@@ -96,8 +96,8 @@ enum UserCommand {
         let text = String(decoding: try await call.contents(of: path), as: UTF8.self)
         let edge = try await cluster.edgeURL() ?? ""
         let file = try await cluster.withAccounts { accounts in
-            let file = try await accounts.check(UserImport(csv: text))
-            return call.options.flag("dry-run") ? file : await accounts.add(file, until: nil)
+            let file = try await UserImport(csv: text).checked(against: accounts)
+            return call.options.flag("dry-run") ? file : await file.added(to: accounts, until: nil)
         }
         func line(_ row: UserImport.Row) -> JSONLine.Object {
             [

@@ -57,6 +57,15 @@ import Testing
         }
     }
 
+    @Test func `an invitation is mailed if there is an address, and else returned`() throws {
+        try MailFixture.run { world in
+            let csv = "username,email\ncleo,\(MailFixture.unused)\ndora,"
+            let rows = try await Self.send(csv, world.ada).list("rows")
+            expectEqual(rows.map { $0["invitation_path"] == .null }, [true, false])
+            try await world.mail("Your invitation to Holdfast", to: MailFixture.unused)
+        }
+    }
+
     @Test func `one invalid row prevents all, and each says what is wrong`() throws {
         try APIClient.run { ada, _ in
             try await ada.createTeam()

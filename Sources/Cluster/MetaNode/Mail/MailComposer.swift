@@ -116,7 +116,9 @@ struct MailComposer {
         let (path, cluster) = (ItemPath(from: item.number), self.lead.cluster)
         let links = try await self.find(
             ShareLinksQuery(to: path, in: item.drive, for: self.subject))
-        guard let link = links?.first(where: { $0.token == token }),
+        let rules = try await cluster.driveRules(deadline: self.deadline).links
+        guard let link = links?.first(where: { $0.token == token }).map(rules.limiting),
+            rules.violation(by: link, at: cluster.clock.time) == nil,
             link.expires.map({ $0 > cluster.clock.time }) ?? true,
             let found = try await self.find(ItemQuery(path, in: item.drive, for: self.subject)),
             found.located.isPresent,

@@ -2,7 +2,7 @@ import Catalog
 import Formats
 import Primitives
 
-/// The rows of a CSV file of users, each with its result. `Accounts` checks and creates them.
+/// The rows of a CSV file of users, each with its result.
 package struct UserImport: Sendable {
     package struct Row: Sendable {
         /// The row's number in a spreadsheet.

@@ -19,9 +19,10 @@ enum UserImportOperations {
         do { file = try UserImport(csv: text) } catch {
             throw Refusal.invalid("csv", error.description)
         }
-        file = try await request.accounts.check(file)
+        file = try await file.checked(against: request.accounts)
         if try !document.flag("dry_run") {
-            file = await request.accounts.add(file, until: request.exchange.loop.now + Self.maxTime)
+            file = await file.added(
+                to: request.accounts, until: request.exchange.loop.now + Self.maxTime)
         }
         for row in file.rows where row.status == .created {
             if let name = UserName(row.name) { request.audit(.userChanged, name, [.created]) }

@@ -3,7 +3,7 @@
 import {send} from "../api/client.js";
 import * as drive from "../api/drive.js";
 import {save} from "../api/edges.js";
-import {createLink} from "../api/sharing.js";
+import {createLink, rules as readRules} from "../api/sharing.js";
 import {openDialog, showFormDialog} from "../components/dialog.js";
 import {createForm, field, select} from "../components/form.js";
 import {showError, toast} from "../components/toasts.js";
@@ -14,6 +14,7 @@ import {canEdit, canRead} from "../core/roles.js";
 import {FileActions} from "../files/actions.js";
 import {iconOf} from "../files/file-types.js";
 import {pickFolder} from "../files/folder-picker.js";
+import {describeRules, passwordField} from "../sharing/links.js";
 import {filesOfInput} from "../uploads/sources.js";
 import {dayOf} from "./dates.js";
 import {DeletedPhotos} from "./library.js";
@@ -138,14 +139,21 @@ function archiveURL(files) {
 
 /** Copies photos into a new folder with a link. Returns the folder, or null if cancelled. */
 export async function copyForSharing(files, actions) {
+    const rules = await readRules();
+    if (!rules.allow_links) throw new Error(describeRules(rules));
+    let password;
     const hint = `Copies go into a new folder in “${sharedFolderName}”. Anyone with its link can view them.`;
     const folder = await showFormDialog({
         title: `Share ${format.count(files.length, "photo")}`, action: "Create link",
-        content: field("Folder name", "name", {value: dayOf(files[0]), required: true, maxlength: 255, hint}),
-        save: async ({name}) => drive.createFolder(await sharedFolder(), name.trim()),
+        content: [field("Folder name", "name", {value: dayOf(files[0]), required: true, maxlength: 255, hint}),
+            rules.require_password && passwordField(rules)],
+        save: async values => {
+            password = values.password;
+            return drive.createFolder(await sharedFolder(), values.name.trim());
+        },
     });
     if (!folder || !await actions.copy(files, folder, {keepsBoth: true})) return null;
-    await createLink(folder, {role: "viewer"});
+    await createLink(folder, {role: "viewer", password});
     return folder;
 }
 

@@ -45,6 +45,11 @@ export function describeRules({allow_links: isAllowed, require_password: needsPa
     return parts.length > 0 ? `Your administrator’s rules: links ${parts.join(" and ")}` : "";
 }
 
+export function passwordField(rules) {
+    return inputField("Password", "password",
+        {required: true, maxlength: 200, autocapitalize: "none", spellcheck: "false", hint: describeRules(rules)});
+}
+
 export class LinkCard {
     element;
     #file;

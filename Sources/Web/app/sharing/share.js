@@ -12,7 +12,7 @@ import {loadNames, nameOf} from "../core/display-names.js";
 import {linkToFile} from "../core/route.js";
 import {iconOf} from "../files/file-types.js";
 import {sharingEvents} from "./dialog.js";
-import {LinkCard, copy, describeRules, summaryOf, titleOfLink} from "./links.js";
+import {LinkCard, copy, describeRules, passwordField, summaryOf, titleOfLink} from "./links.js";
 import {usersSection} from "./users.js";
 
 export async function showShareDialog(file, user) {
@@ -74,11 +74,6 @@ async function linksSection(file, user, dialog) {
 
     await load();
     return section;
-}
-
-function passwordField(rules) {
-    return field("Password", "password",
-        {required: true, maxlength: 200, autocapitalize: "none", spellcheck: "false", hint: describeRules(rules)});
 }
 
 async function showLink(file, link) {
