@@ -31,6 +31,7 @@ def test_no_spelling_of_loopback_reaches_the_admin_port(server):
         assert f"network allow+={host}:{port}" in finding(server, f"http://{host}:{port}/healthz")
 
 
+@pytest.mark.long
 def test_a_private_server_needs_an_exception_and_its_authority(server, tmp_path):
     certificate, key = tmp_path / "ca.pem", tmp_path / "key.pem"
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",

@@ -105,7 +105,7 @@ function control(field, section, erased) {
 
 /** The server tests what is saved, so unsaved changes are saved first, and the button says so. */
 function testCard(section, currentForm) {
-    const findings = element("ul", {class: "findings", role: "status"});
+    const findings = element("div", {class: "findings", role: "status"});
     const isChanged = () => Object.keys(currentForm().changes()).length > 0;
     const onedited = () => {
         findings.replaceChildren();
@@ -113,11 +113,12 @@ function testCard(section, currentForm) {
     };
     const run = async ({input = ""}) => {
         if (isChanged() && !await currentForm().save()) return;
-        findings.replaceChildren(element("li", {class: "hint"}, "Testing…"));
+        findings.replaceChildren(element("p", {class: "hint"}, "Testing…"));
         const result = await send("POST", `config/${section.name}/test`, {body: {input: input.trim()}})
             .finally(() => findings.replaceChildren());
-        findings.replaceChildren(...result.findings.map(({ok, text}) => element("li", {class: ok ? "healthy" : "problem"},
+        findings.replaceChildren(...result.findings.map(({ok, text}) => element("p", {class: ok ? "healthy" : "problem"},
             icon(ok ? "check" : "warning"), element("span", {class: "visually-hidden"}, ok ? "OK: " : "Problem: "), element("span", {}, text))));
+        findings.scrollIntoView({block: "nearest"});
     };
     const input = section.test_input && element("label", {}, section.test_input,
         element("input", {name: "input", type: "text", autocomplete: "off", autocapitalize: "off"}));
