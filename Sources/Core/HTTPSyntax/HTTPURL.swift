@@ -21,9 +21,9 @@ public struct HTTPURL: Hashable, Sendable, CustomStringConvertible {
             text.utf8.allSatisfy({ (0x21...0x7e).contains($0) && !"#\\".utf8.contains($0) })
         else { return nil }
         self.isSecure = parts[0].lowercased() == "https:"
-        var host = parts[2].prefix { $0 != "/" && $0 != "?" }
+        var host = Substring(parts[2].utf8.prefix { !"/?".utf8.contains($0) })
         let rest = parts[2][host.endIndex...]
-        self.target = (rest.first == "/" ? "" : "/") + rest
+        self.target = (rest.hasBytePrefix("/") ? "" : "/") + rest
         if host.last != "]", let colon = host.lastByteIndex(of: ":") {
             let digits = host[colon...].dropFirst()
             guard digits.first != "+", let port = UInt16(digits), port > 0 else { return nil }
