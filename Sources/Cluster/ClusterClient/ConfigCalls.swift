@@ -3,7 +3,6 @@ import HTTPTransport
 import IORuntime
 import PeerTransport
 import Primitives
-import Synchronization
 import Wire
 
 /// Asks for the configuration with its wrapped secrets. Only meta nodes may.
@@ -57,46 +56,5 @@ extension ClusterConfig {
             authorities: self[.network]["ca"],
             nodeHosts: nodes.filter { !$0.isRemoved }.compactMap { SocketAddress($0.address)?.host }
         )
-    }
-}
-
-extension ClusterClient {
-    /// Returns the current configuration, without secrets. Throws as `query` does.
-    package func config(deadline: Instant) async throws(ClusterError) -> ClusterConfig {
-        guard let config = try await self.query(ConfigQuery(), deadline: deadline).found else {
-            throw .malformed("no configuration")
-        }
-        return config
-    }
-
-    /// Like `config`, with the wrapped secrets. Only a meta node gets an answer.
-    package func configWithSecrets(deadline: Instant) async throws(ClusterError) -> ClusterConfig {
-        try await self.callOwner(of: AccountPolicy.slot, deadline: deadline) { group, _ in
-            ConfigSecretsRequest(group: group)
-        }
-    }
-
-    /// Runs a test on a meta node. It is never retried, because a test may send a message.
-    ///
-    /// - Parameter deadline: For finding the node. The test has its own timeout.
-    package func test(
-        _ request: ConfigTestRequest, deadline: Instant
-    ) async throws(ClusterError) -> ConfigTestAnswer {
-        try await self.callConfigLeader(
-            request, timeout: ConfigTestRequest.timeout, deadline: deadline)
-    }
-
-    /// Sends a slow call once, to the leader of the group that has the configuration.
-    func callConfigLeader<Call: LeaderCall>(
-        _ request: Call, timeout: Duration, deadline: Instant
-    ) async throws(ClusterError) -> Call.Answer {
-        let group = try await self.owner(of: AccountPolicy.slot, deadline: deadline)
-        _ = try await self.callLeader(of: group, ReadIndexRequest(group: group), deadline: deadline)
-        let node = self.state.withLock { $0.routes.route(to: group) }.node
-        let end = self.environment.now + timeout + self.settings.attemptTimeout
-        do {
-            let response = try await self.peers.call(node, request.peerRequest, deadline: end)
-            return try Call.Response(decoding: response.fittedMessage).get()
-        } catch { throw .unavailable("node \(node) did not finish the call: \(error)") }
     }
 }
