@@ -87,7 +87,7 @@ import Testing
             expectEqual(queried??[.mail].row.wrappedSecret, [])
 
             let log = try await ada.get("audit?drive=ada").text
-            expectTrue(log.contains("Changed the mail settings: from, host, password"), log)
+            expectTrue(log.contains("“mail” settings: from, host, password"), log)
             texts += [log] + testbed.simulator.trace.lines
             expectTrue(!texts.contains { $0.contains("hunter2") })
 
