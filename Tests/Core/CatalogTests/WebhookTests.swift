@@ -95,7 +95,8 @@ import Wire
 
     private func pass(seconds: Int) throws {
         self.world.group.pass(.seconds(seconds))
-        try self.world.group.open(client)
+        // The command stream has expired.
+        if seconds > 3_600 { try self.world.group.open(client) }
         try self.world.expireRows()
     }
 

@@ -143,7 +143,7 @@ struct MailText {
         case .emailChanged: "\(who) changed your email address"
         case .passwordRecovered: "Your password was reset with a link from an email"
         case .configChanged: "The server's settings for \(item) were changed"
-        case .webhookDisabled: "Your webhook for \(item) was disabled"
+        case .webhookDisabled: "Your webhook to \(item) was disabled"
         case .identityLinked: "Your account was linked to single sign-on"
         case .identityUnlinked: "\(who) unlinked your account from single sign-on"
         case .signInDue:
