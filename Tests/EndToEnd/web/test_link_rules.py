@@ -13,16 +13,6 @@ def rules(cluster):
     cluster.admin("config", "unset", "links", "allow", "require_password", "max_lifetime")
 
 
-def shot(visitor, name):
-    size = visitor.page.viewport_size
-    visitor.page.wait_for_timeout(400)
-    visitor.page.screenshot(path=f"/tmp/links/{name}.png")
-    visitor.page.set_viewport_size({"width": 390, "height": 760})
-    visitor.page.wait_for_timeout(400)
-    visitor.page.screenshot(path=f"/tmp/links/{name}-phone.png")
-    visitor.page.set_viewport_size(size)
-
-
 def test_the_share_dialog_explains_the_rules_and_an_administrator_revokes_the_link(ada, user, admin, rules):
     rules("require_password=on", "max_lifetime=7")
     ada.open_sharing("trip")
@@ -32,18 +22,15 @@ def test_the_share_dialog_explains_the_rules_and_an_administrator_revokes_the_li
     ada.key("Enter")
     expect(ada.text("Password required · Expires")).to_be_visible()
     expect(ada.page.get_by_role("switch", name="Require a password")).to_be_disabled()
-    shot(ada, "dialog")
     ada.press("Done")
 
     rules("allow=off")
     ada.open("Shared", "My links")
     expect(ada.page.get_by_role("row").filter(has_text="trip")).to_contain_text("has turned off public links")
     ada.expect_accessible()
-    shot(ada, "own")
 
     admin.open("Links")
     expect(admin.page.get_by_role("row").nth(1)).to_be_visible()
-    shot(admin, "all")
     admin.press("Revoke all")
     admin.press_in_dialog("Revoke")
     expect(admin.heading("No links")).to_be_visible()
@@ -58,7 +45,6 @@ def test_an_administrator_adds_users_from_a_file(admin, visit):
         admin.field("CSV file").set_input_files({"name": "users.csv", "mimeType": "text/csv", "buffer": text.encode()})
         admin.press("Check file")
 
-    shot(admin, "users")
     check(f"\ufeffusername;email\r\n{name};\r\nx;\r\n")
     expect(admin.text("Row 3 · Invalid")).to_be_visible()
     admin.key("Escape")
@@ -66,6 +52,5 @@ def test_an_administrator_adds_users_from_a_file(admin, visit):
     admin.press("Add users")
     expect(admin.text("Added 1 user.")).to_be_visible()
     admin.expect_accessible()
-    shot(admin, "import")
     invited = visit(admin.field(f"Invitation link for {name}").input_value())
     expect(invited.page.locator("input[type=password]").first).to_be_visible()
