@@ -59,7 +59,7 @@ import Testing
 
     @Test func `an invitation is mailed if there is an address, and else returned`() throws {
         try MailFixture.run { world in
-            let csv = "username,email\ncleo,\(MailFixture.unused)\ndora,"
+            let csv = "username,email\ncleo,\(MailFixture.unused)\ncrew,"
             let rows = try await Self.send(csv, world.ada).list("rows")
             expectEqual(rows.map { $0["invitation_path"] == .null }, [true, false])
             try await world.mail("Your invitation to Holdfast", to: MailFixture.unused)
