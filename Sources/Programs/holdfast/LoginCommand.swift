@@ -9,7 +9,7 @@ import Telemetry
 /// `holdfast login` and `holdfast logout`: manage the session saved on this machine.
 enum LoginCommand {
     static let subcommand = Subcommand(
-        name: "login", summary: "sign in and out, show who is signed in, choose email",
+        name: "login", summary: "sign in and out; show the user; choose email",
         help: """
             Usage: holdfast login [URL[,URL…]] [OPTIONS]
 
