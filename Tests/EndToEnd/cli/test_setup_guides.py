@@ -38,13 +38,14 @@ def test_the_home_guide_leads_to_a_backup_that_opens_with_the_copied_key(tmp_pat
     """The package, Pebble and a mail server have tests of their own. Here the two servers are out of reach."""
     monkeypatch.setenv("HOLDFAST_PUBLIC_URL", "https://files.example.org")
     with Cluster(tmp_path / "provider", nodes=1) as provider, Cluster(tmp_path / "server", nodes=1) as server:
-        subprocess.run([PROGRAM, "mkdir", "s3://my-backups"], env=provider.env, check=True)
+        subprocess.run([PROGRAM, "mkdir", "my-backups"], env=provider.env, check=True)
         settings = tmp_path / "default"
         guide = Guide("home.md", tmp_path, {
             "sudo ": "", "apt install": "true", "systemctl restart": "true", "/etc/default/holdfast": settings,
             "/etc/holdfast": server.directory / "node-1/identity", "/media/usb": tmp_path, "smtp.example.org": "localhost",
             "https://s3.example.com": provider.url(), "YOUR_KEY": provider.env["HOLDFAST_KEY"],
             "YOUR_SECRET": provider.env["HOLDFAST_SECRET"], "host=files.example.org": "host=files.localhost",
+            "INTERVAL=24h": "INTERVAL=1m",
         }, HOLDFAST_DIR=server.directory)
         documented = (ROOT / "ops/reference/settings.md").read_text()
         for name in re.findall(r"HOLDFAST_(\w+)=", guide.steps[1][0]):
@@ -63,7 +64,8 @@ def test_the_home_guide_leads_to_a_backup_that_opens_with_the_copied_key(tmp_pat
             monkeypatch.setenv(*line.split("=", 1))
         server.start(1)
         guide.follow(6, 1)
-        wait_for("the backup is verified", lambda: guide.run(guide.steps[6][2]).returncode == 0, seconds=120)
+        wait_for("the first backup", lambda: "backup created" in (server.directory / "node-1/log").read_text(), seconds=150)
+        guide.follow(6, 2)
 
 
 @pytest.mark.long
