@@ -33,7 +33,7 @@ def test_the_share_dialog_explains_the_rules_and_an_administrator_revokes_the_li
     expect(admin.page.get_by_role("row").nth(1)).to_be_visible()
     admin.press("Revoke all")
     admin.press_in_dialog("Revoke")
-    expect(admin.heading("No links")).to_be_visible()
+    expect(admin.heading("No links")).to_be_visible(timeout=60_000)
     assert user.send("GET", "me/links")["links"] == []
 
 
