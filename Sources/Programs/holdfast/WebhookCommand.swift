@@ -16,7 +16,7 @@ enum WebhookCommand {
             \(Self.verbs.summaries)
 
               --all              for administrators: the webhooks of all users
-              --json             print one JSON object per line, as the API returns it
+              --json             print one JSON object per line
 
             Connection options: holdfast help connection
 
