@@ -17,9 +17,10 @@ HOST, CACHE_HOST = "files.example.org", "cdn.example.net"
 
 
 class Pebble:
-    """Pebble and its DNS server, in which every name is 127.0.0.1. It validates on `http_port`."""
+    """Pebble and its DNS server, in which every name has `address`. It validates on `http_port`."""
 
-    def __init__(self, directory, http_port):
+    def __init__(self, directory, http_port, address="127.0.0.1"):
+        self.address = address
         self.directory, self.http_port, self.port = directory, http_port, free_base_port() + 1
         self.server = f"127.0.0.1:{self.port}"
         self.url, self.ca = f"https://{self.server}/dir", directory / "pebble.pem"
@@ -37,7 +38,7 @@ class Pebble:
         with contextlib.ExitStack() as stack, open(self.directory / "log", "ab") as log:
             for command in (
                     ["pebble-challtestsrv", "-dns01", dns, "-management", f"127.0.0.1:{self.port + 3}",
-                     "-http01", "", "-https01", "", "-tlsalpn01", "", "-defaultIPv6", ""],
+                     "-http01", "", "-https01", "", "-tlsalpn01", "", "-defaultIPv6", "", "-defaultIPv4", self.address],
                     ["pebble", "-strict", "-config", "config.json", "-dnsserver", dns]):
                 stack.callback(stack.enter_context(subprocess.Popen(
                     command, cwd=self.directory, stdout=log, stderr=log,
@@ -55,6 +56,11 @@ class Pebble:
         with contextlib.suppress(OSError):
             return opener.open(f"https://127.0.0.1:{self.port + 1}/roots/0", timeout=5).read().decode()
 
+    def resolve(self, name, address):
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.port + 3, timeout=20)) as dns:
+            dns.request("POST", "/add-a", json.dumps({"host": name + ".", "addresses": [address]}))
+            assert dns.getresponse().status == 200
+
     @property
     def issued(self):
         return (self.directory / "log").read_text().count("Issued certificate")
@@ -69,7 +75,7 @@ def serial(cluster, node, name, root, version=ssl.TLSVersion.TLSv1_3):
     context = ssl.create_default_context(cadata=root)
     context.maximum_version = version
     context.set_alpn_protocols(["h2"])
-    with socket.create_connection(("127.0.0.1", port_of(cluster, node, "https")), timeout=20) as plain:
+    with socket.create_connection(tuple(cluster.setting(node, "https").split(":")), timeout=20) as plain:
         with contextlib.suppress(ssl.SSLCertVerificationError), context.wrap_socket(plain, server_hostname=name) as tls:
             assert tls.selected_alpn_protocol() == "h2"
             return tls.getpeercert()["serialNumber"]
@@ -132,11 +138,11 @@ def test_every_edge_serves_the_certificate(cluster, tmp_path):
 @pytest.mark.long
 def test_a_cache_node_orders_its_own(tmp_path, monkeypatch):
     with Cluster(tmp_path / "cluster", nodes=1) as cluster, \
-            Pebble(tmp_path / "pebble", port_of(cluster, 1, "edge") + 1) as pebble:
-        # The cluster's name leads to the cache node, which can't answer for it.
+            Pebble(tmp_path / "pebble", port_of(cluster, 1, "edge") + 1, "127.0.0.2") as pebble:
+        pebble.resolve(HOST, "127.0.0.3")  # Nothing listens there.
         cluster.allow(pebble.server, ca=pebble.ca)
         cluster.configure("acme", host=HOST, directory=pebble.url)
-        cluster.invite(2, "--roles", "cache")
+        cluster.invite(2, "--roles", "cache", host=pebble.address)
         monkeypatch.setenv("SSL_CERT_FILE", str(pebble.ca))
         monkeypatch.setenv("HOLDFAST_CACHE_ACME_HOST", CACHE_HOST)
         monkeypatch.setenv("HOLDFAST_CACHE_ACME_DIRECTORY", pebble.url)
