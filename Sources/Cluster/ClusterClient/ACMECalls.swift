@@ -1,5 +1,4 @@
 import Catalog
-import IORuntime
 import Primitives
 import Wire
 
@@ -23,21 +22,5 @@ package enum ACMEChallenge {
     package static func probe(of cluster: ClusterID) -> (token: String, answer: String) {
         let token = "test-\(StableHash.of("\(cluster)".utf8))"
         return (token, token + ".holdfast")
-    }
-}
-
-extension ClusterClient {
-    /// Throws as `query` does.
-    package func acmeCertificate(
-        deadline: Instant
-    ) async throws(ClusterError) -> ACMECertificateAnswer {
-        try await self.callLeader(of: .system, ACMECertificateRequest(), deadline: deadline)
-    }
-
-    /// Returns the current state, without its keys. Throws as `query` does.
-    package func acmeState(deadline: Instant) async throws(ClusterError) -> ACMEState {
-        try await self.query(
-            ACMEStateQuery(), in: .system, freshness: .linearizable, deadline: deadline
-        ).found ?? ACMEState()
     }
 }

@@ -65,4 +65,18 @@ extension ClusterClient {
             of: .system, SignURLRequest(policies: policies),
             as: policies.count > Self.maxQuickSignatures ? .bulk : .scans, deadline: deadline)
     }
+
+    /// Returns the cluster's ACME certificate and its key. Only an edge gets an answer.
+    package func acmeCertificate(
+        deadline: Instant
+    ) async throws(ClusterError) -> ACMECertificateAnswer {
+        try await self.callLeader(of: .system, ACMECertificateRequest(), deadline: deadline)
+    }
+
+    /// Returns the current ACME state, without its keys.
+    package func acmeState(deadline: Instant) async throws(ClusterError) -> ACMEState {
+        try await self.query(
+            ACMEStateQuery(), in: .system, freshness: .linearizable, deadline: deadline
+        ).found ?? ACMEState()
+    }
 }

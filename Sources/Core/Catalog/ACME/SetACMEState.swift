@@ -43,12 +43,6 @@ import Wire
     }
 }
 
-extension CatalogView {
-    func acmeState() throws(StoreError) -> ACMEState {
-        try self.get(Tables.acme.key) ?? ACMEState()
-    }
-}
-
 extension SystemRows {
     /// Marks the ACME keys that a removed node may have, so that the leader replaces them.
     func exposeACMEKeys(to roles: NodeRoles) throws(StoreError) {

@@ -41,4 +41,8 @@ extension CatalogView {
         }
         return page
     }
+
+    func acmeState() throws(StoreError) -> ACMEState {
+        try self.get(Tables.acme.key) ?? ACMEState()
+    }
 }
