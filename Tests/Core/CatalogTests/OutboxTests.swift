@@ -31,7 +31,14 @@ import Testing
 
     init() throws {
         self.world = try DriveWorld()
-        try self.world.send(EmailTests.change(Self.address.text, confirms: true))
+        try self.send(EmailTests.change(Self.address.text, confirms: true))
+    }
+
+    /// Uses no command stream, which would expire as time passes.
+    @discardableResult
+    private func send<C: Command>(_ command: C) throws -> C.Outcome {
+        let outcome: C.Outcome? = try self.world.group.apply(operation: command)
+        return unwrap(outcome)
     }
 
     private func queued() throws -> [QueuedMail] {
@@ -40,26 +47,26 @@ import Testing
 
     private func sendLinks(_ numbers: Range<Int>) throws -> QueueMail.Outcome {
         let addresses = numbers.map { unwrap(EmailAddress("\($0)@example.com")) }
-        return try self.world.send(
+        return try self.send(
             QueueMail(.shareLink(Self.hash, Self.root), for: ada, to: addresses))
     }
 
     /// Asks for a reset, and does what the leader does. Returns whether there was a mail.
     @discardableResult
     private func mailReset(_ hash: TokenHash = Self.hash) throws -> Bool {
-        try self.world.send(RequestPasswordReset(of: ada))
+        try self.send(RequestPasswordReset(of: ada))
         guard let mail = try self.queued().first(where: { $0.content == .token(.reset) }) else {
             return false
         }
-        try self.world.send(IssueMailToken(hash, for: mail))
-        try self.world.send(RemoveMail(mail))
+        try self.send(IssueMailToken(hash, for: mail))
+        try self.send(RemoveMail(mail))
         return true
     }
 
     private func reset(with hash: TokenHash = Self.hash, to byte: UInt8 = 1) throws -> Bool {
         let password = PasswordRecord(
             salt: [byte], costBits: 1, sha256: Array(repeating: byte, count: 32))
-        return try self.world.send(AcceptInvitation(hash, of: ada, password: password))
+        return try self.send(AcceptInvitation(hash, of: ada, password: password))
             == .passwordSet
     }
 
@@ -80,11 +87,11 @@ import Testing
         #expect(try self.mailReset())
         let other = PasswordRecord(salt: [], costBits: 1, sha256: Array(repeating: 77, count: 32))
         switch change {
-        case "address": try self.world.send(EmailTests.change("b@example.org", confirms: true))
-        case "password": try self.world.send(SetPassword(other, of: ada))
-        case "disabled": try self.world.send(ChangeUser(ada, UserChanges(isDisabled: true)))
+        case "address": try self.send(EmailTests.change("b@example.org", confirms: true))
+        case "password": try self.send(SetPassword(other, of: ada))
+        case "disabled": try self.send(ChangeUser(ada, UserChanges(isDisabled: true)))
         case "invited":
-            try self.world.send(InviteUser(ada, token: UsersTests.token(1), lifetimeSeconds: 60))
+            try self.send(InviteUser(ada, token: UsersTests.token(1), lifetimeSeconds: 60))
         default: self.world.group.pass(.seconds(3_601))
         }
         #expect(try !self.reset())
@@ -93,10 +100,10 @@ import Testing
     @Test(arguments: ["unconfirmed", "disabled", "without password"])
     func `some accounts get no reset mail`(state: String) throws {
         switch state {
-        case "unconfirmed": try self.world.send(EmailTests.change("b@example.org"))
-        case "disabled": try self.world.send(ChangeUser(ada, UserChanges(isDisabled: true)))
+        case "unconfirmed": try self.send(EmailTests.change("b@example.org"))
+        case "disabled": try self.send(ChangeUser(ada, UserChanges(isDisabled: true)))
         default:
-            try self.world.send(InviteUser(ada, token: UsersTests.token(1), lifetimeSeconds: 60))
+            try self.send(InviteUser(ada, token: UsersTests.token(1), lifetimeSeconds: 60))
         }
         #expect(try !self.mailReset())
     }
@@ -121,7 +128,7 @@ import Testing
         #expect(try self.mailReset())
         self.world.group.pass(.seconds(86_401))
         #expect(try self.sendLinks(50..<51) == .mailRefused)
-        for mail in try self.queued() { try self.world.send(RemoveMail(mail)) }
+        for mail in try self.queued() { try self.send(RemoveMail(mail)) }
         #expect(try self.sendLinks(50..<51) == .mailQueued)
     }
 

@@ -57,6 +57,24 @@ import Testing
         }
     }
 
+    @Test func `with passwords off, only a local administrator gets a reset link`() throws {
+        try MailFixture.run { world in
+            try await world.ada.testbed.configure(
+                .signOn,
+                [
+                    "issuer": "https://id.example.com", "client_id": "files", "client_secret": "x",
+                    "passwords": "off",
+                ])
+            try await world.askForReset()
+            try await world.askForReset("ada")
+            try await world.mail(Self.reset, to: Self.adas)
+            try await world.ada.wait(.seconds(2))
+            expectEqual(
+                world.subjects(to: Self.bens),
+                ["The server's settings for “\(ConfigSection.signOn.title)” were changed"])
+        }
+    }
+
     @Test func `an invitation is mailed, and its two links work once`() throws {
         try MailFixture.run { world in
             let cleo: JSONValue = ["username": "cleo", "email": .text(MailFixture.unused)]
@@ -194,7 +212,8 @@ import Testing
         }
     }
 
-    @Test func `a dead server raises a health check, and its mail leaves when it is back`() throws {
+    @Test(.long)
+    func `a dead server raises a health check, and its mail leaves when it is back`() throws {
         try MailFixture.run { world in
             func details() throws -> [String] {
                 HealthMonitor(try world.ada.testbed.node(0).cluster).latest?.problems

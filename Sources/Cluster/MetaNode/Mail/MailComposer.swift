@@ -56,6 +56,10 @@ struct MailComposer {
     /// The token follows from the master key and the row. So no row holds it, and a repeated
     /// message has the same one, whichever copy the recipient keeps.
     private func token(_ purpose: MailToken.Purpose, _ mail: QueuedMail) async throws -> Body? {
+        if purpose != .confirmation {
+            let config = try await self.lead.cluster.config(deadline: self.deadline)
+            guard self.user.mayUsePassword(whenAllowed: config.allowsPasswords) else { return nil }
+        }
         let text = try self.text
         let random = self.lead.masterKeys.newest.derived(for: "mail token \(mail.user) \(mail.id)")
         let secret = BearerToken(
