@@ -314,7 +314,7 @@ paths:
       summary: Send a link that confirms the address in the profile. Requires a recent sign-in
       description: The response is 409 with the type `mail-off` if the server sends no email, or `too-many` after ten in a day.
       responses:
-        "202": {description: The email is queued}
+        "204": {description: The email is queued}
         default: {$ref: "#/components/responses/Problem"}
     put:
       summary: Confirm the address with the token from that link
@@ -402,7 +402,7 @@ paths:
               properties:
                 username: {type: string, maxLength: 256, description: A username or an email address}
       responses:
-        "202": {description: Any email is queued}
+        "204": {description: Any email is queued}
         default: {$ref: "#/components/responses/Problem"}
     put:
       summary: Set a password with the token from that link. This revokes all sessions and access keys
@@ -2009,7 +2009,7 @@ paths:
               properties:
                 to: {type: array, minItems: 1, maxItems: 20, items: {type: string, maxLength: 254}}
       responses:
-        "202": {description: The email is queued}
+        "204": {description: The email is queued}
         default: {$ref: "#/components/responses/Problem"}
   /v1/shares/with-me:
     get:

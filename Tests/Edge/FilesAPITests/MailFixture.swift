@@ -68,7 +68,7 @@ struct MailFixture: Sendable {
     }
 
     func askForReset(_ login: String = "ben") async throws {
-        try await self.ada.anonymous.expect(202, "POST password-reset", ["username": .text(login)])
+        try await self.ada.anonymous.expect(204, "POST password-reset", ["username": .text(login)])
     }
 }
 

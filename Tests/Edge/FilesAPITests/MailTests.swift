@@ -34,7 +34,7 @@ import Testing
             for login in [Self.bens.uppercased(), "cleo", MailFixture.unused, "?"] {
                 let start = ben.testbed.simulator.now
                 let response = try await anonymous.expect(
-                    202, "POST password-reset", ["username": .text(login)],
+                    204, "POST password-reset", ["username": .text(login)],
                     headers: ["X-Forwarded-Host": "evil.example"])
                 let span = ben.testbed.simulator.now - start
                 expectTrue(response.body.isEmpty && (.seconds(1)...(.milliseconds(1_200))) ~= span)
@@ -99,7 +99,7 @@ import Testing
             try await ben.expect(200, "PATCH me", ["email": .text(new)])
             try await world.mail("Your email address was changed")
             try await world.askForReset()
-            try await ben.expect(202, "POST me/email-confirmation")
+            try await ben.expect(204, "POST me/email-confirmation")
             let token = try await world.mail("Confirm your email address", to: new).token
             try await ada.expect(410, "PUT me/email-confirmation", ["token": token])
             try await ben.expect(204, "PUT me/email-confirmation", ["token": token])
@@ -109,7 +109,7 @@ import Testing
 
             try await ben.expect(200, "PATCH me", ["email": .text(Self.adas)])
             try await ben.expect(410, "PUT me/email-confirmation", ["token": token])
-            try await ben.expect(202, "POST me/email-confirmation")
+            try await ben.expect(204, "POST me/email-confirmation")
             let taken = try await world.mail("Confirm your email address", to: Self.adas).token
             try await ben.expect(409, "PUT me/email-confirmation", ["token": taken])
         }
@@ -167,14 +167,14 @@ import Testing
             for bad in ["a@b\r\nRCPT TO:<c@d>", "a@b>,<c", "nobody"] {
                 try await ben.expect(400, line, ["to": [.text(guest), .text(bad)]])
             }
-            try await ben.expect(202, line, ["to": [.text(guest)]])
+            try await ben.expect(204, line, ["to": [.text(guest)]])
             let mail = try await world.mail("ben sent you “notes”", to: guest)
             expectEqual(mail.body.button?.url, MailFixture.site + link.string("path"))
             expectEqual(mail.replyTo?.description, Self.bens)
             expectTrue(try await ben.auditLog("ben").contains { $0.contains("linkMailed") })
 
             world.server.set(.fail(.unreachable))
-            for (status, numbers) in [(202, 0..<20), (202, 20..<40), (409, 40..<50)] {
+            for (status, numbers) in [(204, 0..<20), (204, 20..<40), (409, 40..<50)] {
                 let to = numbers.map { JSONValue.text("\($0)@example.net") }
                 try await ben.expect(status, line, ["to": .array(to)])
             }

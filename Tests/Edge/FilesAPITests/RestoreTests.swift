@@ -84,7 +84,7 @@ import Testing
             try await client.expect(
                 410, "PUT password-reset",
                 ["username": "ben", "token": token, "password": "brand new"])
-            try await client.expect(202, "POST password-reset", ["username": "ben"])
+            try await client.expect(204, "POST password-reset", ["username": "ben"])
             try await client.eventually { testbed.cluster.mailServer.received.count == 1 }
         }
     }

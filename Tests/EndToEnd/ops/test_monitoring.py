@@ -261,7 +261,7 @@ class Outages:
         self.cleanup.enter_context(MailServer(self.cluster.directory / "smtp")).serve(self.cluster)
         user = self.cluster.add_user()
         link = f"files/{user.name}:1/links/" + user.send("POST", f"files/{user.name}:1/links", {}, status=201)["id"]
-        user.send("POST", f"{link}/mail", {"to": [f"unknown@{name}.example" for name in "abc"]}, status=202)
+        user.send("POST", f"{link}/mail", {"to": [f"unknown@{name}.example" for name in "abc"]}, status=204)
 
     def all_targets_down(self):
         for node in self.cluster.nodes:

@@ -148,7 +148,7 @@ enum ShareLinkOperations {
                 details: [.user: $0])
         }
         _ = try await request.submit(RecordAudit(entries, in: file.drive))
-        await request.respond(.accepted)
+        await request.respond(.noContent)
     }
 
     private static func describe(secret: String, _ request: FilesRequest) -> ShareLinkURLDocument {

@@ -44,7 +44,7 @@ enum MailOperations {
 
     static func requestConfirmation(_ request: FilesRequest) async throws {
         try await request.accounts.requestConfirmation(of: try request.user)
-        await request.respond(.accepted)
+        await request.respond(.noContent)
     }
 
     /// Needs the user's session too. Otherwise a mail scanner or a careless click would give the
@@ -72,7 +72,7 @@ enum MailOperations {
             _ = try await request.submit(RequestPasswordReset(of: name))
         }
         try await loop.sleep(for: max(end - loop.now, .zero))
-        await request.respond(.accepted)
+        await request.respond(.noContent)
     }
 
     /// Signs nobody in, since two-factor authentication stays on.
