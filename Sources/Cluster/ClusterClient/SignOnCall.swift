@@ -8,6 +8,8 @@ import Wire
 ///
 /// Only the browser keeps it, in a cookie. The flow's `state`, `nonce` and PKCE verifier are hashes
 /// of all of it, so the provider's code and ID token are worthless with any other or altered flow.
+/// But anybody can write a flow of their own. So it proves an account by a token, and never by that
+/// token's hash, which edges know, and which is in signed URLs.
 @Wire package struct SignOnFlow: WireMessage, Equatable {
     package static let lifetimeSeconds: Int64 = 900
     package static let maxURLBytes = 1_024
@@ -18,7 +20,7 @@ import Wire
         /// A recent sign-in for the session with this token. A user without an identity links it.
         @Tag(2) @Limit(BearerToken.textBytes) case session(token: String)
         /// Like `browser`, after linking the identity to an invited user.
-        @Tag(3) case invitation(TokenHash, of: UserName)
+        @Tag(3) @Limit(BearerToken.textBytes) case invitation(token: String, of: UserName)
         /// A session for files only, which a mobile app gets in a redirect.
         @Tag(4) case app
         /// A session for files only, which an app claims by polling. See `LoginApproval`.

@@ -13,6 +13,7 @@ import SimulatedRuntime
 import Simulation
 import Synchronization
 import Testing
+import Wire
 
 /// An identity provider that issues whatever token a test asks for.
 final class ForgingProvider: Sendable {
@@ -34,8 +35,12 @@ final class ForgingProvider: Sendable {
         var cookie: String
 
         init(url: String, _ response: APIResponse) {
+            self.init(url: url, cookie: response.requiredHeader("set-cookie"))
+        }
+
+        init(url: String, cookie: String) {
             self.parameters = ForgingProvider.form(url.drop { $0 != "?" }.dropFirst().utf8)
-            self.cookie = String(response.requiredHeader("set-cookie").prefix { $0 != ";" })
+            self.cookie = String(cookie.prefix { $0 != ";" })
         }
     }
 
@@ -161,6 +166,21 @@ final class ForgingProvider: Sendable {
         let line = client == nil ? "POST sso/sign-ins" : "POST me/sso"
         let response = try await (client ?? self.browser).expect(201, line, body)
         return Flow(url: response.string("url"), response)
+    }
+
+    /// Returns a flow that no edge has begun.
+    func forge(_ purpose: SignOnFlow.Purpose) async throws -> Flow {
+        let flow = SignOnFlow(
+            random: Array(repeating: 0, count: 32),
+            started: self.browser.testbed[0].environment.wallClock, purpose: purpose,
+            redirectURI: "", label: "", route: nil)
+        func hash(_ bytes: [UInt8]) -> String { Base64.encodeForURL(SHA256.hash(bytes)) }
+        func value(_ name: String) -> String { hash(Array("\(name)\n".utf8) + flow.encoded) }
+        let (state, challenge) = (value("state"), hash(Array(value("verifier").utf8)))
+        let prefix = try await self.begin().cookie.hasPrefix("__Host-") ? "__Host-" : ""
+        return Flow(
+            url: "?state=\(state)&nonce=\(value("nonce"))&code_challenge=\(challenge)",
+            cookie: "\(prefix)holdfast-sso-\(state)=\(Base64.encodeForURL(flow.encoded))")
     }
 
     /// Comes back from the provider, at another edge if there is one.

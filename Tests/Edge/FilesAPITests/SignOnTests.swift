@@ -1,5 +1,7 @@
 import Catalog
+import ClusterClient
 import Cryptography
+import DriveAccess
 import Formats
 import HTTPSyntax
 import Mail
@@ -139,6 +141,28 @@ import Testing
             try await ben.wait(.seconds(1))
             try await ben.expect(401, "GET me")
             try await provider.attempt(claims).refuses("No account is linked")
+        }
+    }
+
+    @Test func `a flow that an attacker writes gains nothing by a session's hash`() throws {
+        // This name has the slot of ben's sessions.
+        let twin = try #require(
+            (0...).lazy.map { "eve\($0)" }.first { UserName($0)?.slot == UserName("ben")?.slot })
+        try APIClient.run { ada, ben in
+            let provider = try await ForgingProvider(ada)
+            let (name, hash) = (try #require(UserName("ben")), TokenHash(of: ben.token))
+            let claims: JSONValue = ["sub": "e", "preferred_username": .text(twin)]
+            let cases: [(SignOnFlow.Purpose, reason: String)] = [
+                (.invitation(token: Base64.encodeForURL(hash.sha256), of: name), "expired"),
+                (.pendingApp(login: hash), "disabled"),
+            ]
+            for (purpose, reason) in cases {
+                let flow = try await provider.forge(purpose)
+                try await provider.finish(flow, code: provider.authorize(flow, claims))
+                    .refuses(reason)
+            }
+            try await ben.wait(.seconds(2))
+            try await ben.get("me").has(["username": "ben", "sso": false])
         }
     }
 

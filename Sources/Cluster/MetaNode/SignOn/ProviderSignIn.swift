@@ -95,7 +95,8 @@ struct ProviderSignIn {
             guard let owner else { return try await self.createAccount(replacing: claimant) }
             try await self.claim(for: owner.name, replacing: claimant)
             return owner.name
-        case .invitation(let invitation, let invited): (name, proof) = (invited, invitation)
+        case .invitation(let token, let invited):
+            (name, proof) = (invited, TokenHash(hashing: token))
         case .session(let token):
             proof = TokenHash(hashing: token)
             guard let slot = BearerToken(token)?.slot,

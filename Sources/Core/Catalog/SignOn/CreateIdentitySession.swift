@@ -34,8 +34,12 @@ import Wire
         let existing = sessions.first { $0.token == self.token }
         let isReauthentication = self.options.purpose == .reauthentication
         if existing != nil, !isReauthentication { return .signedIn }
-        if existing == nil, isReauthentication { return .signInRefused }
-        if existing == nil { try CreateUserSession.evictIfFull(sessions, in: entry) }
+        let key = Tables.userSessions[self.user.slot, self.token.sha256]
+        if existing == nil {
+            // A browser chooses the ID of an app's sign-in, and could name another user's session.
+            guard !isReauthentication, try entry.view.get(key) == nil else { return .signInRefused }
+            try CreateUserSession.evictIfFull(sessions, in: entry)
+        }
         var session =
             existing
             ?? UserSession(
@@ -43,7 +47,7 @@ import Wire
                 at: entry.now, lifetimeSeconds: self.lifetimeSeconds)
         session.authenticated = min(self.authenticated ?? Timestamp(milliseconds: 0), entry.now)
         session.providerSession = self.providerSession
-        try entry.set(Tables.userSessions[self.user.slot, self.token.sha256], to: session)
+        try entry.set(key, to: session)
         identity.signedIn = entry.now
         if self.rights != nil { identity.groupsConfirmed = entry.now }
         identity.clearWarning()

@@ -27,8 +27,8 @@ enum SignOnOperations {
         let document = try await request.document()
         try document.allow(only: ["label", "route", "username", "invitation"])
         var purpose = SignOnFlow.Purpose.browser
-        if let secret = try document.text("invitation", limitBytes: 256) {
-            purpose = .invitation(TokenHash(of: secret), of: try document.user("username"))
+        if let secret = try document.text("invitation", limitBytes: BearerToken.textBytes) {
+            purpose = .invitation(token: secret, of: try document.user("username"))
         }
         try await self.begin(
             purpose, label: try SessionOperations.label(document, request), document, request)
