@@ -233,6 +233,21 @@ import Testing
         }
     }
 
+    @Test func `a mailed invitation links an identity, and a reset link doesn't`() throws {
+        try MailFixture.run { world in
+            let provider = try await ForgingProvider(world.ada, ["create_accounts": "off"])
+            try await world.askForReset()
+            let reset = try await world.mail("Reset your password").token
+            try await provider.attempt(["sub": "c"], ["username": "ben", "invitation": reset])
+                .refuses("expired")
+            let cleo: JSONValue = ["username": "cleo", "email": .text(MailFixture.unused)]
+            try await world.ada.expect(201, "POST users", cleo)
+            let mail = try await world.mail("Your invitation to Holdfast", to: MailFixture.unused)
+            let invitation: JSONValue = ["username": "cleo", "invitation": mail.token]
+            expectEqual(try await provider.signIn(["sub": "c"], invitation).name, "cleo")
+        }
+    }
+
     @Test func `apps sign in through a link on the page that warns their user`() throws {
         try APIClient.run(withSlotsFor: ["zoe"], hasAllSlots: true) { ada, _ in
             let (provider, app) = (try await ForgingProvider(ada), ada.anonymous)

@@ -118,6 +118,8 @@ extension User {
         guard !self.isDisabled, !self.mutedMail.contains(where: { $0 == content.topic }) else {
             return false
         }
+        // A suspended user may have left the organization, and is told only about their account.
+        guard self.isActive || content.topic == nil else { return false }
         let isOwn = recipient == self.confirmedEmail
         return switch content {
         case .token(.confirmation): recipient == EmailAddress(self.email)

@@ -30,11 +30,11 @@ import Wire
             return linked.id == self.id ? .userChanged : .signInRefused
         }
         let session = try entry.view.users.session(self.proof, in: self.name.slot, at: entry.now)
-        guard
-            session?.user.name == self.name
-                && session?.session.isRecentlyAuthenticated(at: entry.now) == true
-                || user.invitation.map({ $0.token == self.proof && $0.expires > entry.now }) == true
-        else { return .signInRefused }
+        let isRecent = session?.session.isRecentlyAuthenticated(at: entry.now) == true
+        let isInvited = try entry.isInvited(user, by: self.proof)
+        guard isInvited || isRecent && session?.user.name == self.name else {
+            return .signInRefused
+        }
         user.identity = LinkedIdentity(
             id: self.id, signedIn: entry.now, groupsConfirmed: entry.now,
             keepsPassword: user.isAdministrator && user.password != nil)
@@ -73,10 +73,8 @@ import Wire
             return .noSuchUser
         }
         guard user.identity != nil else { return .userChanged }
-        if !user.mayHavePassword {
-            user.sessionEpoch += 1
-            user.keyEpoch += 1
-        }
+        user.sessionEpoch += 1
+        user.keyEpoch += 1
         // Otherwise a suspended user's links would work again.
         user.isDisabled = !user.isActive
         user.map(MappedRights())

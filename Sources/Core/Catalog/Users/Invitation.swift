@@ -74,11 +74,10 @@ import Wire
         else { return .invitationExpired }
         if user.password == self.password { return .passwordSet }
         let mailed = try entry.view.get(Tables.mailTokens[self.name.slot, self.token.sha256])
-        let purpose = mailed?.isValid(for: user, at: entry.now) == true ? mailed?.purpose : nil
-        if purpose == .reset { return try self.reset(&user, in: entry) }
-        guard let invitation = user.invitation, invitation.expires > entry.now,
-            invitation.token == self.token || purpose == .invitation
-        else { return .invitationExpired }
+        if let mailed, mailed.purpose == .reset, mailed.isValid(for: user, at: entry.now) {
+            return try self.reset(&user, in: entry)
+        }
+        guard try entry.isInvited(user, by: self.token) else { return .invitationExpired }
         user.invitation = nil
         user.password = self.password
         try entry.set(user)
@@ -97,5 +96,15 @@ import Wire
             .passwordRecovered, for: name, about: DriveItem(.root, in: drive), named: name.text,
             by: name.text, from: drive)
         return .passwordSet
+    }
+}
+
+extension OpenEntry {
+    /// Returns whether a token is that of the user's pending invitation, or of its mailed link.
+    func isInvited(_ user: User, by token: TokenHash) throws(StoreError) -> Bool {
+        guard let invitation = user.invitation, invitation.expires > self.now else { return false }
+        let mailed = try self.view.get(Tables.mailTokens[user.name.slot, token.sha256])
+        return invitation.token == token
+            || mailed?.purpose == .invitation && mailed?.isValid(for: user, at: self.now) == true
     }
 }
