@@ -92,7 +92,9 @@ import Testing
             var first = try await provider.begin(["route": "//evil.example/\r\nX: y"])
             var second = try await provider.begin()
             let code = try provider.authorize(first, Self.zoe)
+            let start = provider.now
             try await provider.finish(second, code: code).refuses("refused the code")
+            expectTrue(provider.now >= start + 2, "wrong codes must be slow")
             var stolen = first
             stolen.cookie = second.cookie
             try await provider.finish(stolen, code: code).refuses("started in this browser")

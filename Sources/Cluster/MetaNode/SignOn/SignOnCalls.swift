@@ -14,6 +14,9 @@ final class SignOnCalls: Sendable {
     /// The `max_age` before a sensitive action. Some providers take 0 for "no limit".
     private static let freshSeconds: Int64 = 60
     private static let configTimeout: Duration = .milliseconds(300)
+    /// How long a wrong code keeps its share of the budget. Otherwise a stranger could flood the
+    /// provider in the cluster's name, until it blocks all sign-ins.
+    private static let wrongCodePause: Duration = .seconds(2)
 
     let discovery = Mutex<IdentityProvider.Cached?>(nil)
     /// Anybody can make a node call the provider, which may hang.
@@ -24,12 +27,17 @@ final class SignOnCalls: Sendable {
     /// its last known value counts, so that a sign-in still depends only on the user's group.
     func allowsPassword(of user: User, on meta: MetaNode) async -> Bool {
         guard !user.mayUsePassword(whenAllowed: false) else { return true }
-        do {
-            let config = try await TenantContext.system.run {
-                try await meta.cluster.config(deadline: meta.environment.now + Self.configTimeout)
+        let config: ClusterConfig? = await TenantContext.system.run {
+            let deadline = meta.environment.now + Self.configTimeout
+            do { return try await meta.cluster.config(deadline: deadline) } catch {
+                // No sign-in may have read it since it was changed, or since a restart.
+                guard let group = meta.cluster.group(owning: AccountPolicy.slot) else { return nil }
+                return await meta.query(ConfigQuery(), of: group, .local)
             }
+        }
+        if let config {
             self.lastAllowedPasswords.store(config.allowsPasswords, ordering: .relaxed)
-        } catch {}
+        }
         return user.mayUsePassword(whenAllowed: self.lastAllowedPasswords.load(ordering: .relaxed))
     }
 
@@ -92,8 +100,14 @@ final class SignOnCalls: Sendable {
     ) async throws -> IdentityClaims {
         let elapsed = provider.meta.clock.time.seconds - flow.started.seconds
         guard abs(elapsed) < SignOnFlow.lifetimeSeconds else { throw SignOnError.expired }
-        let tokens = try await provider.redeem(
-            code, verifier: flow.hash("verifier"), redirectURI: flow.redirectURI)
+        let tokens: JSONValue
+        do {
+            tokens = try await provider.redeem(
+                code, verifier: flow.hash("verifier"), redirectURI: flow.redirectURI)
+        } catch {
+            try await provider.meta.loop.sleep(for: Self.wrongCodePause)
+            throw error
+        }
         var claims = try await provider.verify(tokens["id_token"]?.text ?? "").identity(
             for: provider.recipient, nonce: flow.hash("nonce"),
             maxAgeSeconds: Self.maxAgeSeconds(of: flow, provider) + elapsed)

@@ -34,7 +34,7 @@ extension UserAuthenticator {
         // Abandoned flows must not fill the browser's `Cookie` header. It lists the oldest first.
         let others = cookies.all(in: exchange.head, startingWith: Self.cookiePrefix)
         exchange.extendHeaders { headers in
-            for old in others.dropLast(Self.maxFlows - 1) {
+            for old in others.dropLast(Self.maxFlows - 1).prefix(Self.maxFlows) {
                 headers.addChecked("Set-Cookie", cookies.laxHeader(old.name, "", seconds: 0))
             }
             let cookie = cookies.laxHeader(
