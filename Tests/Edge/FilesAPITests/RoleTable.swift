@@ -112,7 +112,7 @@ enum RoleTable {
         Row("POST webhooks/<webhook>/enable", unscopedCreators, 204),
         Row("POST webhooks/<webhook>/test", unscopedCreators),
         Row("GET cluster/webhooks", admins),
-        Row("DELETE cluster/webhooks/<webhook>", admins, 204),
+        Row("DELETE cluster/webhooks/<owner:0>", admins, 404),
         Row("GET teams", unscoped),
         Row("POST teams", #"{"name": "<new>"}"#, admins, 201),
         Row("GET teams/<crew>", members),
