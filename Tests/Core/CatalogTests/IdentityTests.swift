@@ -66,23 +66,6 @@ import Testing
         #expect(try world.query(UserQuery(ada)).found?.keyEpoch == before.keyEpoch + 1)
     }
 
-    @Test func `a suspended user gets mail only about their account`() throws {
-        let world = try DriveWorld()
-        let address = try #require(EmailAddress("ada@example.org"))
-        try world.send(ChangeUser(ada, UserChanges(confirming: address)))
-        try world.send(ChangeUser(ada, UserChanges(isAdministrator: false)))
-        try world.group.apply(operation: UsersTests.signIn(1))
-        try world.send(Self.link)
-        for _ in 0..<2 {
-            try world.send(ReviewIdentity(of: ada, maxAgeSeconds: 0, isProviderUp: true))
-        }
-        let user = try #require(try world.query(UserQuery(ada)).found)
-        let allowed = [UserNotification.Kind.shared, .filesReceived, .suspended].filter {
-            user.allows(.notification($0, DriveItem(.root, in: ada.drive)), to: address)
-        }
-        #expect(allowed == [.suspended])
-    }
-
     @Test func `an outage of the provider extends the grace period by its length`() throws {
         let world = try DriveWorld()
         try world.send(ChangeUser(ada, UserChanges(isAdministrator: false)))

@@ -108,6 +108,53 @@ import Testing
         #expect(try !self.mailReset())
     }
 
+    private func link(with hash: TokenHash) throws -> Bool {
+        try self.send(LinkIdentity(Self.hash, to: ada, proof: hash, origin: .provider))
+            == .userChanged
+    }
+
+    @Test func `a mailed invitation links an identity, and a reset link doesn't`() throws {
+        #expect(try self.mailReset())
+        #expect(try !self.link(with: Self.hash))
+        try self.send(InviteUser(ada, token: UsersTests.token(1), lifetimeSeconds: 60))
+        let mail = try #require(try self.queued().first { $0.content == .token(.invitation) })
+        try self.send(IssueMailToken(UsersTests.token(8), for: mail))
+        #expect(try self.link(with: UsersTests.token(8)))
+    }
+
+    @Test func `a suspended user hears only about their own account`() throws {
+        try self.send(InviteUser(ada, token: UsersTests.token(1), lifetimeSeconds: 60))
+        #expect(try self.link(with: UsersTests.token(1)))
+        try self.send(ChangeUser(ada, UserChanges(isAdministrator: true)))
+        let contents: [MailContent] = [
+            .notification(.suspended, Self.root), .notification(.shared, Self.root),
+            .healthCheck("node_down"), .shareLink(Self.hash, Self.root),
+        ]
+        for expected in [contents, [contents[0]]] {
+            self.world.group.pass(.seconds(350))
+            try self.send(ReviewIdentity(of: ada, maxAgeSeconds: 400, isProviderUp: true))
+            let user = try #require(try self.world.query(UserQuery(ada)).found)
+            #expect(contents.filter { user.allows($0, to: Self.address) } == expected)
+        }
+    }
+
+    @Test(arguments: [60, 365 * 86_400])
+    func `a notification from before a restore is mailed only if that date is wrong`(ahead: Int)
+        throws
+    {
+        let time = self.world.group.time + .seconds(ahead)
+        let slots = SlotRange(first: ada.slot, last: ada.slot)
+        try self.send(MarkDrivesRestored(in: slots, at: time))
+        try self.send(InviteUser(ada, token: UsersTests.token(1), lifetimeSeconds: 60))
+        #expect(try self.link(with: UsersTests.token(1)))
+        let event = try #require(try self.world.group.view.queuedNotifications(limit: 1).first)
+        try self.send(RecordNotification(event, for: ada))
+        let isQueued = try self.queued().contains {
+            $0.content == .notification(.identityLinked, Self.root)
+        }
+        #expect(isQueued == (ahead > 60))
+    }
+
     @Test func `a user gets three reset mails an hour`() throws {
         #expect(try (0..<4).map { _ in try self.mailReset() } == [true, true, true, false])
         self.world.group.pass(.seconds(3_601))

@@ -72,6 +72,25 @@ import Testing
             expectEqual(
                 world.subjects(to: Self.bens),
                 ["The server's settings for “\(ConfigSection.signOn.title)” were changed"])
+            // An invitation also works with the provider.
+            try await world.ada.expect(
+                201, "POST users", ["username": "cleo", "email": .text(MailFixture.unused)])
+            try await world.mail("Your invitation to Holdfast", to: MailFixture.unused)
+        }
+    }
+
+    @Test func `an intruder can't stop the warnings that are on their way`() throws {
+        try MailFixture.run { world in
+            let ben = world.ben
+            world.server.set(.fail(.unreachable))
+            try await ben.signIn()
+            let folder = try await ben.expect(201, "POST folders", ["path": "ben/a"]).string("id")
+            try await ben.expect(
+                201, "POST webhooks", ["folder_id": .text(folder), "url": "https://a.example"])
+            try await ben.expect(200, "PATCH me/mail", ["sign_ins": false])
+            try await ben.expect(200, "PATCH me", ["email": .text(MailFixture.unused)])
+            world.server.set(.accept)
+            for subject in ["New sign-in", "New webhook"] { try await world.mail(subject) }
         }
     }
 

@@ -80,8 +80,8 @@ struct DownloadURL: Sendable {
 
 /// Keeps a version's URL for the cache node valid during a long download.
 final class RenewedURL: Sendable {
-    /// How long a URL is used. Edges sign them for at least an hour.
-    private static let renewalInterval: Duration = .seconds(1_800)
+    /// How long a URL is used. Where links are restricted, it may last only five minutes.
+    private static let renewalInterval: Duration = .seconds(240)
 
     private let version: DriveVersion
     private let last = Mutex<(url: DownloadURL?, renewal: Instant)?>(nil)

@@ -20,16 +20,17 @@ struct MailComposer {
     /// Returns the message for one mail or several delayed ones, or `nil` if there is none to send.
     func body(of mails: [QueuedMail]) async throws -> Body? {
         let mail = mails[0]
-        // Edges can't see invitations, so only the command can judge a token.
-        if case .token(let purpose) = mail.content { return try await self.token(purpose, mail) }
         let allowed = mails.filter {
             $0.recipient == mail.recipient && self.user.allows($0.content, to: $0.recipient)
         }
         let text = try self.text
-        switch allowed.first?.content {
-        case nil, .token: return nil
-        case .notification: return try await self.unread(allowed.map(\.content))
+        switch mail.content {
+        // Queries don't return invitations, so only the command can judge a token.
+        case .token(let purpose): return try await self.token(purpose, mail)
+        // An intruder must not stop a warning by changing the address or the preferences.
         case .event(let event, let detail): return text.event(event, detail)
+        case _ where allowed.isEmpty: return nil
+        case .notification: return try await self.unread(allowed.map(\.content))
         case .shareLink(let token, let item): return try await self.shareLink(token, to: item)
         case .healthCheck(let name):
             guard let status = HealthMonitor(self.lead.cluster).latest else {
@@ -56,7 +57,7 @@ struct MailComposer {
     /// The token follows from the master key and the row. So no row holds it, and a repeated
     /// message has the same one, whichever copy the recipient keeps.
     private func token(_ purpose: MailToken.Purpose, _ mail: QueuedMail) async throws -> Body? {
-        if purpose != .confirmation {
+        if purpose == .reset {
             let config = try await self.lead.cluster.config(deadline: self.deadline)
             guard self.user.mayUsePassword(whenAllowed: config.allowsPasswords) else { return nil }
         }

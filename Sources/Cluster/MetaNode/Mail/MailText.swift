@@ -44,8 +44,8 @@ struct MailText {
         case .invitation:
             Body(
                 subject: "Your invitation to Holdfast",
-                paragraphs: ["Choose a password to start using your account, \(name)."],
-                button: self.button("Choose a password", "invitation/\(name)/\(secret.text)"),
+                paragraphs: ["Set up your account, \(name), to start using it."],
+                button: self.button("Set up account", "invitation/\(name)/\(secret.text)"),
                 footer: "The link works once, and expires 7 days after you were invited.")
         case .reset:
             Body(
@@ -80,6 +80,8 @@ struct MailText {
                 ("Two-factor authentication is off", "It was turned off for \(account).")
             case .accessKeyCreated:
                 ("New access key", "The access key \(detail) was created for \(account).")
+            case .webhookCreated:
+                ("New webhook", "A webhook to \(detail) was created for \(account).")
             case .addressReplaced:
                 ("Your email address was changed", "This is no longer the address of \(account).")
             }

@@ -117,7 +117,10 @@ extension Inbox {
         inbox.write(of: self.user, in: entry)
         // A restore resets this date, and may bring back notifications that were mailed long ago.
         let restored = try entry.anyBucket(self.user.drive)?.created ?? event.time
-        if inbox.entries.first?.id == entry.version, event.time + GroupClock.tolerance >= restored {
+        let isFromWrongClock = restored - entry.now > .days(1)
+        if inbox.entries.first?.id == entry.version,
+            event.time + GroupClock.tolerance >= restored || isFromWrongClock
+        {
             try entry.outbox.queue(.notification(event.kind, event.item), for: user)
         }
         return .inboxUpdated

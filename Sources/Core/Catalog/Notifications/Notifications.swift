@@ -50,10 +50,13 @@ struct Notifications {
     /// Notifies the users whom an entry of a drive's audit log concerns, if any.
     func audited(_ event: AuditEntry, in drive: Bucket) throws(StoreError) {
         guard let owner = UserName(drive.owner.text) else { return }
-        if event.action == .accessKeyCreated, drive.name == owner.drive,
+        // A guest's webhook is logged in this drive too.
+        let isWebhook = event.action == .webhookCreated && event.user == owner
+        if event.action == .accessKeyCreated || isWebhook, drive.name == owner.drive,
             let user = try self.entry.view.users.user(owner)
         {
-            try self.entry.outbox.report(.accessKeyCreated, event.name, to: user)
+            try self.entry.outbox.report(
+                isWebhook ? .webhookCreated : .accessKeyCreated, event.name, to: user)
         }
         // A reset is logged in all of the user's drives, but one notification is enough.
         let isByOther = event.user != owner && drive.name == owner.drive

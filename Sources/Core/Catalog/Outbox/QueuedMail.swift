@@ -29,7 +29,7 @@ import Wire
     @Tag(1) case token(MailToken.Purpose)
     /// The inbox's entry of this kind on this item, if it is still unread.
     @Tag(2) case notification(UserNotification.Kind, DriveItem)
-    /// A change to the user's credentials, with the device, key or address that it concerns.
+    /// A change to the user's credentials, with the device, key or host that it concerns.
     @Tag(3) @Limit(MailContent.maxTextBytes) case event(SecurityEvent, detail: String)
     @Tag(4) case shareLink(TokenHash, DriveItem)
     /// The health check of this name, if it still fails.
@@ -85,8 +85,9 @@ public enum SecurityEvent: UInt8, CaseIterable, WireMessage {
     case twoFactorEnabled = 3
     case twoFactorDisabled = 4
     case accessKeyCreated = 5
-    /// The only mail that goes to an address that the user no longer has.
+    /// It goes to the address that the user no longer has.
     case addressReplaced = 6
+    case webhookCreated = 7
 }
 
 /// The mail that a user can turn off. Raw values are stored and never change.
@@ -118,16 +119,16 @@ extension User {
         guard !self.isDisabled, !self.mutedMail.contains(where: { $0 == content.topic }) else {
             return false
         }
-        // A suspended user may have left the organization, and is told only about their account.
-        guard self.isActive || content.topic == nil else { return false }
         let isOwn = recipient == self.confirmedEmail
         return switch content {
         case .token(.confirmation): recipient == EmailAddress(self.email)
         case .token(.invitation): isOwn && self.invitation != nil
         case .token(.reset): isOwn && self.password != nil
-        case .notification, .event: isOwn
-        case .healthCheck: isOwn && self.isAdministrator
-        case .shareLink: true
+        // A suspended user may have left the organization, and hears only about their account.
+        case .notification(let kind, _): isOwn && (self.isActive || !kind.concernsItem)
+        case .event: isOwn
+        case .healthCheck: isOwn && self.isAdministrator && self.isActive
+        case .shareLink: self.isActive
         }
     }
 }

@@ -16,9 +16,7 @@ extension Accounts {
         guard let user = try await self.find(UserQuery(name)), !user.isDisabled,
             let address = user.confirmedEmail, address.mailbox != nil
         else { return nil }
-        let config = try await self.config()
-        return config.sendsMail && user.mayUsePassword(whenAllowed: config.allowsPasswords)
-            ? address : nil
+        return try await self.config().sendsMail ? address : nil
     }
 
     /// Sends a link that confirms the address in a user's profile.

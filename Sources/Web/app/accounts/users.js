@@ -93,6 +93,7 @@ export async function resetPassword(user) {
     const choice = await showConfirmDialog(`Reset the password of ${fullName(user.username)}?`,
         element("p", {}, "Their password and access keys will stop working, and they will be signed out everywhere. "
             + "You will get an invitation link that lets them set a new password. "
+            + (user.email_confirmed ? `Whoever reads ${user.email} may get one too, so check that it is theirs. ` : "")
             + "The reset appears in their activity log."), [
             {text: "Cancel", outcome: null},
             {text: "Reset", outcome: "reset", kind: "primary danger"},
