@@ -25,7 +25,7 @@ struct MailFixture: Sendable {
         settings.edge.publicURL = PublicURL(Self.site)
         // Looking up the unused address asks for the user that stands for nobody.
         let nobody = "ff4eadb0cde3f4e6c4b4ec25d8e200858b58f186"
-        settings.buckets += ["ada", "ben", "cleo", nobody].compactMap { BucketName($0) }
+        settings.buckets += ["ada", "ben", "cleo", "crew", nobody].compactMap { BucketName($0) }
         try Testbed(settings).run(within: .seconds(3_000)) { try await test(MailFixture($0)) }
     }
 
