@@ -318,9 +318,9 @@ let all: [Target] = [
         """
         APITesting Backup CFuzzing CachePolicy Catalog ChunkProtocol ChunkStore ClusterClient
         Compression Consensus Cryptography Delta EdgeNode FileClient Formats HTTPSyntax
-        HTTPTransport Health IORuntime MetaNode NextcloudAPI Node ObjectAccess OrderedStorage
-        PeerTransport Placement Primitives S3API Settings Signing SimulatedRuntime Simulation
-        SyncAgent SyncPlan Telemetry WebDAV Wire Workloads
+        HTTPTransport Health IORuntime MetaNode NextcloudAPI Node ObjectAccess OpenID
+        OrderedStorage PeerTransport Placement Primitives S3API Settings Signing SimulatedRuntime
+        Simulation SyncAgent SyncPlan Telemetry WebDAV Wire Workloads
         """),
     program(
         "Sources/Testing/holdfast-simulate",

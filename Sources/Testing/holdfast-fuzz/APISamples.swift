@@ -118,6 +118,12 @@ enum APISamples {
         GET $locked?after=YQ|Accept: text/html|Cookie: a=b; $cookie
         GET $locked/b?download|Authorization: Basic Om9wZW4gc2VzYW1l|User-Agent: curl/8
         POST /v1/invitations||{"username":"ben","token":"$invitation","password":"open sesame 1"}
+        GET /v1/sso
+        400 POST /v1/sso/sign-ins||{"route":"files","username":"ben","invitation":"$invitation"}
+        400 POST /v1/me/sso||{"route":"account"}
+        400 GET /v1/sso/callback?state=a&code=b|Cookie: holdfast-sso-a=BiAAAAA; b=c
+        400 POST /v1/sso/logout||logout_token=eyJhbGciOiJSUzI1NiJ9.e30.AA
+        DELETE /v1/users/ben/sso
         POST /v1/me/reauthenticate||{"password":"correct horse","code":"123456"}
         400 PUT /v1/me/two-factor||{"secret":"MFRGGZDFMZTWQ2LKMFRGGZDFMZTWQ2LK","code":"123456"}
         401 PUT /v1/me/password||{"current_password":"wrong","password":"open sesame 2"}

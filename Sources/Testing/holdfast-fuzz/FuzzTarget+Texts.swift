@@ -7,6 +7,7 @@ import Health
 import IORuntime
 import NextcloudAPI
 import Node
+import OpenID
 import Primitives
 import S3API
 import Settings
@@ -97,6 +98,20 @@ extension FuzzTarget {
                 + "</Size><LastModified>2026-01-31T12:00:00.000Z</LastModified><ETag>x</ETag>"
                 + "</Contents></ListBucketResult>"
         ) { ListingPage(try XMLElement.read($0)) },
+        Self(
+            "document.id-token",
+            #"{"iss":"i","aud":["c"],"sub":"s","nonce":"n","iat":1.5,"exp":9,"auth_time":1,"#
+                + #""name":"Zoë A","r":{"g":"a, b"},"keys":[{"kty":"RSA","n":"gAE","e":"AQAB"},"#
+                + #"{"kty":"EC","crv":"P-256","x":"AA","y":"AQ"}]}"#
+        ) {
+            let token = try SignedToken("eyJhbGciOiJSUzI1NiJ9.\(Base64.encodeForURL($0)).")
+            let keys = JSONWebKey.keys(in: JSONValue($0) ?? .null)
+            let client = SignedToken.Recipient(
+                issuer: "i", clientID: "c", now: Timestamp(milliseconds: 2_000))
+            let claims = try token.verified(by: keys) { _, _, _ in true }?
+                .identity(for: client, nonce: "n", maxAgeSeconds: 60)
+            return claims.map { ($0.username, $0.displayName, $0.groups(in: "r.g")) }
+        },
         Self("document.status", Self.statusSample) {
             JSONValue($0)?.decode(as: ClusterStatus.self).map { StatusTable($0).lines }
         },

@@ -29,6 +29,7 @@ import Testing
 
     @Test func `a nonce is spent once, and is not forgotten while its token is valid`() throws {
         let world = try DriveWorld()
+        try world.group.own([AccountPolicy.slot])
         for nonce in 1...UInt8(IdentityClaim.maxSignIns) {
             #expect(try world.send(Self.claim(nonce: nonce)) == .identityClaimed)
         }

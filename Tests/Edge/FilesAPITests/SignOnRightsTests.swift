@@ -62,7 +62,7 @@ import Testing
 
     private static func kinds(_ client: APIClient) async throws -> [String] {
         try await client.get("me/notifications").rows("notifications", "kind").filter {
-            $0 != "addedToTeam"
+            $0 != "addedToTeam" && $0 != "configChanged"
         }
     }
 

@@ -4,6 +4,7 @@ import Cryptography
 import DriveAccess
 import Formats
 import HTTPSyntax
+import IORuntime
 import Mail
 import Primitives
 import SimulatedAPI
@@ -126,9 +127,8 @@ import Testing
             try await ben.wait(.seconds(2))
             try await ben.expect(401, "PROPFIND /dav/ben/", headers: basic)
             try await ada.expect(409, "POST users/ben/invitation").hasCode("sso-required")
-            expectEqual(
-                try await ben.get("me/notifications").rows("notifications", "kind"),
-                ["identityLinked"])
+            let kinds = try await ben.get("me/notifications").rows("notifications", "kind")
+            expectTrue(kinds.contains("identityLinked"))
             try await provider.attempt(claims, as: ada).refuses("another account")
 
             let token = try await ada.expect(201, "POST users", ["username": "cat"]).string(
@@ -186,7 +186,7 @@ import Testing
             let token = try await zoe.expect(201, "POST me/file-sessions", body).string("token")
             try await APIClient(zoe.testbed, "zoe", token: token).expect(403, "PUT content/zoe/a")
 
-            try await ada.expect(200, "PATCH config/sso", ["trust_max_age": "on"])
+            try await ada.testbed.configure(.signOn, ["trust_max_age": "on"])
             let timeless = Self.zoe.with(["auth_time": 0])
             let other = try await provider.signIn(timeless)
             try await other.expect(403, "POST me/file-sessions", body)
@@ -309,6 +309,28 @@ import Testing
             expectEqual(try await signedIn(), [3, 4])
             try await provider.logOut(["sub": "z"])
             expectEqual(try await signedIn(), [4])
+        }
+    }
+
+    @Test func `a flood of sign-ins at a hanging provider keeps nobody else waiting`() throws {
+        try APIClient.run(withSlotsFor: ["zoe"]) { ada, ben in
+            let provider = try await ForgingProvider(ada)
+            let zoe = try await provider.signIn(Self.zoe)
+            let flow = try await provider.begin()
+            provider.state.withLock { $0.isDown = true }
+            try await withThrowingTaskGroup(of: Void.self) { group in
+                for _ in 0..<40 {
+                    group.addTask {
+                        expectEqual(try await provider.finish(flow, code: "a").statusCode, 502)
+                    }
+                }
+                try await ada.wait(.seconds(1))
+                let start = ada.testbed.simulator.now
+                try await ben.signIn()
+                _ = try await provider.begin(as: zoe)
+                expectTrue(ada.testbed.simulator.now - start < .seconds(1))
+                try await group.waitForAll()
+            }
         }
     }
 

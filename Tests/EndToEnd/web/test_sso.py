@@ -15,7 +15,7 @@ CONTINUE = "Continue with Glewlwyd"
 @pytest.fixture(scope="module")
 def team(cluster):
     name = unique("design")
-    cluster.admin("team", "add", name)
+    cluster.add_user("--administrator", prefix="admin").send("POST", "teams", {"name": name}, status=201)
     return name
 
 
@@ -48,7 +48,7 @@ def test_the_first_sign_in_creates_an_account_with_its_teams(cluster, provider, 
     expect(zoe.heading("Zoë Example")).to_be_visible()
     expect(zoe.text("Linked. You sign in with Glewlwyd.")).to_be_visible()
     expect(zoe.button("Change password")).to_have_count(0)
-    assert name in cluster.admin("team", "list")
+    assert zoe.context.request.get(f"{cluster.url()}/v1/files?path={team}").ok
 
 
 @pytest.mark.long
