@@ -146,10 +146,11 @@ class Glewlwyd:
     def change_user(self, name, **changes):
         self.call("PUT", f"user/{name}", self.call("GET", f"user/{name}") | changes)
 
-    def age_sessions(self):
-        """Makes every sign-in an hour old."""
+    def age_sessions(self, name):
+        """Makes a user's sign-ins two minutes older."""
         with contextlib.closing(sqlite3.connect(self.directory / "db")) as database, database:
-            database.execute("UPDATE g_user_session_scheme SET guss_last_login = guss_last_login - 3600")
+            database.execute("UPDATE g_user_session_scheme SET guss_last_login = guss_last_login - 120 WHERE gus_id IN "
+                             "(SELECT gus_id FROM g_user_session WHERE gus_username = ?)", [name])
 
     def session(self, name):
         agent = Agent()
@@ -164,9 +165,10 @@ class Glewlwyd:
         token = next(cookie.value for cookie in agent.cookies if cookie.name == "holdfast-session")
         return Client(self.cluster, token, name)
 
-    def submit(self, page, name):
-        """Signs in on the provider's own page."""
-        page.locator("#username").fill(name)
+    def submit(self, page, name=None):
+        """Signs in on the provider's own page. Without a name, the browser's user does so again."""
+        if name:
+            page.locator("#username").fill(name)
         page.locator("#password").fill(PASSWORD)
         page.locator("#loginbut").click()
         page.get_by_role("button", name="Continue").click()

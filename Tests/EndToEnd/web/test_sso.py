@@ -5,7 +5,7 @@ import subprocess
 import pytest
 from playwright.sync_api import expect
 
-from support.cluster import PROGRAM, Client, unique, wait_for
+from support.cluster import PROGRAM, Client, Cluster, unique, wait_for
 from support.glewlwyd import Agent, Glewlwyd
 from web.visitor import PHONE
 
@@ -52,14 +52,16 @@ def test_the_first_sign_in_creates_an_account_with_its_teams(cluster, provider, 
 
 
 @pytest.mark.long
-def test_the_test_accepts_only_the_right_secret(cluster, provider):
-    assert "signing key" in cluster.admin("config", "test", "sso")
-    cluster.configure("sso", client_secret="wrong")
-    try:
-        result = subprocess.run([PROGRAM, "config", "test", "sso", "--dir", cluster.directory], capture_output=True, text=True)
-        assert result.returncode == 1 and "client ID and secret" in result.stdout + result.stderr
-    finally:
-        cluster.configure("sso", client_secret=provider.secret)
+def test_the_test_accepts_only_the_right_secret(tmp_path):
+    with Cluster(tmp_path, nodes=1) as node:
+        node.node_options = ("--public-url", node.url())
+        node.kill(1)
+        node.start(1)
+        with Glewlwyd(node):
+            assert "signing key" in node.admin("config", "test", "sso")
+            node.configure("sso", client_secret="wrong")
+            result = subprocess.run([PROGRAM, "config", "test", "sso", "--dir", tmp_path], capture_output=True, text=True)
+            assert result.returncode == 1 and "client ID and secret" in result.stdout
 
 
 @pytest.mark.long
@@ -67,7 +69,7 @@ def test_an_app_password_needs_a_new_sign_in(cluster, provider, browse):
     name = provider.add_user()
     zoe = sign_in_as(name, browse(f"{cluster.url()}/ui/#/account", device=PHONE), provider)
     zoe.allow.append("status of 403")
-    provider.age_sessions()
+    provider.age_sessions(name)
     zoe.press("Create app password")
     zoe.field("App or device name").fill("phone")
     zoe.press_in_dialog("Create")
@@ -75,7 +77,7 @@ def test_an_app_password_needs_a_new_sign_in(cluster, provider, browse):
     zoe.expect_accessible()
     with zoe.context.expect_page() as tab:
         zoe.press(CONTINUE)
-    provider.submit(tab.value, name)
+    provider.submit(tab.value)
     expect(tab.value.get_by_text("Close this tab")).to_be_visible()
     token = zoe.page.get_by_role("textbox", name="App password").input_value()
     assert Client(cluster, token).send("GET", "me")["username"] == name

@@ -16,6 +16,8 @@ enum SignOnError: Error, Equatable, CustomStringConvertible {
     case noAccount, disabled, otherAccount, linkedElsewhere, cannotLink, noFreeName
     case badStatus(endpoint: String, UInt16)
     case wrongClient
+    /// Glewlwyd says this both of a wrong secret and of an unknown redirect URI.
+    case unauthorizedClient
     case wrongCode
 
     var description: String {
@@ -36,6 +38,8 @@ enum SignOnError: Error, Equatable, CustomStringConvertible {
         case .badStatus(let endpoint, let status):
             "The provider's \(endpoint) gave an unexpected response with status \(status)"
         case .wrongClient: "The provider doesn't accept the client ID and secret"
+        case .unauthorizedClient:
+            "The provider doesn't accept the client ID and secret, or the redirect URI"
         case .wrongCode: "The provider refused the code, which may have been used. Start again"
         }
     }
@@ -45,7 +49,7 @@ enum SignOnError: Error, Equatable, CustomStringConvertible {
         if case .badStatus = self {
             true
         } else {
-            [.wrongClient, .busy, .noFreeName].contains(self)
+            [.wrongClient, .unauthorizedClient, .busy, .noFreeName].contains(self)
         }
     }
 }
@@ -142,9 +146,8 @@ struct IdentityProvider: Sendable {
             to: metadata.tokenURL, "token_endpoint", request.headers, body: request.body)
         if status == 200, let document { return document }
         let error = document?["error"]?.text
-        if status == 401 || error == "invalid_client" || error == "unauthorized_client" {
-            throw SignOnError.wrongClient
-        }
+        if status == 401 || error == "invalid_client" { throw SignOnError.wrongClient }
+        if error == "unauthorized_client" { throw SignOnError.unauthorizedClient }
         if status == 400 || status == 403, error != nil { throw SignOnError.wrongCode }
         throw SignOnError.badStatus(endpoint: "token_endpoint", status)
     }
@@ -166,14 +169,21 @@ struct IdentityProvider: Sendable {
 
     /// Throws unless users could sign in now. A wrong code shows whether the client's secret is
     /// accepted, since one that has expired keeps users out too.
-    func probe() async throws {
+    ///
+    /// - Returns: `false` if that is unknown, because this node doesn't know the redirect URI.
+    @discardableResult
+    func probe() async throws -> Bool {
         _ = try await self.discover(maxAge: .zero)
         let random = Hex.encode(self.meta.environment.randomBytes(32))
         let origin = self.meta.config.publicURL ?? "https://localhost"
         do {
             _ = try await self.redeem(
                 random, verifier: random, redirectURI: origin + "/v1/sso/callback")
-        } catch SignOnError.wrongCode { return }
+        } catch SignOnError.wrongCode {
+            return true
+        } catch SignOnError.unauthorizedClient where self.meta.config.publicURL == nil {
+            return false
+        }
         throw SignOnError.badStatus(endpoint: "token_endpoint", 200)
     }
 
@@ -205,7 +215,9 @@ struct IdentityProvider: Sendable {
     /// The section's Test button.
     static func test(_ test: ConfigTest) async throws -> [ConfigFinding] {
         let provider = try Self(test.settings, on: test.meta, deadline: test.deadline)
-        try await provider.probe()
+        guard try await provider.probe() else {
+            return [.problem("To test the client's secret, start the meta nodes with --public-url")]
+        }
         let origin = test.meta.config.publicURL ?? "https://HOST"
         var findings: [ConfigFinding] = [
             .ok("The provider has a signing key, and doesn't object to the client ID and secret"),
