@@ -138,14 +138,3 @@ extension OpenEntry {
         return .mailRemoved
     }
 }
-
-extension CatalogView {
-    /// Returns the first mails in the group's outbox, by user.
-    public func queuedMail(limit: Int) throws(StoreError) -> [QueuedMail] {
-        try self.ownedValues(Tables.outbox.all, limit: limit)
-    }
-
-    public func isQueued(_ mail: QueuedMail) throws(StoreError) -> Bool {
-        try self.owns(mail.user.slot) ? self.contains(mail.key) : false
-    }
-}

@@ -25,6 +25,15 @@ extension CatalogView {
         return try self.ownedValues(Tables.notifications.all.from(start), limit: limit)
     }
 
+    /// Returns the first mails in the group's outbox, by user.
+    public func queuedMail(limit: Int) throws(StoreError) -> [QueuedMail] {
+        try self.ownedValues(Tables.outbox.all, limit: limit)
+    }
+
+    public func isQueued(_ mail: QueuedMail) throws(StoreError) -> Bool {
+        try self.owns(mail.user.slot) ? self.contains(mail.key) : false
+    }
+
     func links(to item: DriveItem) throws(StoreError) -> [ShareLink] {
         try self.collect(Tables.linksByItem.prefix(item.drive, item.number)) {
             (row) throws(StoreError) in try self.link(indexedAs: row.key, in: item.drive)
