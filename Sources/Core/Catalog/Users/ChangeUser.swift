@@ -86,6 +86,12 @@ extension OpenEntry {
         self.invalidateAccess(to: user.name.drive)
     }
 
+    func set(_ team: Team) { self.put(Tables.teams[team.name], team) }
+
+    func set(_ factor: TwoFactor?, of user: UserName) throws(StoreError) {
+        try self.set(Tables.twoFactors[user], to: factor)
+    }
+
     /// Wakes a user's long polls and WebSockets, which then check their credentials again.
     func wakeClients(of user: UserName) { self.invalidate(.drive(user.drive)) }
 }

@@ -1,4 +1,3 @@
-import OrderedStorage
 import Primitives
 import Wire
 
@@ -22,8 +21,4 @@ import Wire
 @Wire public struct TeamMember: WireMessage, Equatable {
     @Label("_") public let user: UserName
     @Label("_") public let role: DriveRole
-}
-
-extension OpenEntry {
-    func set(_ team: Team) { self.put(Tables.teams[team.name], team) }
 }

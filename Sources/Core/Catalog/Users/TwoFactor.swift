@@ -1,4 +1,3 @@
-import OrderedStorage
 import Primitives
 import Wire
 
@@ -44,10 +43,4 @@ import Wire
     /// A TOTP code for this time step: the seconds since 1970, divided by 30.
     @Tag(1) case code(step: UInt64)
     @Tag(2) case recoveryCode(TokenHash)
-}
-
-extension OpenEntry {
-    func set(_ factor: TwoFactor?, of user: UserName) throws(StoreError) {
-        try self.set(Tables.twoFactors[user], to: factor)
-    }
 }
