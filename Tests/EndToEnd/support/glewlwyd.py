@@ -169,6 +169,10 @@ class Glewlwyd:
         """Signs in on the provider's own page. Without a name, the browser's user does so again."""
         if name:
             page.locator("#username").fill(name)
+        else:
+            # It looks at `max_age` only after this.
+            page.get_by_role("button", name="Continue").click()
         page.locator("#password").fill(PASSWORD)
         page.locator("#loginbut").click()
+        page.locator("#password").wait_for(state="detached")
         page.get_by_role("button", name="Continue").click()
