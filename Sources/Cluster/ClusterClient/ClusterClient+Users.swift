@@ -119,3 +119,22 @@ extension ClusterClient {
         } catch { throw .unavailable("node \(node) did not finish the call: \(error)") }
     }
 }
+
+extension ClusterClient {
+    /// Returns the drives that a user or team owns, and those of their shares.
+    package func drives(reachableBy principal: UserName, deadline: Instant) async throws
+        -> [BucketName]
+    {
+        var drives = try await self.buckets(of: principal.owner, deadline: deadline)
+            .filter(\.isDrive).map(\.name)
+        var query = SharesQuery(with: principal)
+        query.selection = .onePerDrive
+        repeat {
+            let page = try await self.query(query, deadline: deadline).found
+            drives += page?.map(\.notice.item.drive) ?? []
+            query.after = page?.next
+        } while query.after != nil
+        var known: Set<BucketName> = []
+        return drives.filter { known.insert($0).inserted }
+    }
+}

@@ -169,11 +169,13 @@ final class ForgingProvider: Sendable {
     }
 
     /// Returns a flow that no edge has begun.
-    func forge(_ purpose: SignOnFlow.Purpose) async throws -> Flow {
+    func forge(
+        _ purpose: SignOnFlow.Purpose, redirectURI: String = "https://localhost/v1/sso/callback"
+    ) async throws -> Flow {
         let flow = SignOnFlow(
             random: Array(repeating: 0, count: 32),
             started: self.browser.testbed[0].environment.wallClock, purpose: purpose,
-            redirectURI: "", label: "", route: nil)
+            redirectURI: redirectURI, label: "", route: nil)
         func hash(_ bytes: [UInt8]) -> String { Base64.encodeForURL(SHA256.hash(bytes)) }
         func value(_ name: String) -> String { hash(Array("\(name)\n".utf8) + flow.encoded) }
         let (state, challenge) = (value("state"), hash(Array(value("verifier").utf8)))

@@ -148,6 +148,38 @@ import Testing
         }
     }
 
+    @Test func `the grace period stands still while no provider is set`() throws {
+        try Self.run { ada, provider in
+            try await provider.signIn(Self.zoe.with(["groups": ["leads"]]))
+            try await Self.pass(hours: 7 * 24, ada)
+            try await ada.signIn().expect(200, "PATCH config/sso", ["issuer": ""])
+            try await Self.pass(hours: 1, ada)
+            try await Self.pass(hours: 10 * 24, ada)
+            let settings: JSONValue = [
+                "issuer": .text(ForgingProvider.issuer),
+                "client_secret": .text(ForgingProvider.secret),
+            ]
+            try await ada.signIn().expect(200, "PATCH config/sso", settings)
+            try await Self.pass(hours: 0, ada)
+            try await Self.pass(hours: 24, ada)
+            expectEqual(try await Self.rights(ada), ["crew manager"])
+            try await Self.pass(hours: 25, ada)
+            expectEqual(try await Self.rights(ada), ["suspended"])
+        }
+    }
+
+    @Test func `losing a mapped team releases the locks in its drive`() throws {
+        try Self.run { ada, provider in
+            try await ada.expect(204, "PUT teams/plans/members/ada", ["role": "manager"])
+            let zoe = try await provider.signIn(Self.zoe.with(["groups": ["staff"]]))
+            let id = try await zoe.put("plans/a", "a").string("id")
+            try await zoe.expect(200, "LOCK /dav/plans/a", text: DAVClient.lockInfo)
+            expectEqual(try await ada.get("files/\(id)/locks").list("locks").count, 1)
+            try await provider.signIn(Self.zoe.with(["groups": []]))
+            expectEqual(try await ada.get("files/\(id)/locks").list("locks").count, 0)
+        }
+    }
+
     @Test func `an outage of the provider is a health check, and suspends nobody`() throws {
         try Self.run { ada, provider in
             func checks() throws -> [HealthCheck]? {

@@ -6,6 +6,7 @@ import Formats
 import HTTPSyntax
 import IORuntime
 import Mail
+import ObjectAccess
 import Primitives
 import SimulatedAPI
 import SimulatedRuntime
@@ -165,6 +166,42 @@ import Testing
             }
             try await ben.wait(.seconds(2))
             try await ben.get("me").has(["username": "ben", "sso": false])
+        }
+    }
+
+    @Test func `a code that was sent elsewhere than to the callback signs nobody in`() throws {
+        try APIClient.run(withSlotsFor: ["zoe"]) { ada, _ in
+            let provider = try await ForgingProvider(ada)
+            for path in ["", "/eve/log", "/eve/v1/sso/callback", "?/v1/sso/callback"] {
+                let flow = try await provider.forge(.browser, redirectURI: "https://h" + path)
+                try await provider.finish(flow, code: provider.authorize(flow, Self.zoe))
+                    .refuses("refused the code")
+            }
+            let flow = try await provider.forge(.browser)
+            let response = try await provider.finish(flow, code: provider.authorize(flow, Self.zoe))
+            expectEqual(try await provider.client(of: response).name, "zoe")
+        }
+    }
+
+    @Test func `a link that is refused stores no claim`() throws {
+        try APIClient.run { ada, ben in
+            let provider = try await ForgingProvider(ada)
+            let name = try #require(UserName("ben"))
+            try await ben.wait(UserSession.maxAuthenticationAge)
+            let purposes: [SignOnFlow.Purpose] = [
+                .invitation(token: "wrong", of: name), .session(token: ben.token),
+            ]
+            for purpose in purposes {
+                let flow = try await provider.forge(purpose)
+                try await provider.finish(flow, code: provider.authorize(flow, ["sub": "e"]))
+                    .refuses("expired")
+            }
+            let query = IdentityClaimQuery(TokenHash(of: "sub\n\(ForgingProvider.issuer)\ne"))
+            let reply = await ada.testbed.client.withAccess(on: ada.testbed[0]) {
+                access, _, deadline in
+                try await access.metadata.cluster.query(query, deadline: deadline).found == nil
+            }
+            expectEqual(try reply?.get(), true)
         }
     }
 

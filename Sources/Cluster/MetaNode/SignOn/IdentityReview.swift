@@ -52,24 +52,36 @@ struct IdentityReview: LeaderDuty {
     }
 
     private mutating func review(_ users: [User], by clock: GroupClock) async throws {
-        let meta = self.lead.meta
-        let provider = try await IdentityProvider(on: meta, deadline: self.lead.now + Self.timeout)
+        let (meta, deadline) = (self.lead.meta, self.lead.now + Self.timeout)
+        let provider: IdentityProvider
+        do { provider = try await IdentityProvider(on: meta, deadline: deadline) } catch {
+            // Nobody can sign in, so this is an outage. A maximum age of 0 withdraws no warning.
+            self.probed = nil
+            await self.change(users, maxAge: .zero, isUp: false, by: clock)
+            throw error
+        }
         let maxAge = provider.settings.maxAge
-        func due(isUp: Bool) -> [User] {
-            users.filter { $0.reviewed(maxAge: maxAge, isProviderUp: isUp, by: clock) != $0 }
+        let isDue = users.contains {
+            $0.reviewed(maxAge: maxAge, isProviderUp: true, by: clock) != $0
         }
         // Nothing happens to a user on the strength of an old probe.
         let isFresh = self.probed.map {
             $0.isUp && (.zero..<Self.probePause).contains(clock.age(of: $0.time))
         }
-        if isFresh != true || !due(isUp: true).isEmpty {
+        if isFresh != true || isDue {
             var problem: String?
             do { try await provider.probe() } catch { problem = "\(error)" }
             self.probed = (clock.time, problem == nil)
             self.report(problem)
         }
-        let isUp = self.probed?.isUp == true
-        var rest = due(isUp: isUp)[...]
+        await self.change(users, maxAge: maxAge, isUp: self.probed?.isUp == true, by: clock)
+    }
+
+    /// Proposes the reviews that change a user.
+    private func change(_ users: [User], maxAge: Duration, isUp: Bool, by clock: GroupClock) async {
+        let meta = self.lead.meta
+        let due = users.filter { $0.reviewed(maxAge: maxAge, isProviderUp: isUp, by: clock) != $0 }
+        var rest = due[...]
         while !rest.isEmpty {
             let batch = rest.prefix(Self.usersPerEntry)
             rest = rest.dropFirst(batch.count)

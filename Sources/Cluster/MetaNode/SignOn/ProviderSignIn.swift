@@ -90,6 +90,8 @@ struct ProviderSignIn {
         if let claimant { owner = try await self.find(UserQuery(claimant)) }
         if owner?.identity?.id != self.id { owner = nil }
         let (name, proof): (UserName, TokenHash)
+        // A deleted user's claim keeps them out, so only a proven link may replace it.
+        var claimsFirst = owner?.isRemoved != true
         switch self.flow.purpose {
         case .browser, .app, .pendingApp:
             guard let owner else { return try await self.createAccount(replacing: claimant) }
@@ -97,20 +99,25 @@ struct ProviderSignIn {
             return owner.name
         case .invitation(let token, let invited):
             (name, proof) = (invited, TokenHash(hashing: token))
+            // Only `LinkIdentity` can check it, and a wrong one must not leave a claim behind.
+            claimsFirst = false
         case .session(let token):
             proof = TokenHash(hashing: token)
             guard let slot = BearerToken(token)?.slot,
-                let user = try await self.find(UserSessionQuery(proof, in: slot))?.user
+                let signedIn = try await self.find(UserSessionQuery(proof, in: slot))
             else { throw SignOnError.disabled }
+            let (user, now) = (signedIn.user, self.provider.meta.clock.time)
             guard user.identity?.id ?? self.id == self.id else { throw SignOnError.otherAccount }
+            guard user.identity != nil || signedIn.session.isRecentlyAuthenticated(at: now) else {
+                throw SignOnError.cannotLink
+            }
             name = user.name
         }
         if let owner, owner.name != name, !owner.isRemoved { throw SignOnError.linkedElsewhere }
-        // A deleted user's claim keeps them out, so only a proven link may replace it.
-        if owner?.isRemoved != true { try await self.claim(for: name, replacing: claimant) }
+        if claimsFirst { try await self.claim(for: name, replacing: claimant) }
         let link = LinkIdentity(self.id, to: name, proof: proof, origin: self.origin)
         guard try await self.submit(link) == .userChanged else { throw SignOnError.cannotLink }
-        if owner?.isRemoved == true { try await self.claim(for: name, replacing: claimant) }
+        if !claimsFirst { try await self.claim(for: name, replacing: claimant) }
         return name
     }
 
@@ -183,6 +190,8 @@ struct ProviderSignIn {
         guard var rights = self.groups.map(self.provider.settings.rights) else { return nil }
         var mapped = user
         mapped.map(rights)
+        // A team beyond the user's limit must not take the place of one that fails below.
+        rights.teams.removeAll { rule in !mapped.teams.contains { $0.team == rule.team } }
         for new in mapped.teams where !user.teams.contains(new) {
             let list = SetTeamMember(user.name, as: new.role, in: new.team)
             guard try await self.submit(list) == .teamMemberSet else {
@@ -199,8 +208,8 @@ struct ProviderSignIn {
         return rights
     }
 
-    /// Takes a user off the lists of the teams that they have lost since `before`. Those lists
-    /// grant nothing, so a failure is only logged.
+    /// Takes a user off the lists of the teams that they have lost since `before`, and releases
+    /// their locks and uploads there. None of these grants anything, so a failure is only logged.
     static func unlist(_ before: User, on meta: MetaNode, deadline: Instant) async {
         guard let mapped = before.identity?.teams, !mapped.isEmpty else { return }
         let (cluster, name) = (meta.cluster, before.name)
@@ -214,9 +223,15 @@ struct ProviderSignIn {
                     name: name.text)
                 try await Self.audit(event, in: team, cluster, deadline)
             }
+            for old in before.teams where teams?.contains(old) == false {
+                for drive in try await cluster.drives(reachableBy: old.team, deadline: deadline) {
+                    let revoke = RevokeClaims(of: name, in: drive, keeping: teams)
+                    _ = try await cluster.submitIdempotent(revoke, deadline: deadline)
+                }
+            }
         } catch {
             meta.logger.warning(
-                "cannot remove a former member from a team's list",
+                "cannot clean up after a team's former member",
                 ["user": "\(name)", "reason": "\(error)"])
         }
     }

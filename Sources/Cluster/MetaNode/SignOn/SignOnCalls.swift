@@ -100,6 +100,7 @@ final class SignOnCalls: Sendable {
     ) async throws -> IdentityClaims {
         let elapsed = provider.meta.clock.time.seconds - flow.started.seconds
         guard abs(elapsed) < SignOnFlow.lifetimeSeconds else { throw SignOnError.expired }
+        guard flow.returnsToCallback else { throw SignOnError.wrongCode }
         let tokens: JSONValue
         do {
             tokens = try await provider.redeem(
@@ -135,6 +136,14 @@ final class SignOnCalls: Sendable {
 }
 
 extension SignOnFlow {
+    /// Whether the code was sent to a callback. A provider that allows `https://HOST/*` would also
+    /// send a victim's code for an attacker's flow to a page that the attacker can read or log.
+    fileprivate var returnsToCallback: Bool {
+        let words = self.redirectURI.splitBytes(separator: "/", omittingEmptySubsequences: false)
+        return words.dropFirst(3).elementsEqual(["v1", "sso", "callback"]) && words[1].isEmpty
+            && !self.redirectURI.utf8.contains { "?#\\".utf8.contains($0) }
+    }
+
     /// Derives one of the flow's values. None of them reveals another.
     func hash(_ purpose: String) -> String {
         Base64.encodeForURL(SHA256.hash(Array("\(purpose)\n".utf8) + self.encoded))

@@ -19,7 +19,8 @@ extension Accounts {
             let user = try await brief.find(UserQuery(name))
             let remaining = user.flatMap { $0.isDisabled || $0.isRemoved ? nil : $0.teams }
             for principal in teams ?? [name] + (user?.teams.map(\.team) ?? []) {
-                let drives = try await brief.drives(reachableBy: principal)
+                let drives = try await brief.cluster.drives(
+                    reachableBy: principal, deadline: brief.deadline)
                 _ = await DriveAccess.concurrently(drives) { [brief] drive in
                     try await brief.submit(RevokeClaims(of: name, in: drive, keeping: remaining))
                 }
@@ -30,18 +31,4 @@ extension Accounts {
     }
 
     private static let revocationTimeout: Duration = .seconds(2)
-
-    /// Returns the drives that a user or team owns, and those of their shares.
-    private func drives(reachableBy principal: UserName) async throws -> [BucketName] {
-        var drives = try await self.drives(of: principal)
-        var query = SharesQuery(with: principal)
-        query.selection = .onePerDrive
-        repeat {
-            let page = try await self.find(query)
-            drives += page?.map(\.notice.item.drive) ?? []
-            query.after = page?.next
-        } while query.after != nil
-        var known: Set<BucketName> = []
-        return drives.filter { known.insert($0).inserted }
-    }
 }
