@@ -63,13 +63,23 @@ struct FilesRequest: DriveRequest {
 
     /// Parks the request until a watched drive changes or the time is up. It is then dispatched and
     /// authenticated again from the start. Returns `false` if it must be answered now.
-    func hold(_ watch: DriveWatch, seconds: Int) -> Bool {
+    func hold(_ watch: DriveWatch, seconds: Int) async -> Bool {
         let loop = self.exchange.loop
         let limit = self.exchange.request.heldUntil ?? loop.now + .seconds(Int64(seconds))
-        guard loop.now < limit, let held = self.exchange.hold(until: limit) else { return false }
+        guard loop.now < limit else { return false }
+        // A revocation between the authentication and the start of the watch wakes nobody.
+        var mayBeRevoked = false
+        if let session = self.signedIn?.session {
+            do {
+                mayBeRevoked = try await self.users.hasEnded(session, deadline: self.deadline)
+            } catch {
+                mayBeRevoked = true
+            }
+        }
+        guard let held = self.exchange.hold(until: limit) else { return false }
         let watchers = self.drives.watchers
         held.onRelease { watchers.end(watch) }
-        watch.onChange { held.wake() }
+        if mayBeRevoked { held.wake() } else { watch.onChange { held.wake() } }
         return true
     }
 

@@ -119,7 +119,7 @@ enum ChangeOperations {
             if error is DriveRefusal { return false }
             throw error
         }
-        if found.item.change == change, request.hold(watch, seconds: seconds) { return true }
+        if found.item.change == change, await request.hold(watch, seconds: seconds) { return true }
         watchers.end(watch)
         return false
     }

@@ -24,7 +24,9 @@ enum NotificationOperations {
         }
         let seconds = try request.number("wait", in: 0...Self.maxWaitSeconds, default: 30)
         let view = try await ChangeView(request)
-        if view.state == request.parameter("since"), view.hold(request, seconds: seconds) { return }
+        if view.state == request.parameter("since"), await view.hold(request, seconds: seconds) {
+            return
+        }
         view.end(request)
         let folders = view.changes.map(self.describe)
         await request.respond(.ok, FolderChangesDocument(state: view.state, folders: folders))
@@ -127,8 +129,8 @@ private final class ChangeView {
     func end(_ request: FilesRequest) { request.drives.watchers.end(self.watch) }
 
     /// Parks the request until something changes. Returns `false` if it must be answered now.
-    func hold(_ request: FilesRequest, seconds: Int) -> Bool {
-        request.hold(self.watch, seconds: seconds)
+    func hold(_ request: FilesRequest, seconds: Int) async -> Bool {
+        await request.hold(self.watch, seconds: seconds)
     }
 
     /// An opaque token that stays the same as long as nothing changes.

@@ -95,6 +95,12 @@ package final class UserAuthenticator: Sendable {
         return found
     }
 
+    /// Returns whether a session has ended, which the cache may not show yet.
+    package func hasEnded(_ session: UserSession, deadline: Instant) async throws -> Bool {
+        try await self.session(
+            session.token, in: session.user.slot, bypassCache: true, deadline: deadline) == nil
+    }
+
     /// Fails a request that waited while its user left a team, because its queries and commands
     /// still claim the membership. The client's retry has the current teams.
     func requireTeams(of signedIn: SignedInUser, for exchange: APIExchange) {
