@@ -21,6 +21,7 @@ enum MasterKeyCommand {
           --key ID       the key to drop, 32 hexadecimal digits
           --force        drop it although the backups need it; keep a copy for them
           --admin LIST   comma-separated admin addresses (or HOLDFAST_ADMIN)
+          --dir DIR      the cluster directory, in place of --admin
 
         """
 
@@ -37,7 +38,7 @@ enum MasterKeyCommand {
                 + "progress", run: Self.rotate),
         Verb(
             "drop-master", "--key ID [--admin HOST:PORT,…] IDENTITY…",
-            also: "[--force] [--config FILE]",
+            also: "[--force] [--config FILE] [--dir DIR]",
             help: "remove an old key, once the cluster has retired it, and a backup has run "
                 + "since the rotation", run: Self.drop),
     ]

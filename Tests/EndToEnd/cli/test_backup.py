@@ -60,7 +60,7 @@ def test_a_master_key_is_dropped_only_when_the_backups_open_without_it(tmp_path)
         first = re.search(r"backup (\S+):", cluster.admin("backup", "create", "--to", place))[1]
         old = holdfast("key", "list-master", identity).stdout.strip()
         holdfast("key", "rotate-master", identity)
-        drop = ("key", "drop-master", "--key", old, "--admin", cluster.setting(1, "admin"), identity)
+        drop = ("key", "drop-master", "--key", old, "--dir", cluster.directory, identity)
         wait_for("the key is retired", lambda: "backups still need" in holdfast(*drop).stderr, seconds=90)
 
         cluster.admin("backup", "create", "--to", place)
