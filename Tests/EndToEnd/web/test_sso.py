@@ -49,6 +49,8 @@ def test_the_first_sign_in_creates_an_account_with_its_teams(cluster, provider, 
     expect(zoe.text("Linked. You sign in with Glewlwyd.")).to_be_visible()
     expect(zoe.button("Change password")).to_have_count(0)
     assert zoe.context.request.get(f"{cluster.url()}/v1/files?path={team}").ok
+    zoe.page.goto(f"{cluster.url()}/ui/#/notifications")
+    expect(zoe.text(f"You were added to the team drive {team}")).to_be_visible()
 
 
 @pytest.mark.long

@@ -137,6 +137,8 @@ struct MailText {
         return switch event.kind {
         case .shared: "\(who) shared \(item) with you"
         case .filesReceived: "\(count) \(count == 1 ? "file" : "files") arrived in \(item)"
+        case .addedToTeam where event.actors == [UserName.system.text]:
+            "You were added to the team drive \(item)"
         case .addedToTeam: "\(who) gave you access to the team drive \(item)"
         case .teamJoined: "\(who) gave themselves access to the team drive \(item)"
         case .passwordReset: "\(who) reset your password"

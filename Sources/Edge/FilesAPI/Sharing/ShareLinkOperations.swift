@@ -89,7 +89,8 @@ enum ShareLinkOperations {
         case .usedUp: ("used-up", "it has reached its download limit")
         case .itemDeleted: ("deleted", "the item is in the trash")
         case .creatorRemoved: ("creator-removed", "the account of \(link.creator) was removed")
-        case .creatorDisabled: ("creator-disabled", "the account of \(link.creator) is disabled")
+        case .creatorDisabled:
+            ("creator-disabled", "the account of \(link.creator) is disabled or suspended")
         case .creatorLostRole:
             ("creator-lost-role", "\(link.creator) may no longer create links to the item")
         case .blocked(let error): ("blocked", error.reason)

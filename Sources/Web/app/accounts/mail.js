@@ -18,13 +18,13 @@ export class MailCard {
     /** Changes are saved one after the other, so that none overwrites another. */
     #saving = Promise.resolve();
 
-    async load({email, email_confirmed: isConfirmed, administrator}) {
+    async load({email, email_confirmed: isConfirmed, administrator, may_have_password: hasPassword}) {
         const preferences = await mailPreferences();
         this.isAvailable = preferences.available;
         this.element.hidden = !preferences.available;
+        const purpose = hasPassword ? "to get email, and to be able to reset your password" : "to get email";
         const text = isConfirmed ? `Sent to ${email}. Changes to your password and security settings are always sent.`
-            : email ? `Confirm ${email} to get email, and to be able to reset your password.`
-                : "Add an address to your profile to get email, and to be able to reset your password.";
+            : email ? `Confirm ${email} ${purpose}.` : `Add an address to your profile ${purpose}.`;
         const names = Object.keys(topics).filter(name => isConfirmed && (administrator || name !== "health"));
         this.element.replaceChildren(
             element("div", {class: "card-head"}, element("h2", {}, "Email notifications"),

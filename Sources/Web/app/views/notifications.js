@@ -16,6 +16,7 @@ const kinds = {
     shared: {text: ({who, item}) => [who, " shared ", item, " with you"]},
     filesReceived: {icon: "request", text: ({item, count}) => [`${format.count(count, "file")} arrived in `, item]},
     addedToTeam: {text: ({who, item}) => [who, " gave you access to the team drive ", item]},
+    addedBySystem: {icon: "teams", text: ({item}) => ["You were added to the team drive ", item]},
     teamJoined: {text: ({who, item}) => [who, " gave themselves access to the team drive ", item]},
     passwordReset: {text: ({who}) => [who, " reset your password"]},
     twoFactorReset: {text: ({who}) => [who, " reset your two-factor authentication"]},
@@ -81,7 +82,7 @@ export class NotificationsView {
 
     #createRow(notification) {
         const {id, kind, file_id: fileID, name, actors, count, time, share_state: state} = notification;
-        const {icon: symbol, text} = kinds[kind];
+        const {icon: symbol, text} = kinds[kind === "addedToTeam" && actors[0] === "system" ? "addedBySystem" : kind];
         const isWarning = kind === "massChange";
         const file = {id: fileID, name};
         // Uploaders can't open their folder.
