@@ -76,6 +76,13 @@ extension ClusterClient {
             SyncNotesCall(request, to: group)
         }
     }
+
+    /// Sends a request once, because a code can be used only once.
+    package func signOn(
+        _ request: SignOnRequest, deadline: Instant
+    ) async throws(ClusterError) -> SignOnAnswer {
+        try await self.callConfigLeader(request, timeout: SignOnRequest.timeout, deadline: deadline)
+    }
 }
 
 /// The cluster's configuration.

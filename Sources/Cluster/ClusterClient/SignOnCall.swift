@@ -65,12 +65,3 @@ import Wire
     /// The provider or the cluster has a problem.
     @Tag(5) @Limit(Self.maxReasonBytes) case failed(reason: String)
 }
-
-extension ClusterClient {
-    /// Sends a request once, because a code can be used only once.
-    package func signOn(
-        _ request: SignOnRequest, deadline: Instant
-    ) async throws(ClusterError) -> SignOnAnswer {
-        try await self.callConfigLeader(request, timeout: SignOnRequest.timeout, deadline: deadline)
-    }
-}
