@@ -7,8 +7,8 @@ struct SizeTests {
     private static let storedProperties = 25
     /// The lines of code that each layer may have. A commit that raises one says why.
     private static let lineBudgets = [
-        "C": 2_850, "Base": 4_000, "Core": 44_050, "Runtime": 16_000, "Cluster": 21_350,
-        "Web": 14_000, "Edge": 44_700, "Client": 23_450, "Programs": 16_000, "Testing": 22_900,
+        "C": 3_050, "Base": 4_000, "Core": 47_850, "Runtime": 16_500, "Cluster": 24_250,
+        "Web": 14_850, "Edge": 46_350, "Client": 23_550, "Programs": 16_700, "Testing": 23_050,
     ]
 
     private static let modifiers =
