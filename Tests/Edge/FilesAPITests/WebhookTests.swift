@@ -124,7 +124,7 @@ extension FakeServer {
     }
 
     @Test func `failures are retried and shown without the response, and 410 disables`() throws {
-        try APIClient.run(nodeCount: 1) { _, ben in
+        try APIClient.run(nodeCount: 1) { ada, ben in
             let statuses = Mutex<[UInt16]>([200, 200, 410, 302, 500])
             let receiver = try await ben.testbed.serve("https://hooks.example") { _ in
                 .init(
@@ -145,6 +145,9 @@ extension FakeServer {
             expectEqual(listed.string("webhooks.0.status"), "disabled")
             expectEqual(listed.list("webhooks.0.deliveries").map { $0["status"] }, [410, 302, 500])
             expectTrue(!listed.text.contains("internal"))
+            let findings = try await ada.expect(200, "POST config/webhooks/test", [:])
+            expectEqual(
+                findings.string("findings.1.text"), "\(id) of ben, to hooks.example: status 410")
             try await ben.expect(204, "POST webhooks/\(id)/enable")
             try await ben.eventually { receiver.paths == ["a", "a", "a", "a", "b"] }
             let metrics = try ben.testbed.node(0).registry.exposition

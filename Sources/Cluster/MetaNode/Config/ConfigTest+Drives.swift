@@ -5,6 +5,7 @@ import Primitives
 
 extension ConfigTest {
     private static let maxLinkPages = 50
+    private static let maxListedWebhooks = 10
 
     static func links(_ test: ConfigTest) async throws -> [ConfigFinding] {
         let cluster = test.meta.cluster
@@ -36,6 +37,21 @@ extension ConfigTest {
             + blocked.sorted { $0.key < $1.key }.map { .ok("\($0.value) because \($0.key)") }
             + (shortened == 0
                 ? [] : [.ok("\(shortened) will expire earlier than their creators chose")])
+    }
+
+    static func webhooks(_ test: ConfigTest) async throws -> [ConfigFinding] {
+        let all = try await test.meta.cluster.webhooks(of: nil, deadline: test.deadline)
+        let failing = all.filter { $0.disabled != nil || $0.failures > 0 }
+        guard !failing.isEmpty else {
+            return [.ok("No webhook is failing, of \(all.count) in all")]
+        }
+        return [.problem("Failing or disabled: \(failing.count) of \(all.count) webhooks")]
+            + failing.prefix(Self.maxListedWebhooks).map { webhook in
+                let last = webhook.deliveries.first { !$0.succeeded }
+                let reason = last?.problem ?? last?.status.map { "status \($0)" } ?? "disabled"
+                return .problem(
+                    "\(webhook.id) of \(webhook.creator), to \(webhook.host): \(reason)")
+            }
     }
 
     static func retention(_ test: ConfigTest) async throws -> [ConfigFinding] {

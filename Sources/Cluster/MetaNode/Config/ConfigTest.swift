@@ -16,6 +16,7 @@ struct ConfigTest: Sendable {
         ConfigSection.mail.name: MailRelay.test,
         ConfigSection.links.name: Self.links,
         ConfigSection.retention.name: Self.retention,
+        ConfigSection.webhooks.name: Self.webhooks,
         ConfigSection.acme.name: Self.acme,
         ConfigSection.network.name: Self.network,
     ]

@@ -7,5 +7,6 @@ extension ConfigSection {
                 "enabled", .flag, label: "Allow webhooks",
                 help: "While this is off, none can be added, and the existing ones send nothing.",
                 defaultValue: "on")
-        ])
+        ],
+        testHelp: "Lists the webhooks whose messages don't arrive.")
 }
