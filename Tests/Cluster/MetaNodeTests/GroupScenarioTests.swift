@@ -342,6 +342,8 @@ struct GroupScenarioTests {
             for name in names[..<30] {
                 try await Self.expectCreated(name, in: world, through: world.machines[0])
             }
+            // The one intact replica that remains can lead only if it has had the last batch.
+            try await world.simulator.loop.sleep(for: .seconds(1))
             _ = try await world.ask(machine) { process in
                 await process.meta.refetchState(of: Self.group, because: "a test")
                 #expect(process.meta.states.groups == [.system])
