@@ -57,7 +57,11 @@ import Wire
         let all = try CatalogFormatTests.operations().map(\.command).filter {
             Self.subject(in: $0) != nil
         }.map { "\(type(of: $0))" }
-        #expect(Set(all).subtracting(managers) == ["AnswerShare", "SetMounts", "ChangeFavorites"])
+        #expect(
+            Set(all).subtracting(managers) == [
+                "AnswerShare", "SetMounts", "ChangeFavorites", "CreateWebhook", "AdvanceWebhook",
+                "RevokeShareLink",
+            ])
     }
 
     @Test func `a session for one folder revokes none of its user's links elsewhere`() throws {

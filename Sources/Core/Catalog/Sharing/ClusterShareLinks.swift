@@ -67,7 +67,7 @@ import Wire
 
 /// Revokes a share link by its public ID, for its creator or for an administrator. Neither needs
 /// access to the item.
-@Wire public struct RevokeShareLink: Command {
+@Wire public struct RevokeShareLink: ScopedCommand {
     public static let rules = CommandRules(
         tag: 41, scope: .dataGroups, proposer: .operator, isIdempotent: true)
     /// How many bytes of a token's hash are its ID.
@@ -80,6 +80,8 @@ import Wire
     public let asAdministrator: Bool
 
     public var slot: Slot? { self.drive.slot }
+
+    public func outcome(refusedFor reason: DriveRefusal) -> DeleteShareLink.Outcome { .noSuchLink }
 
     public func isAllowed(to proof: VerifiedCredential) -> Bool {
         proof.isUser(self.subject.user.owner) && (proof.isAdministrator || !self.asAdministrator)

@@ -5,7 +5,7 @@ import Wire
 /// Checks a due webhook against its creator's current rights, and returns the message to send.
 ///
 /// Every attempt begins with it, so a deposed leader sends nothing on the basis of old rights.
-@Wire public struct AdvanceWebhook: Command {
+@Wire public struct AdvanceWebhook: ScopedCommand {
     public static let rules = CommandRules(
         tag: 141, scope: .dataGroups, proposer: .leader, isIdempotent: true)
     private static let suspensionPauseSeconds: UInt16 = 30
@@ -26,6 +26,8 @@ import Wire
     }
 
     public var slot: Slot? { self.id.drive.slot }
+
+    public func outcome(refusedFor reason: DriveRefusal) -> Outcome { .nothingToSend }
 
     /// Returns the webhooks that are due. It begins after `last`, and doesn't wrap around.
     public static func due(

@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Creates a webhook on a folder that its creator can read. It begins with the next change.
-@Wire public struct CreateWebhook: Command {
+@Wire public struct CreateWebhook: ScopedCommand {
     public static let rules = CommandRules(
         tag: 139, scope: .dataGroups, proposer: .operator, isIdempotent: true, grows: true)
 
@@ -24,6 +24,10 @@ import Wire
     }
 
     public var slot: Slot? { self.id.drive.slot }
+
+    public func outcome(refusedFor reason: DriveRefusal) -> Outcome {
+        reason == .limitReached ? .tooManyWebhooks : .noSuchFolder
+    }
 
     /// The subject's teams need no proof, since each delivery reads the current ones.
     public func isAllowed(to proof: VerifiedCredential) -> Bool {
