@@ -237,6 +237,23 @@ struct SlotMoveGroups {
         try world.send(SetMounts([DriveSamples.mount], of: Self.user, replacing: mounts))
         try world.send(
             RecordAudit([DriveSamples.auditEntry(by: Self.user)], in: world.drive))
+        try self.leaveWebhooks(in: folder, world)
+    }
+
+    /// Creates a webhook with a message to send, and an idle one.
+    private func leaveWebhooks(in folder: String, _ world: DriveWorld) throws {
+        func create(_ number: UInt64) throws {
+            try world.send(
+                CreateWebhook(
+                    WebhookID(number, in: world.drive), on: .root, by: Self.user, epoch: 0,
+                    url: "https://example.com", wrappedSecret: [1]))
+        }
+        try create(1)
+        try world.change(world.put(path("\(folder)/watched")))
+        try world.send(
+            AdvanceWebhook(
+                WebhookID(1, in: world.drive), for: Self.user, epoch: 0, isSuspended: false))
+        try create(2)
     }
 
     /// Returns the kinds of slot rows present, as the family and, for `rows`, the first key byte.

@@ -207,7 +207,7 @@ enum RoleTable {
         Row("DELETE me/links/<missing>/<000102030405060708090a0b>", unscoped, 404),
         Row("GET links", admins),
         Row("DELETE links/<missing>/<000102030405060708090a0b>", admins, 404),
-        Row("POST user-imports", #"{"csv": "username\neve", "dry_run": true}"#, admins),
+        Row("POST user-imports", #"{"csv": "username\nmissing", "dry_run": true}"#, admins),
         Row("GET files/<file>/links", managers),
         Row("POST files/<file>/links", "{}", managers, 201),
         Row("PATCH files/<file>/links/<0123>", #"{"label": "x"}"#, managers, 404),

@@ -171,6 +171,7 @@ import Testing
     @Test func `losing a mapped team releases the locks in its drive`() throws {
         try Self.run { ada, provider in
             try await ada.expect(204, "PUT teams/plans/members/ada", ["role": "manager"])
+            let ada = try await ada.signIn()
             let zoe = try await provider.signIn(Self.zoe.with(["groups": ["staff"]]))
             let id = try await zoe.put("plans/a", "a").string("id")
             try await zoe.expect(200, "LOCK /dav/plans/a", text: DAVClient.lockInfo)
