@@ -5,7 +5,9 @@ extension NodeSettingGroup {
     package var optionsHelp: String {
         self.settings.flatMap { setting in
             let values = "\(setting.range); default \(setting.defaultValue)"
-            return ["  --\(setting.name) \(setting.placeholder)  (\(values))"]
+            let option = "  --\(setting.name) \(setting.placeholder)"
+            let line = "\(option)  (\(values))"
+            return (line.count <= 80 ? [line] : [option] + HelpText.wrap("(\(values))", indent: 6))
                 + HelpText.wrap(setting.help, indent: 6)
         }.joined(separator: "\n")
     }

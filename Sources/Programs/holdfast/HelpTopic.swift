@@ -162,8 +162,7 @@ struct HelpTopic: Sendable {
             du       {"name", "objects", "sizeBytes"}: each folder, then the total
             status   {"problems": [{"check", "details", …}], "nodes", "tenants", …}
             link     show: {"link": {"target", "expires", …}, "valid", "reason"}
-                     PATH --list: {"id", "label", "created", "expires", "role", …}
-            links    the same as link PATH --list, and "drive", "item"
+            links    {"id", "label", "created", "expires", "role", …}; also link PATH --list
             trash    {"id", "path", "isFolder", "sizeBytes", "deleted", "deletedBy"}
             share    {"user", "role", "path", "granted", "grantedBy", "expires"}
                      --with-me: {"id", "path", "name", "role", "state", "sharedBy", …}

@@ -34,14 +34,11 @@ enum UserCommand {
             run: Self.add),
         Verb(
             "import", "FILE [--dry-run] [--json]",
-            help: "add and invite the users in a CSV file, if all its rows are valid. Columns: "
-                + "username, and optionally display_name, email, quota_gb, administrator",
+            help: "add and invite the users in a CSV file, if all its rows are valid",
             run: Self.addAll),
         Verb("edit", "NAME [--display-name TEXT] [--email ADDRESS]", run: Self.edit),
         Verb("list", "[--json]", run: Self.list),
-        Verb("promote", "NAME", help: "make a user an administrator, who can manage other users") {
-            try await Self.change($0) { $0.isAdministrator = true }
-        },
+        Verb("promote", "NAME") { try await Self.change($0) { $0.isAdministrator = true } },
         Verb("demote", "NAME") { try await Self.change($0) { $0.isAdministrator = false } },
         Verb("disable", "NAME", help: "suspend a user's sign-in, sessions, access keys and links") {
             try await Self.change($0) { $0.isDisabled = true }
@@ -71,7 +68,7 @@ enum UserCommand {
             run: Self.remove),
         Verb(
             "policy", "[--directory on|off] [--require-two-factor on|off]",
-            help: "show or change the rules for all users", run: Self.policy),
+            run: Self.policy),
     ]
 
     /// The summary of `user`, `team`, `config` and `audit`, which share a row in the command list.
