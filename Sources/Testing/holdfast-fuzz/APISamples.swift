@@ -50,7 +50,7 @@ enum APISamples {
         PATCH /v1/policy||{"directory":true}
         PUT /v1/branding||{"name":"F","color":"#9c3d1c","logo":"iVBORw0KGgo="}
         GET /v1/config
-        PATCH /v1/config/network||{"allow":"a:1"}
+        PATCH /v1/config/mail||{"port":"25"}
         POST /v1/config/network/test||{"input":"http://[::1]:80/a?b"}
         GET /ui/brand/9c3d1c.css
         GET /v1/directory?q=b

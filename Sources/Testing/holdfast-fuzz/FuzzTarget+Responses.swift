@@ -37,7 +37,7 @@ extension FuzzTarget {
     private static let account = """
         {"username":"ada","display_name":"","email":"","email_confirmed":false,"disabled":false,\
         "administrator":true,"may_create_buckets":true,"created_at":"t","needs_two_factor":false,\
-        "drive":\(Self.drive)}
+        "sso":false,"may_have_password":true,"suspended":false,"drive":\(Self.drive)}
         """
     private static let versions = """
         {"versions":[{"version_id":"w","size":1,"content_hash":"00","uploaded_by":"ada",\
