@@ -184,7 +184,7 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/me/sso:
     post:
-      summary: Begin a sign-in at the identity provider that allows this session sensitive operations
+      summary: Reauthenticate at the identity provider before a sensitive operation
       description: If the user has no identity yet, this links one, and is itself sensitive.
       requestBody:
         required: true

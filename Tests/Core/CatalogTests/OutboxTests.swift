@@ -122,7 +122,7 @@ import Testing
         #expect(try self.link(with: UsersTests.token(8)))
     }
 
-    @Test func `a suspended user hears only about their own account`() throws {
+    @Test func `a suspended user is mailed only about their own account`() throws {
         try self.send(InviteUser(ada, token: UsersTests.token(1), lifetimeSeconds: 60))
         #expect(try self.link(with: UsersTests.token(1)))
         try self.send(ChangeUser(ada, UserChanges(isAdministrator: true)))

@@ -200,7 +200,7 @@ import Wire
     }
 
     @Test(arguments: [true, false])
-    func `after three days behind, the creator is told, and can resume`(isSuspended: Bool) throws {
+    func `a lag of three days notifies the creator, who can resume`(isSuspended: Bool) throws {
         try self.watch()
         try self.put("top/watched/a")
         for _ in 0..<4 {

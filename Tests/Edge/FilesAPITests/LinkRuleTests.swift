@@ -130,7 +130,7 @@ import Testing
         }
     }
 
-    @Test func `Nextcloud clients are told the rules, and held to them`() throws {
+    @Test func `the Nextcloud API advertises and enforces the rules`() throws {
         try ShareLinkTests.run { ben, _, _, ada in
             try await Self.set(["require_password": "on", "max_lifetime": "7"], ada)
             let login = Base64.encode(Array("ben:\(APIClient.password)".utf8))

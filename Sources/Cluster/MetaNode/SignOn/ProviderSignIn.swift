@@ -198,7 +198,7 @@ struct ProviderSignIn {
                 rights.teams.removeAll { $0.team == new.team }
                 continue
             }
-            // Administrators write the rules, so a team is told when one of them joins.
+            // Administrators write the rules, so a team is notified when one of them joins.
             let event = AuditEntry(
                 .memberAdded, by: mapped.isAdministrator ? user.name : .system, from: .provider,
                 at: self.provider.meta.clock.time, name: user.name.text,

@@ -124,7 +124,7 @@ extension User {
         case .token(.confirmation): recipient == EmailAddress(self.email)
         case .token(.invitation): isOwn && self.invitation != nil
         case .token(.reset): isOwn && self.password != nil
-        // A suspended user may have left the organization, and hears only about their account.
+        // A suspended user may have left the organization, so only account mail is sent.
         case .notification(let kind, _): isOwn && (self.isActive || !kind.concernsItem)
         case .event: isOwn
         case .healthCheck: isOwn && self.isAdministrator && self.isActive

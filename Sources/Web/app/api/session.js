@@ -52,7 +52,7 @@ export function beginSignOn(request) {
     return send("POST", "sso/sign-ins", {body: {...request, label: deviceLabel()}}).then(response => response.url);
 }
 
-/** Like `beginSignOn`, for this session. Without a route, the browser ends on a page that says to close it. */
+/** Like `beginSignOn`, for a signed-in user. Without a route, the browser ends on a page that says to close it. */
 export function beginConfirmation(route = null) {
     return send("POST", "me/sso", {body: {route}}).then(response => response.url);
 }
