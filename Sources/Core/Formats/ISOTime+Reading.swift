@@ -1,6 +1,12 @@
 import Primitives
 
 extension ISOTime {
+    /// Parses an RFC 3339 time, or a date alone as its midnight in UTC. Returns `nil` otherwise.
+    public static func timestamp(of text: String) -> Timestamp? {
+        Self.nanoseconds(of: text.utf8.count == 10 ? text + "T00:00:00Z" : text)
+            .map { Timestamp(milliseconds: $0 / 1_000_000) }
+    }
+
     /// Parses an RFC 3339 time, such as `2026-11-20T09:00:00.123456789Z` or one with an offset like
     /// `+01:00`.
     ///

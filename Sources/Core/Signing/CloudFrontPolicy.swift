@@ -156,7 +156,7 @@ public struct CloudFrontResource: Equatable, Sendable {
     init?(_ text: String) {
         self.text = text
         self.pattern = Array(text.utf8)
-        let wildcards = self.pattern.count { $0 == Self.any || $0 == Self.one }
+        let wildcards = self.pattern.count { $0 == UInt8(ascii: "*") || $0 == Self.one }
         guard !text.isEmpty, wildcards <= Self.wildcardLimit else { return nil }
     }
 
@@ -177,30 +177,10 @@ public struct CloudFrontResource: Equatable, Sendable {
     /// Returns whether the pattern matches a URL including its query, as CloudFront does.
     func matches(whole url: [UInt8]) -> Bool { Self.matches(self.pattern[...], url) }
 
-    private static let any = UInt8(ascii: "*")
     private static let one = UInt8(ascii: "?")
 
-    /// Matches a wildcard pattern. Only the last star needs backtracking, because earlier ones have
-    /// already matched as little as possible.
     private static func matches(_ pattern: ArraySlice<UInt8>, _ text: [UInt8]) -> Bool {
-        var (place, position) = (pattern.startIndex, 0)
-        var lastStar: (after: Int, position: Int)?
-        while position < text.count {
-            if place < pattern.endIndex, pattern[place] == Self.any {
-                place += 1
-                lastStar = (place, position)
-            } else if place < pattern.endIndex,
-                pattern[place] == Self.one || pattern[place] == text[position]
-            {
-                place += 1
-                position += 1
-            } else if let star = lastStar {
-                lastStar = (star.after, star.position + 1)
-                (place, position) = (star.after, star.position + 1)
-            } else {
-                return false
-            }
-        }
-        return pattern[place...].allSatisfy { $0 == Self.any }
+        var matcher = WildcardMatcher(maxSteps: .max)
+        return matcher.matches(pattern, text)
     }
 }

@@ -228,6 +228,11 @@ final class CacheResponder: HTTPResponder {
                 await response.discard()
                 return try await self.reuse(found, site, exchange, transport)
             }
+            if response.head.headers.first(named: CacheHeader.needsEdge) != nil {
+                await response.discard()
+                try await self.redirect(exchange)
+                return .refused
+            }
             self.filter.note(response, to: exchange)
             let sentBytes = await transport.relay(response, self.environment)
             exchange.noteRelayed(response.head, sentBytes: sentBytes)

@@ -1,5 +1,6 @@
 import Catalog
 import Cryptography
+import EdgeNode
 import FilesAPI
 import Gateway
 import HTTPSyntax
@@ -209,6 +210,7 @@ extension RequestHead {
         PublicRequest.matches(self, hostNamesBucket: false, isForCloudFront: false)
             || CloudFrontAPI.handles(self)
                 && PublicRequest.matches(self, hostNamesBucket: false, isForCloudFront: true)
+            || self.isAnonymousRead
     }
 
     /// Whether the edge answers without waiting for the client, or for a change as in a long poll.

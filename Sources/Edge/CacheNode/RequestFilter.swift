@@ -1,5 +1,6 @@
 import Catalog
 import Cryptography
+import EdgeNode
 import Gateway
 import HTTPSyntax
 import HTTPTransport
@@ -69,7 +70,9 @@ final class RequestFilter: Sendable {
     }
 
     private static func needsSignature(_ head: RequestHead, _ site: CacheSite) -> Bool {
-        guard !head.path.starts(with: "/s/".utf8), !head.path.starts(with: "/ui/".utf8) else {
+        guard !head.path.starts(with: "/s/".utf8), !head.path.starts(with: "/ui/".utf8),
+            !head.isAnonymousRead
+        else {
             return false
         }
         // Other APIs ignore CloudFront's cookies, and on a bucket's host, `/f/` is a folder.

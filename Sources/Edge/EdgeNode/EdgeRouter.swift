@@ -1,9 +1,11 @@
 import Catalog
 import ClusterClient
+import FilesAPI
 import Gateway
 import HTTPSyntax
 import HTTPTransport
 import IORuntime
+import NextcloudAPI
 import ObjectAccess
 import Primitives
 import S3API
@@ -22,8 +24,8 @@ final class EdgeRouter: HTTPResponder {
     private let apis: [any EdgeAPI]
     /// Serves the requests that none of `apis` handles.
     private let s3: any EdgeAPI
-    /// Serves those among them that come from a browser's address bar, which S3 could only refuse.
-    private let web: any EdgeAPI
+    /// Shows a page if S3 refuses a request from a browser's address bar.
+    private let web: WebUI
     private let crossOrigin: CrossOriginGate
     private let limits: ClientLimits
     private let leases: LeaseTable
@@ -113,7 +115,8 @@ final class EdgeRouter: HTTPResponder {
     ) -> LeaseTable.Hit? {
         // CORS rules and share links may need a call to a group.
         guard HotPath.accepts(request), !request.head.headers.contains("origin"),
-            request.head.path.starts(with: "/f/".utf8) || CloudFrontAPI.handles(request.head),
+            request.head.path.starts(with: "/f/".utf8) || CloudFrontAPI.handles(request.head)
+                || request.head.isAnonymousRead,
             let hit = self.leases.find(for: request, at: began), !hit.needsReadIndex,
             let body = self.hot.blocks.hotBytes(of: hit.content),
             let head = self.hot.head(
@@ -139,15 +142,16 @@ final class EdgeRouter: HTTPResponder {
     private func route(_ exchange: APIExchange, _ host: EdgeHosts.Meaning, isStarting: Bool) async {
         let (head, hostNamesBucket) = (exchange.head, !exchange.bucketPrefix.isEmpty)
         let match = self.apis.first { type(of: $0).handles(head, hostNamesBucket: hostNamesBucket) }
-        let api = match ?? (!hostNamesBucket && Self.isUnsignedPageLoad(head) ? self.web : self.s3)
+        let api = match ?? self.s3
         do {
             if isStarting { throw Refusal(.unavailable, cause: "node is starting") }
             if let wait = self.limits.admit(exchange) {
                 throw Refusal.tooMany("requests", waitSeconds: UInt64(wait.components.seconds + 1))
             }
             let isPublic =
-                match != nil
-                && PublicRequest.matches(
+                match == nil
+                ? head.isAnonymousRead
+                : PublicRequest.matches(
                     head, hostNamesBucket: hostNamesBucket,
                     isForCloudFront: type(of: api) == CloudFrontAPI.self)
             if let node = exchange.cacheNode?.node {
@@ -171,7 +175,13 @@ final class EdgeRouter: HTTPResponder {
             let isReused = isPublic ? try await self.leases.reuse(for: exchange) : false
             if !isReused { try await api.respond(to: exchange) }
         } catch {
-            await api.refuse(error, exchange)
+            let isPage = match == nil && !hostNamesBucket && Self.isUnsignedPageLoad(head)
+            let kind = Refusal(of: error).kind
+            if isPage, [.forbidden, .noSuchKey].contains(kind) {
+                await self.web.sendNotFound(exchange)
+            } else {
+                await (isPage ? self.web : api).refuse(error, exchange)
+            }
         }
         if let refusal = exchange.replacement { await api.refuse(refusal, exchange) }
     }
@@ -200,5 +210,15 @@ final class EdgeRouter: HTTPResponder {
                 ["request": exchange.id, "status": status.rawValue, "cause": cause])
         }
         self.accessLog.record(exchange, in: span)
+    }
+}
+
+extension RequestHead {
+    /// Whether this is an S3 read without credentials, such as that of a public object.
+    package var isAnonymousRead: Bool {
+        (self.method == .get || self.method == .head || self.method == .options) && self.isUnsigned
+            && self.path.count > 1 && !SignedURLAPI.handles(self) && !FilesAPI.handles(self)
+            && !NextcloudAPI.handles(self) && !WebDAVAPI.handles(self) && !WebUI.handles(self)
+            && !CloudFrontAPI.handles(self)
     }
 }

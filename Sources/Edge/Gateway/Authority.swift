@@ -1,6 +1,8 @@
 import Catalog
 import ClusterClient
 import DriveAccess
+import HTTPSyntax
+import HTTPTransport
 import IORuntime
 import ObjectAccess
 import Primitives
@@ -8,53 +10,132 @@ import Primitives
 /// Authorizes operations on buckets, for the S3 and signed URL APIs. The APIs for drives don't use
 /// it, because the drive's group checks each of their operations.
 package struct Authority: Sendable {
-    /// The target of an action.
-    package enum Resource: Sendable {
-        case bucket(BucketName)
-        case object(ObjectName)
+    /// Returns a bucket's permissions, as fresh as a revocation must be.
+    package typealias Source =
+        @Sendable (BucketName, _ deadline: Instant) async throws -> BucketPermissions
 
-        package var bucket: BucketName {
-            switch self {
-            case .bucket(let name): name
-            case .object(let name): name.bucket
+    let access: ObjectAccess
+    private let source: Source
+
+    /// - Parameter source: By default the edge's cache of buckets.
+    package init(_ access: ObjectAccess, source: Source? = nil) {
+        self.access = access
+        self.source = source ?? { try await access.buckets.open($0, deadline: $1).permissions }
+    }
+
+    /// Requires that a request is allowed, now and for as long as it runs.
+    ///
+    /// - Parameters:
+    ///   - principal: The sender, or `nil` if the request is anonymous.
+    ///   - others: Further actions that it needs on the same resource.
+    /// - Throws: 403 if it isn't allowed, or 404 if the bucket doesn't exist.
+    @discardableResult
+    package func authorize(
+        _ principal: Principal?, _ request: AccessRequest, and others: [S3Action] = [],
+        in bucket: BucketName, for exchange: APIExchange
+    ) async throws -> Permission {
+        let all = try await self.decide(
+            [request] + others.map(request.with), of: principal, in: bucket, for: exchange)
+        guard all.allSatisfy(\.isGranted) else {
+            if all[0].permissions.dependsOnClient { exchange.referToEdge() }
+            throw AccessError.forbidden
+        }
+        return all[0]
+    }
+
+    /// Decides each of some requests. The exchange is stopped once one that was granted no longer is.
+    package func decide(
+        _ requests: [AccessRequest], of principal: Principal?, in name: BucketName,
+        for exchange: APIExchange
+    ) async throws -> [Permission] {
+        let permissions = try await self.source(name, exchange.deadline)
+        if permissions.bucket.isDrive, let expires = principal?.presignedUntil {
+            try await exchange.requireLinkRules(forURLUntil: expires, self.access)
+        }
+        let isOwner = principal?.owner == permissions.bucket.owner
+        // Created before the queries, so that the subject ages while they wait.
+        let subject =
+            isOwner ? nil : principal?.subject(at: "").map { LiveSubject($0, self.access) }
+        let client = exchange.trustedClient
+        let complete = requests.map {
+            var request = $0
+            (request.user, request.scope) = (principal?.owner, principal?.scope)
+            (request.teams, request.client) = (principal?.teams ?? [], client)
+            return request
+        }
+        let all = try await self.decide(complete, by: permissions, subject, exchange.deadline)
+        let granted = all.filter(\.isGranted)
+        guard let first = granted.first?.request else { return all }
+        if principal == nil {
+            exchange.identify(visitorOf: permissions.bucket.owner.text, link: name.text)
+        }
+        let requests = granted.map(\.request)
+        exchange.authorization.require(
+            first.action == .getObject ? .readPermission : .writePermission
+        ) { deadline in
+            do {
+                return try await self.decide(
+                    requests, by: self.source(name, deadline), subject, deadline
+                ).allSatisfy(\.isGranted)
+            } catch AccessError.noSuchBucket {
+                return isOwner
             }
+        }
+        return all
+    }
+
+    /// Looks up what `BucketPermissions.decide` turns out to need.
+    private func decide(
+        _ requests: [AccessRequest], by permissions: BucketPermissions, _ live: LiveSubject?,
+        _ deadline: Instant
+    ) async throws -> [Permission] {
+        let (bucket, subject) = (permissions.bucket, try await live?.current(deadline: deadline))
+        if permissions.hasConditions {
+            try self.access.metadata.cluster.clock.requireSynchronized()
+        }
+        var role: DriveRole?
+        if bucket.isDrive, let subject {
+            let query = DriveQuery(bucket.name, for: subject)
+            role = try await self.access.metadata.query(query, deadline: deadline).found?.role
+        }
+        var all: [Permission] = []
+        for var request in requests {
+            (request.time, request.existing) = (self.access.environment.wallClock, nil)
+            if let subject { request.teams = subject.teams }
+            if permissions.needsObject(for: request) {
+                request.existing = try await self.controls(for: request, in: bucket.name, deadline)
+            }
+            let decision = permissions.decide(request)
+            var isGranted = decision != .denied
+            if case .needsRole(let needed) = decision {
+                isGranted = role.map { $0 >= needed } ?? false
+            } else if isGranted, request.user != bucket.owner {
+                request.allowsPublicAccess = try await self.allowsPublicAccess(deadline: deadline)
+                isGranted =
+                    try await self.access.buckets.isActive(bucket.owner, deadline: deadline)
+                    && (decision == .allowed || request.allowsPublicAccess)
+            }
+            all.append(Permission(permissions: permissions, request: request, isGranted: isGranted))
+        }
+        return all
+    }
+
+    private func controls(for request: AccessRequest, in bucket: BucketName, _ deadline: Instant)
+        async throws -> ObjectControls?
+    {
+        guard let key = request.key else { return nil }
+        do {
+            return try await self.access.head(
+                HashedObject(key, in: bucket), version: request.version, deadline: deadline
+            ).attributes.controls
+        } catch AccessError.noSuchKey, AccessError.noSuchVersion, AccessError.isDeleteMarker {
+            return nil
         }
     }
 
-    private let access: ObjectAccess
-
-    package init(_ access: ObjectAccess) { self.access = access }
-
-    /// Checks that a principal may perform an action, using bucket metadata that is at most a
-    /// second old.
-    ///
-    /// For another user's drive, it queries the drive's group every time, and again while the
-    /// request runs.
-    ///
-    /// - Parameter action: The name of an S3 operation, such as `GetObject`, or the API's own name.
-    /// - Throws: 403 if the action isn't allowed, or 404 if the bucket doesn't exist.
-    package func authorize(
-        _ principal: Principal, to action: String, _ resource: Resource, for exchange: APIExchange
-    ) async throws {
-        let name = resource.bucket
-        let bucket = try await self.access.buckets.cachedBucket(name, deadline: exchange.deadline)
-        if bucket.isDrive, let expires = principal.presignedUntil {
-            try await exchange.requireLinkRules(forURLUntil: expires, self.access)
-        }
-        if Self.allows(principal, to: action, resource, ownedBy: bucket.owner) { return }
-        guard bucket.isDrive, let role = Self.roleInDrives(for: action),
-            let subject = principal.subject(at: "")
-        else { throw AccessError.forbidden }
-        // Created before the query, so that the subject ages while the query waits.
-        let live = LiveSubject(subject, self.access)
-        guard try await self.has(subject, role, in: name, deadline: exchange.deadline) else {
-            throw AccessError.forbidden
-        }
-        exchange.authorization.require(role == .viewer ? .readPermission : .writePermission) {
-            deadline in
-            let subject = try await live.current(deadline: deadline)
-            return try await self.has(subject, role, in: name, deadline: deadline)
-        }
+    /// Returns whether the rules for links allow access without an account or a password.
+    package func allowsPublicAccess(deadline: Instant) async throws -> Bool {
+        try await self.access.linkRules(deadline: deadline).violation(hasPassword: false) == nil
     }
 
     /// Checks that a principal may create a bucket.
@@ -107,35 +188,15 @@ package struct Authority: Sendable {
         return drive
     }
 
-    /// Returns whether the principal owns the bucket. Only the owner has access to a plain bucket.
-    package static func allows(
-        _ principal: Principal, to action: String, _ resource: Resource, ownedBy owner: OwnerID
-    ) -> Bool {
-        principal.owner == owner
-    }
+}
 
-    /// Returns the role on the whole drive that an action requires, or `nil` if only the owner may
-    /// perform it.
-    package static func roleInDrives(for action: String) -> DriveRole? {
-        switch action {
-        case "HeadBucket", "GetBucketLocation", "GetBucketVersioning", "ListObjects",
-            "GetObject", "HeadObject", "GetObjectAttributes", "GetObjectTagging":
-            .viewer
-        case "PutObject", "PostObject", "DeleteObject", "DeleteObjects", "CreateMultipartUpload",
-            "UploadPart", "CompleteMultipartUpload", "AbortMultipartUpload", "ListParts",
-            "ListMultipartUploads":
-            .editor
-        default: nil
-        }
-    }
-
-    /// Returns whether the subject has at least this role on the drive's root, and so on all its
-    /// items.
-    private func has(
-        _ subject: Subject, _ role: DriveRole, in drive: BucketName, deadline: Instant
-    ) async throws -> Bool {
-        let query = DriveQuery(drive, for: subject)
-        let actual = try await self.access.metadata.query(query, deadline: deadline).found?.role
-        return actual.map { $0 >= role } ?? false
+extension APIExchange {
+    fileprivate var trustedClient: AccessRequest.Client? {
+        guard self.cacheNode == nil else { return nil }
+        // Unlike `self.isSecure`, this doesn't follow the public URL.
+        return AccessRequest.Client(
+            address: self.clientAddress, isSecure: self.request.isSecure,
+            referer: self.head.headers.text("referer"),
+            userAgent: self.head.headers.text("user-agent"))
     }
 }

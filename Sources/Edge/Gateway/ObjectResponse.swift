@@ -41,15 +41,18 @@ package struct ObjectResponse: Sendable {
 
     /// Looks up an object and sends it.
     ///
+    /// - Parameter inspect: Sees the version before anything about it is sent, and may refuse it.
     /// - Throws: `Refusal` if the object is missing or unreadable, a precondition fails, or the
     ///   range is unsatisfiable.
     package func serve(
-        _ object: HashedObject, of access: any ObjectStore, to exchange: APIExchange
+        _ object: HashedObject, of access: any ObjectStore, to exchange: APIExchange,
+        inspect: (ObjectHead) throws -> Void = { _ in }
     ) async throws {
         // Part boundaries are only available from a reader.
         if exchange.head.method == .head, self.part == nil {
             let head = try await access.head(
                 object, version: self.version, age: self.age, deadline: exchange.deadline)
+            try inspect(head)
             if let pending = try await self.begin(head, exchange, exchange.makeHeaders()) {
                 await exchange.respondToHead(
                     pending.status, pending.headers, length: pending.lengthBytes)
@@ -59,6 +62,7 @@ package struct ObjectResponse: Sendable {
         let reader = try await access.read(
             object, version: self.version, age: self.age, on: exchange.loop,
             deadline: exchange.deadline)
+        try inspect(reader.head)
         if self.part == nil, let table = exchange.leaseTable {
             return try await table.serve(reader, self, to: exchange)
         }
@@ -232,7 +236,8 @@ package struct ObjectResponse: Sendable {
         }
         if let part {
             if let count = part.partCount { headers.add("x-amz-mp-parts-count", number: count) }
-            part.checksums.add(to: &headers, withType: part.partCount == nil)
+            part.checksums.add(to: &headers, withType: false)
+            if self.includesChecksums { head.checksums.addType(to: &headers) }
         }
         let body: OutgoingRanges
         var bodyType = type
@@ -370,7 +375,11 @@ extension [ObjectChecksum] {
             headers.addChecked(
                 "x-amz-checksum-\(checksum.algorithm.name)", Base64.encode(checksum.value) + parts)
         }
-        guard withType, let first = self.first else { return }
+        if withType { self.addType(to: &headers) }
+    }
+
+    fileprivate func addType(to headers: inout HeaderBlock) {
+        guard let first = self.first else { return }
         headers.addChecked(
             "x-amz-checksum-type", first.partCount == 0 ? "FULL_OBJECT" : "COMPOSITE")
     }

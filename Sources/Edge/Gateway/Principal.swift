@@ -16,6 +16,9 @@ package struct Principal: Equatable, Sendable {
     /// When the presigned URL or form expires, or `nil` if the request is neither.
     package var presignedUntil: Timestamp?
 
+    /// The limits of the access key, if it has any.
+    package var scope: KeyScope? { self.accessKey?.scope }
+
     package init(_ owner: OwnerID, teams: [Membership] = [], label: String = "") {
         self.owner = owner
         self.teams = teams

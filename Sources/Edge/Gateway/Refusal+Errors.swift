@@ -37,6 +37,21 @@ extension LinkRuleError: RefusalConvertible {
     }
 }
 
+extension PolicyError: RefusalConvertible {
+    package var refusal: Refusal { Refusal(.invalidArgument, self.message) }
+}
+
+extension BucketRefusal: RefusalConvertible {
+    package var refusal: Refusal {
+        switch self {
+        case .publicAccessBlocked, .versionLocked: Refusal(.forbidden, self.description)
+        case .isDrive: Refusal(.notImplemented, self.description)
+        case .aclsDisabled, .hasPublicACL, .lockNeedsVersioning, .lockNotEnabled, .settingsTooLarge:
+            Refusal(.invalidRequest, self.description)
+        }
+    }
+}
+
 extension DriveObjectError: RefusalConvertible {
     package var refusal: Refusal {
         switch self {

@@ -249,11 +249,13 @@ package final class RequestAuthenticator: Sendable {
 
     // MARK: Keys
 
-    /// Returns the key's principal, or `nil` if its owner is disabled or has changed their password
-    /// since.
+    /// Returns the key's principal, or `nil` if it has expired, or its owner is disabled or has
+    /// changed their password since.
     private func principal(of key: AccessKey, deadline: Instant) async throws -> Principal? {
         let user = try await self.cluster.user(key.owner, deadline: deadline)
-        guard user?.isActive != false, !key.isRevoked(by: user) else { return nil }
+        guard user?.isActive != false, !key.isRevoked(by: user),
+            key.scope?.hasExpired(at: self.wallClock) != true
+        else { return nil }
         return Principal(key, teams: user?.teams ?? [])
     }
 

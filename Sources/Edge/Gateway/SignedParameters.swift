@@ -25,6 +25,17 @@ package enum SignedParameters {
 }
 
 extension RequestHead {
+    /// Whether the request has no trace of an S3 signature. A broken one is never anonymous.
+    package var isUnsigned: Bool {
+        !self.headers.contains("authorization")
+            && !QueryParameter.split(self.query ?? []).contains { parameter in
+                let name = String(
+                    decoding: PercentCoding.decode(parameter.name) ?? [], as: UTF8.self)
+                return SignedParameters.isSignatureParameter(name) || name == "AWSAccessKeyId"
+                    || name == "Signature"
+            }
+    }
+
     /// Returns the head of a presigned request with its `x-amz-` parameters added as headers.
     ///
     /// - Throws: 400 if a value is invalid or contradicts a header, or the head becomes too long.

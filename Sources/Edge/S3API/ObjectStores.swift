@@ -11,10 +11,10 @@ struct ObjectStores {
     /// It is `nil` for a sender who cannot have permissions in drives.
     private let drives: DriveObjects?
 
-    init(_ shared: DriveAccess, for principal: Principal, _ exchange: APIExchange) {
+    init(_ shared: DriveAccess, for principal: Principal?, _ exchange: APIExchange) {
         let drives = DriveAccess(shared, authorization: exchange.authorization)
         self.plain = drives.objects
-        self.drives = principal.subject(at: exchange.auditAddress(exchange.clientAddress))
+        self.drives = principal?.subject(at: exchange.auditAddress(exchange.clientAddress))
             .map { DriveObjects(drives, for: $0) }
     }
 

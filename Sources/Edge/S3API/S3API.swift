@@ -4,9 +4,11 @@
 // operation. Operations take an `S3Request`, call an `ObjectStore`, and throw `S3Refusal`.
 // `ops/reference/s3-compatibility.md` lists what is supported.
 
+import Catalog
 import DriveAccess
 import Gateway
 import HTTPSyntax
+import ObjectAccess
 
 /// The S3 API of an edge (Amazon S3 API Reference).
 package struct S3API: EdgeAPI {
@@ -40,21 +42,50 @@ package struct S3API: EdgeAPI {
             !exchange.head.headers.contains("authorization")
         {
             return try await PostObjectOperation.post(
-                exchange, self.drives, self.authority, self.authenticator)
+                exchange, self.authenticator
+            ) {
+                try self.request(exchange, of: $0)
+            }
         }
         if S3Call.isBucketPath(exchange.path), exchange.head.method == .head {
             // Most clients look up the region before they sign anything.
             exchange.extendHeaders { $0.addChecked("x-amz-bucket-region", self.region) }
         }
+        if exchange.head.isUnsigned { return try await self.respond(toAnonymous: exchange) }
         // Authenticate first, to reveal nothing to a client without a valid signature.
         let requester = try await self.authenticate(exchange)
-        let query = try S3Query(exchange.head.query, isPresigned: requester.isPresigned)
-        let call = try S3Call(exchange.head.method, path: exchange.path, query: query)
-        let request = S3Request(
-            exchange: exchange, query: query, requester: requester,
-            stores: ObjectStores(self.drives, for: requester.principal, exchange),
-            authority: self.authority, region: self.region)
-        try await call.perform(request)
+        let request = try self.request(exchange, of: requester.principal, signed: requester)
+        try await S3Call(exchange.head.method, path: exchange.path, query: request.query).perform(
+            request)
+    }
+
+    /// Refuses all requests alike until one is authorized, since drives are named after users.
+    private func respond(toAnonymous exchange: APIExchange) async throws {
+        var request: S3Request?
+        do {
+            let new = try self.request(exchange, of: nil)
+            request = new
+            let call = try S3Call(exchange.head.method, path: exchange.path, query: new.query)
+            // Cache nodes never list.
+            guard exchange.cacheNode == nil || call.route.action == .getObject else {
+                throw AccessError.forbidden
+            }
+            try await call.perform(new)
+        } catch  where request?.permission == nil && !Refusal(of: error).status.isTransient {
+            exchange.referToEdge()
+            throw AccessError.forbidden
+        }
+    }
+
+    private func request(
+        _ exchange: APIExchange, of principal: Principal?, signed: Requester? = nil
+    ) throws -> S3Request {
+        S3Request(
+            exchange: exchange,
+            query: try S3Query(exchange.head.query, isPresigned: signed?.isPresigned ?? false),
+            principal: principal, signature: signed,
+            stores: ObjectStores(self.drives, for: principal, exchange), authority: self.authority,
+            directory: self.users.directory, region: self.region)
     }
 
     private func authenticate(_ exchange: APIExchange) async throws -> Requester {

@@ -1,3 +1,4 @@
+import Catalog
 import Gateway
 import HTTPSyntax
 
@@ -22,6 +23,8 @@ package enum S3ErrorCode: String, CaseIterable, Sendable {
     case invalidAccessKeyId = "InvalidAccessKeyId"
     case invalidArgument = "InvalidArgument"
     case invalidBucketName = "InvalidBucketName"
+    case invalidBucketACL = "InvalidBucketAclWithObjectOwnership"
+    case invalidBucketState = "InvalidBucketState"
     case invalidDigest = "InvalidDigest"
     case invalidPart = "InvalidPart"
     case invalidPartNumber = "InvalidPartNumber"
@@ -29,11 +32,13 @@ package enum S3ErrorCode: String, CaseIterable, Sendable {
     case invalidPolicyDocument = "InvalidPolicyDocument"
     case invalidRange = "InvalidRange"
     case invalidRequest = "InvalidRequest"
+    case invalidRetentionPeriod = "InvalidRetentionPeriod"
     case invalidStorageClass = "InvalidStorageClass"
     case invalidTag = "InvalidTag"
     case invalidURI = "InvalidURI"
     case keyTooLong = "KeyTooLongError"
     case malformedForm = "MalformedPOSTRequest"
+    case malformedPolicy = "MalformedPolicy"
     case malformedTrailer = "MalformedTrailerError"
     case malformedXML = "MalformedXML"
     case maxMessageLengthExceeded = "MaxMessageLengthExceeded"
@@ -43,6 +48,8 @@ package enum S3ErrorCode: String, CaseIterable, Sendable {
     case noSuchBucket = "NoSuchBucket"
     case noSuchCORSConfiguration = "NoSuchCORSConfiguration"
     case noSuchBucketPolicy = "NoSuchBucketPolicy"
+    case noSuchOwnershipControls = "OwnershipControlsNotFoundError"
+    case noSuchPublicAccessBlock = "NoSuchPublicAccessBlockConfiguration"
     case noSuchTagSet = "NoSuchTagSet"
     case noSuchLifecycleConfiguration = "NoSuchLifecycleConfiguration"
     case noSuchWebsiteConfiguration = "NoSuchWebsiteConfiguration"
@@ -97,6 +104,8 @@ package enum S3ErrorCode: String, CaseIterable, Sendable {
             .own(.forbidden, "The access key Id you provided does not exist in our records")
         case .invalidArgument: .shared(.invalidArgument)
         case .invalidBucketName: .shared(.invalidBucketName)
+        case .invalidBucketACL: .own(.badRequest, BucketRefusal.hasPublicACL.description)
+        case .invalidBucketState: .own(.conflict, BucketRefusal.lockNeedsVersioning.description)
         case .invalidDigest: .shared(.invalidDigest)
         case .invalidPart:
             .own(
@@ -109,6 +118,8 @@ package enum S3ErrorCode: String, CaseIterable, Sendable {
             .own(.badRequest, "The form's policy document is invalid")
         case .invalidRange: .shared(.unsatisfiableRange)
         case .invalidRequest: .shared(.invalidRequest)
+        case .invalidRetentionPeriod:
+            .own(.badRequest, "The retention period must be a positive number")
         case .invalidStorageClass: .own(.badRequest, "The storage class you specified is not valid")
         case .invalidTag: .own(.badRequest, "The tag provided was not a valid tag")
         case .invalidURI: .shared(.malformedTarget)
@@ -116,6 +127,7 @@ package enum S3ErrorCode: String, CaseIterable, Sendable {
         case .malformedForm:
             .own(
                 .badRequest, "The body of your POST request is not well-formed multipart/form-data")
+        case .malformedPolicy: .own(.badRequest, "The policy is not valid UTF-8")
         case .malformedTrailer:
             .own(.badRequest, "The request contained trailing data that was not well-formed")
         case .malformedXML:
@@ -127,6 +139,8 @@ package enum S3ErrorCode: String, CaseIterable, Sendable {
         case .noSuchBucket: .shared(.noSuchBucket)
         case .noSuchCORSConfiguration: .own(.notFound, "The CORS configuration does not exist")
         case .noSuchBucketPolicy: .own(.notFound, "The bucket policy does not exist")
+        case .noSuchOwnershipControls: .own(.notFound, "The bucket has no ownership controls")
+        case .noSuchPublicAccessBlock: .own(.notFound, "The bucket has no public access block")
         case .noSuchTagSet: .own(.notFound, "There is no tag set associated with the bucket")
         case .noSuchLifecycleConfiguration:
             .own(.notFound, "The lifecycle configuration does not exist")

@@ -1,3 +1,4 @@
+import Catalog
 import Formats
 import Gateway
 import ObjectAccess
@@ -27,12 +28,17 @@ package struct S3Refusal: RefusalConvertible, Equatable, Sendable {
     /// Converts whatever a handler throws.
     package init(of error: any Error) {
         self =
-            switch error as? AWSChunkedDecoder.Failure {
-            case nil: error as? S3Refusal ?? S3Refusal(Refusal(of: error))
-            case .truncated: S3Refusal(Refusal(.incompleteBody))
-            case .trailer: S3Refusal(.malformedTrailer)
-            case .chunkLine, .chunkEnd, .trailingBytes:
+            switch error {
+            case let refusal as S3Refusal: refusal
+            case let error as PolicyError: S3Refusal(.malformedPolicy, error.message)
+            case BucketRefusal.aclsDisabled: S3Refusal(.accessControlListNotSupported)
+            case BucketRefusal.hasPublicACL: S3Refusal(.invalidBucketACL)
+            case BucketRefusal.lockNeedsVersioning: S3Refusal(.invalidBucketState)
+            case AWSChunkedDecoder.Failure.truncated: S3Refusal(Refusal(.incompleteBody))
+            case AWSChunkedDecoder.Failure.trailer: S3Refusal(.malformedTrailer)
+            case is AWSChunkedDecoder.Failure:
                 S3Refusal(.invalidRequest, "The aws-chunked body is malformed")
+            case _: S3Refusal(Refusal(of: error))
             }
     }
 

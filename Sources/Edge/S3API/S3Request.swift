@@ -5,18 +5,25 @@ import HTTPSyntax
 import IORuntime
 import ObjectAccess
 import Primitives
+import Signing
 
-/// An authenticated S3 request, with the state needed to serve it.
-package struct S3Request {
+/// An S3 request, with the state needed to serve it.
+@Memberwise package final class S3Request {
     let exchange: APIExchange
     let query: S3Query
-    let requester: Requester
+    /// The sender, or `nil` if the request is anonymous.
+    let principal: Principal?
+    /// What the signature says about the body, or `nil` for a form or an anonymous request.
+    let signature: Requester?
     let stores: ObjectStores
     let authority: Authority
+    let directory: UserDirectory
     /// The value of `LocationConstraint`. Signatures may name any region.
     let region: String
+    /// The permission for the request's target, or `nil` until it is granted.
+    var permission: Permission?
 
-    var owner: OwnerID { self.requester.principal.owner }
+    var now: Timestamp { self.access.environment.wallClock }
     var headers: Headers { self.exchange.head.headers }
     var deadline: Instant { self.exchange.deadline }
     var access: ObjectAccess { self.stores.plain }
@@ -29,31 +36,38 @@ package struct S3Request {
         try await self.stores.store(of: bucket, deadline: self.deadline)
     }
 
-    /// Throws unless the requester may perform an action on a resource.
-    ///
-    /// - Parameters:
-    ///   - action: Amazon's name for the operation.
-    ///   - expectation: The header in which a client may name the expected bucket owner.
-    func authorize(
-        _ action: String, _ resource: Authority.Resource,
-        expectation: StaticString = "x-amz-expected-bucket-owner"
-    ) async throws {
-        try await self.authority.authorize(
-            self.requester.principal, to: action, resource, for: self.exchange)
-        guard let expected = self.headers.nonEmptyText(expectation), expected != self.owner.text
-        else {
-            return
+    // MARK: Body
+
+    private var payload: SigV4Payload {
+        if let signature { return signature.payload }
+        if self.headers.contains("x-amz-decoded-content-length") {
+            return .unsignedChunksWithTrailer
         }
-        throw S3Refusal(.accessDenied, "The bucket does not belong to \(expected)")
+        return self.headers.text("x-amz-content-sha256").flatMap { Hex.decode($0) }.map {
+            .hash($0)
+        } ?? .unsigned
     }
 
-    // MARK: Body
+    /// Parses the headers of an upload. The new object gets the controls that were authorized.
+    func put(mayLackLength: Bool = false) throws -> PutRequest {
+        var put = try PutRequest(
+            self.exchange.head, payload: self.payload, mayLackLength: mayLackLength)
+        put.options.attributes.controls = try self.granted.request.requested
+        return put
+    }
 
     /// The default body limit, which is enough for any configuration document.
     static let documentLimitBytes = 64 << 10
 
     func body(_ form: BodyFormat) -> S3RequestBody {
-        S3RequestBody(ExchangeBody(self.exchange), form, chain: self.requester.chain)
+        S3RequestBody(ExchangeBody(self.exchange), form, chain: self.signature?.chain)
+    }
+
+    /// Reads a small XML body, and returns its root. Throws `MalformedXML` if that has another name.
+    func document(_ name: String) async throws -> XMLElement {
+        let root = try XMLElement.read(request: try await self.collectBody())
+        guard root.name == name else { throw S3Refusal(.malformedXML) }
+        return root
     }
 
     /// Reads and verifies a small body, like `document`.
@@ -70,7 +84,7 @@ package struct S3Request {
         parse: @escaping @Sendable ([UInt8]) throws -> Document
     ) async throws -> Document {
         let put = try PutRequest(
-            self.exchange.head, payload: self.requester.payload, mayLackLength: true,
+            self.exchange.head, payload: self.payload, mayLackLength: true,
             statesChecksum: statesChecksum)
         let memory = RequestMemory(self.access, on: self.exchange.loop)
         defer { memory.release() }
@@ -88,6 +102,13 @@ package struct S3Request {
     /// Sends a response without a body.
     func respond(_ status: Status = .ok) async {
         await self.exchange.respond(status, self.exchange.makeHeaders())
+    }
+
+    /// Sends a 200 response with an XML document.
+    func respond(_ root: StaticString, _ content: (inout XMLWriter) -> Void) async {
+        var xml = XMLWriter()
+        xml.element(root, namespace: XMLWriter.s3Namespace, content)
+        await self.respond(xml)
     }
 
     /// Sends a 200 response with an XML body.

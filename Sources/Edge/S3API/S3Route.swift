@@ -19,8 +19,7 @@ package struct S3Route: Sendable {
 
     enum Operation: Sendable {
         case service(ServiceOperation)
-        /// If `isOwned`, the bucket must exist and the requester must have access to it.
-        case bucket(BucketOperation, isOwned: Bool)
+        case bucket(BucketOperation)
         case object(ObjectOperation)
     }
 
@@ -31,6 +30,9 @@ package struct S3Route: Sendable {
     let subresource: String
     /// The other parameters that a request may have. Reads also allow any that isn't a subresource.
     let parameters: Set<String>
+    /// What the requester must be allowed, or `nil` if the operation authorizes itself, because
+    /// that depends on its headers or body.
+    let action: S3Action?
     let operation: Operation
 
     var resource: Resource {
@@ -46,25 +48,26 @@ package struct S3Route: Sendable {
     ) -> S3Route {
         S3Route(
             name: name, method: method, subresource: "", parameters: [],
-            operation: .service(operation))
+            action: nil, operation: .service(operation))
     }
 
     static func bucket(
-        _ method: HTTPSyntax.Method, _ subresource: String, _ name: String, isOwned: Bool = true,
+        _ method: HTTPSyntax.Method, _ subresource: String, _ name: String, _ action: S3Action?,
         _ operation: @escaping BucketOperation
     ) -> S3Route {
         S3Route(
             name: name, method: method, subresource: subresource, parameters: [],
-            operation: .bucket(operation, isOwned: isOwned))
+            action: action, operation: .bucket(operation))
     }
 
     static func object(
         _ method: HTTPSyntax.Method, _ subresource: String, _ name: String,
-        allowing parameters: Set<String> = [], _ operation: @escaping ObjectOperation
+        _ action: S3Action?, allowing parameters: Set<String> = ["versionId"],
+        _ operation: @escaping ObjectOperation
     ) -> S3Route {
         S3Route(
             name: name, method: method, subresource: subresource, parameters: parameters,
-            operation: .object(operation))
+            action: action, operation: .object(operation))
     }
 
     // MARK: Lookup
@@ -171,15 +174,19 @@ package struct S3Call: Sendable {
 
     /// Authorizes and performs the operation.
     func perform(_ request: S3Request) async throws {
+        if let action = self.route.action, let bucket {
+            try await request.authorize(
+                action, self.key, in: bucket, as: action == .putObject ? .continuation : nil)
+        }
         switch (self.route.operation, self.bucket, self.key) {
         case (.service(let operation), _, _): try await operation(request)
-        case (.bucket(let operation, let isOwned), let bucket?, _):
-            if isOwned { try await request.authorize(self.route.name, .bucket(bucket)) }
-            try await operation(bucket, request)
+        case (.bucket(let operation), let bucket?, _): try await operation(bucket, request)
         case (.object(let operation), let bucket?, let key?):
-            let object = ObjectName(bucket: bucket, key: key)
-            try await request.authorize(self.route.name, .object(object))
-            try await operation(object, request)
+            do {
+                try await operation(ObjectName(bucket: bucket, key: key), request)
+            } catch {
+                throw request.permission?.concealing(error) ?? error
+            }
         case (.bucket, nil, _), (.object, _, _):
             throw S3Refusal(
                 .internalError, cause: "\(self.route.name) was routed without a bucket or key")

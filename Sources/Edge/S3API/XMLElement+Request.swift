@@ -14,6 +14,30 @@ extension XMLElement {
             throw S3Refusal(.malformedXML)
         }
     }
+
+    /// Throws `MalformedXML` for an unknown or repeated child, which must not be ignored.
+    func allow(_ names: String..., repeating: String? = nil) throws {
+        var unused = Set(names)
+        for child in self.children where child.name != repeating && unused.remove(child.name) == nil
+        {
+            throw S3Refusal(.malformedXML, "Unexpected \(child.name) in \(self.name)")
+        }
+    }
+
+    /// Returns a child's parsed text, or `nil` if it is missing. Throws `MalformedXML` if invalid.
+    func value<Value>(_ name: String, _ parse: (String) -> Value?) throws -> Value? {
+        guard let text = self.first(name)?.text else { return nil }
+        guard let value = parse(text) else { throw S3Refusal(.malformedXML, "\(name) is invalid") }
+        return value
+    }
+
+    /// Like `value`, but throws if the child is missing.
+    func required<Value>(_ name: String, _ parse: (String) -> Value?) throws -> Value {
+        guard let value = try self.value(name, parse) else {
+            throw S3Refusal(.malformedXML, "\(self.name) needs \(name)")
+        }
+        return value
+    }
 }
 
 extension XMLWriter {

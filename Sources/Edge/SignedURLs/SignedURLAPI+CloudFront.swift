@@ -71,10 +71,13 @@ extension SignedURLAPI {
         }
         self.urls.allowed()
         exchange.identify(visitorOf: signer.grant.owner.text, link: claim.keyID)
+        let owner = try await self.scopes.scope(of: bucket, deadline: exchange.deadline).owner
+        let permission = try await self.authority.authorize(
+            owner, AccessRequest(.getObject, key), in: bucket, for: exchange)
         // Otherwise the signature is in cookies, which a later request may lack.
         if let query = head.query, Self.names(Self.keyParameter, in: query) {
-            try await self.allowReuse(
-                of: exchange, for: object, until: policy.expirySeconds, network: policy.network)
+            self.allowReuse(
+                of: exchange, by: permission, until: policy.expirySeconds, network: policy.network)
         }
         var response = ObjectResponse()
         response.overrides = try Self.overrides(head.query, claim.coverage(of: request, by: policy))
@@ -82,7 +85,7 @@ extension SignedURLAPI {
         response.age = .bounded
         response.ranges = .several
         try await response.serve(
-            HashedObject(key, in: bucket), of: self.access, to: exchange)
+            HashedObject(key, in: bucket), of: self.access, to: exchange, inspect: permission.check)
     }
 
     /// Throws unless the signer owns the object's bucket and is enabled, and the URL isn't revoked.
@@ -91,10 +94,9 @@ extension SignedURLAPI {
         _ request: CloudFrontRequest, _ deadline: Instant
     ) async throws {
         let scope = try await self.scopes.scope(of: object.bucket, deadline: deadline)
-        let mayRead = Authority.allows(
-            Principal(signer.grant.owner), to: "GetObject", .object(object),
-            ownedBy: scope.bucket.owner)
-        guard mayRead else { throw self.urls.refused(.outsideGrant) }
+        guard signer.grant.owner == scope.bucket.owner else {
+            throw self.urls.refused(.outsideGrant)
+        }
         let isRevoked =
             !scope.revoked.isEmpty
             && scope.revoked.contains(claim.revocationID(for: request, sha256: SHA256.hash))

@@ -123,9 +123,10 @@ extension SignedURLAPI {
         let bucket: Bucket
         // Bypass the cache, because a signed URL with a stale epoch would never work.
         bucket = try await self.access.buckets.bucket(wanted.bucket, deadline: exchange.deadline)
-        let mayCreate = Authority.allows(
-            requester.principal, to: "MakeLink", .bucket(bucket.name), ownedBy: bucket.owner)
-        guard mayCreate else { throw Refusal(.forbidden) }
+        try await Authority(self.access) { _, _ in BucketPermissions(bucket) }
+            .authorize(
+                requester.principal, AccessRequest(.manageSignedURLs), in: bucket.name,
+                for: exchange)
         // Drives have no revocation list for these URLs.
         guard !bucket.isDrive else {
             throw Refusal(.invalidArgument, "This is a drive. Create a share link instead")

@@ -72,8 +72,8 @@ extension SignedURLAPI {
         guard let bucket = BucketName(String(decoding: name, as: UTF8.self)) else {
             throw Refusal(.invalidBucketName)
         }
-        try await self.authority.authorize(
-            requester.principal, to: "RevokeSignedURL", .bucket(bucket), for: exchange)
+        try await Authority(self.access).authorize(
+            requester.principal, AccessRequest(.manageSignedURLs), in: bucket, for: exchange)
         return bucket
     }
 

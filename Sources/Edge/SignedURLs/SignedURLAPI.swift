@@ -43,11 +43,13 @@ package final class SignedURLAPI: EdgeAPI {
         let (environment, cluster) = (access.environment, access.metadata.cluster)
         self.environment = environment
         self.access = access
-        self.authority = Authority(access)
         self.cluster = cluster
         self.authenticator = authenticator
         self.urls = urls
         self.scopes = SignedURLScopes(environment: environment, source: access.buckets)
+        self.authority = Authority(access) { [scopes] in
+            try await scopes.scope(of: $0, deadline: $1).permissions
+        }
         self.signers = SignerKeys(environment: environment, source: cluster)
     }
 
@@ -101,21 +103,28 @@ package final class SignedURLAPI: EdgeAPI {
             return true
         }
         self.urls.allowed()
-        let owner = try await self.scopes.scope(of: bucket, deadline: exchange.deadline).bucket
-            .owner
-        exchange.identify(visitorOf: owner.text, link: String(signedURL.policy.id.rawValue))
-        switch exchange.head.method {
+        let scope = try await self.scopes.scope(of: bucket, deadline: exchange.deadline)
+        exchange.identify(
+            visitorOf: scope.bucket.owner.text, link: String(signedURL.policy.id.rawValue))
+        let method = exchange.head.method
+        let action: S3Action =
+            method == .put ? .putObject : method == .delete ? .deleteObject : .getObject
+        let permission = try await self.authority.authorize(
+            scope.owner, AccessRequest(action, key), in: bucket, for: exchange)
+        switch method {
         case .get, .head:
-            try await self.allowReuse(
-                of: exchange, for: ObjectName(bucket: bucket, key: key),
-                until: signedURL.policy.expirySeconds, network: signedURL.policy.network)
+            self.allowReuse(
+                of: exchange, by: permission, until: signedURL.policy.expirySeconds,
+                network: signedURL.policy.network)
             let now = self.environment.wallClock
             var response = ObjectResponse()
             response.defaultMaxAge = Self.maxAge(until: signedURL.policy.expirySeconds, now)
             response.onlyVersion = signedURL.policy.version
             response.age = .bounded
             response.ranges = .several
-            try await response.serve(HashedObject(key, in: bucket), of: self.access, to: exchange)
+            try await response.serve(
+                HashedObject(key, in: bucket), of: self.access, to: exchange,
+                inspect: permission.check)
         case .put: try await self.put(key, in: bucket, signedURL.policy, exchange)
         case .delete: try await self.delete(key, in: bucket, exchange)
         case .post, .options, .patch, .other:
@@ -138,15 +147,17 @@ package final class SignedURLAPI: EdgeAPI {
 
     /// Lets caches serve the request's URL again without asking this API.
     func allowReuse(
-        of exchange: APIExchange, for object: ObjectName, until expirySeconds: Int64,
+        of exchange: APIExchange, by permission: Permission, until expirySeconds: Int64,
         network: IPNetwork?
-    ) async throws {
-        let scope = try await self.scopes.scope(of: object.bucket, deadline: exchange.deadline)
+    ) {
+        guard !permission.permissions.hasConditions, let key = permission.request.key else {
+            return
+        }
         // The signer of a CloudFront URL can choose any number.
         let end = min(expirySeconds, self.environment.wallClock.seconds + Self.maxReuseSeconds)
         exchange.allowReuse(
             until: Timestamp(milliseconds: end * 1_000), network: network,
-            tags: scope.tags(of: object.key))
+            tags: [.signingKeys] + LeaseTag.all(of: key, in: permission.bucket))
     }
 
     /// Returns the epochs that bind a signed URL to one bucket and to its owner's password.

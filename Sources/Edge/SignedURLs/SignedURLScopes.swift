@@ -9,6 +9,9 @@ import Signing
 /// The state of a bucket that determines whether its URLs are still valid.
 package final class SignedURLScope: Sendable {
     package let bucket: Bucket
+    let permissions: BucketPermissions
+    /// The bucket's owner, with whose rights its URLs act.
+    let owner: Principal
     /// The state as of the revocation list, which may be newer than `bucket`.
     package let revocations: URLRevocationState
     /// The IDs of individually revoked URLs.
@@ -23,18 +26,14 @@ package final class SignedURLScope: Sendable {
     /// - Parameter user: The bucket's owner, or `nil` if the owner isn't a user.
     init(_ bucket: Bucket, user: User?, revocations: URLRevocationState, revoked: Set<UInt64>) {
         self.bucket = bucket
+        self.owner = Principal(bucket.owner, teams: user?.teams ?? [])
+        self.permissions = BucketPermissions(bucket)
         self.revocations = revocations
         self.revoked = revoked
         self.epochs = SignedURLAPI.epochs(of: revocations, keyEpoch: user?.keyEpoch ?? 0)
         self.isSuspended = user?.isActive == false || bucket.isDrive
     }
 
-    /// Returns all that a signed URL to one of the bucket's objects depends on.
-    func tags(of key: ObjectKey) -> [LeaseTag] {
-        let owner = self.bucket.owner.text
-        let user = UserName.reserved.contains(owner) ? nil : UserName(owner)
-        return [.signingKeys, .object(self.bucket.name, key)] + (user.map { [.user($0)] } ?? [])
-    }
 }
 
 /// A source of the metadata in a `SignedURLScope`.

@@ -147,7 +147,7 @@ package struct WebUI: EdgeAPI {
             expires: visit?.link.expires)
     }
 
-    private func sendNotFound(_ exchange: APIExchange) async {
+    package func sendNotFound(_ exchange: APIExchange) async {
         var headers = Self.headers(exchange)
         headers.addChecked("Content-Type", "text/html; charset=utf-8")
         headers.addChecked("Cache-Control", "no-store")

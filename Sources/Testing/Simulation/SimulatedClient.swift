@@ -81,10 +81,11 @@ import Telemetry
         for lifetime: Duration? = nil, through machine: SimulatedNode
     ) async -> Reply<Bool> {
         await self.withAccess(on: machine) { access, _, deadline in
-            try await BucketHandle(self.bucket, of: access, deadline: deadline)
-                .setVersionLifetime(lifetime)
-            try await BucketHandle(self.bucket, of: access, deadline: deadline)
-                .setVersioning(.enabled)
+            let bucket = BucketHandle(self.bucket, of: access, deadline: deadline)
+            let rule = LifecycleRule(
+                id: "old", expiration: .deleteMarkers(true), noncurrentAge: lifetime)
+            try await bucket.configure(.lifecycle(lifetime == nil ? [] : [rule]))
+            try await bucket.configure(.versioning(isEnabled: true))
             return true
         }
     }

@@ -399,7 +399,6 @@ package struct SimulatedClusterSettings: Sendable {
         self.sweep.graceWhenFull = .seconds(2)
         self.sweep.period = .milliseconds(500)
         self.sweep.recountPeriod = .seconds(10)
-        self.sweep.expiryPeriod = .seconds(5)
         self.disk.ballastBytes = 128 << 10
         self.disk.lowSpaceBytes = 512 << 10
         self.sweep.uploadTimeout = .seconds(30)

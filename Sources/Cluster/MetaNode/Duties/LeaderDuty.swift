@@ -64,7 +64,7 @@ struct LeaderContext: Sendable {
     /// The duties of a data group's leader. Add a new one here.
     private static let duties: [any LeaderDuty.Type] = [
         IdentityReview.self,
-        Sweeper.self, Placer.self, ReferenceRecount.self, VersionExpiry.self, RowExpiry.self,
+        Sweeper.self, Placer.self, ReferenceRecount.self, RowExpiry.self,
         RetentionSync.self,
         ShareDelivery.self, JobRecovery.self, SlotMover.self, BucketAccounting.self,
         DeletionBacklog.self, WorkDispatch.self, HoldingsScan.self, WebhookDispatch.self,

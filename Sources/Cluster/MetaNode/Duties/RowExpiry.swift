@@ -3,7 +3,7 @@ import ClusterClient
 import OrderedStorage
 import Primitives
 
-/// Expires sessions, trashed items and old file versions, from the head of the group's expiry
+/// Expires sessions, trashed items, old versions and objects, from the head of the group's expiry
 /// queues. It also logs the clock of an idle group, and notices a wrong date.
 struct RowExpiry: LeaderDuty {
     static let name = "row expiry"

@@ -1,7 +1,7 @@
 import Primitives
 import Telemetry
 
-/// The configuration of garbage collection for chunks, uploads and versions.
+/// The configuration of garbage collection for chunks and uploads.
 package struct SweepSettings: Sendable, Equatable {
     /// The log time from a chunk's last reference to its deletion, which lets readers finish. A new
     /// reference revives the chunk during the first half. Then it is marked for deletion, and only
@@ -24,8 +24,6 @@ package struct SweepSettings: Sendable, Equatable {
     package var uploadTimeout: Duration = .seconds(7 * 86_400)
     /// The time between recounts, which read all of a group's manifests. It varies by 25%.
     package var recountPeriod: Duration = .seconds(6 * 3_600)
-    /// The time between checks of a bucket for expired versions. It varies by 25%.
-    package var expiryPeriod: Duration = .seconds(3_600)
 
     package init() {}
 }
@@ -37,7 +35,6 @@ package struct SweepCounters: Sendable {
     package let marked: Counter
     package let authorized: Counter
     package let forgotten: Counter
-    package let keysExpired: Counter
     package let refused: Counter
 
     package init(_ registry: MetricsRegistry) {
@@ -53,9 +50,6 @@ package struct SweepCounters: Sendable {
             help: "Chunks whose deletion was authorized.")
         self.forgotten = registry.counter(
             "holdfast_sweep_tombstones_purged_total", help: "Tombstones of deleted chunks purged.")
-        self.keysExpired = registry.counter(
-            "holdfast_sweep_keys_expired_total",
-            help: "Object keys whose expired versions were deleted.")
         self.refused = registry.counter(
             "holdfast_sweep_chunks_refused_total",
             help: "Chunks and uploads skipped because they changed before the sweep was applied.")

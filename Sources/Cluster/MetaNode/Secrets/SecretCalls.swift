@@ -53,7 +53,7 @@ struct SecretCalls: Sendable {
         let bucket = try await self.meta.read(BucketQuery(request.bucket), of: request.group)
         guard let bucket else { return .noSuchBucket }
         return .found(
-            bucket.withoutKey.with(crossOrigin: []), key: try self.secrets.key(of: bucket))
+            bucket.withoutKey.withoutCrossOrigin, key: try self.secrets.key(of: bucket))
     }
 
     private func generateBucketKey(_ request: GenerateBucketKeyRequest) async throws -> WrappedKey {

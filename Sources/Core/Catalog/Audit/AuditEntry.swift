@@ -84,6 +84,10 @@ public enum AuditAction: UInt8, CaseIterable, WireMessage {
     case linkMailed = 58
     /// An administrator changed the named `ConfigSection`.
     case configChanged = 44
+    /// A setting of the named bucket was changed.
+    case bucketChanged = 70
+    /// The lock or ACL of the named `BUCKET/KEY` was changed or bypassed.
+    case objectChanged = 71
 }
 
 extension OpenEntry {

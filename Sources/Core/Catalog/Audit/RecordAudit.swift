@@ -24,7 +24,9 @@ import Wire
     }
 
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        guard let bucket = try entry.anyBucket(self.drive) else { return .noSuchBucket }
+        guard let bucket = try entry.anyBucket(self.drive), bucket.isDrive else {
+            return .noSuchBucket
+        }
         for (ordinal, var event) in self.entries.enumerated() {
             // The date decides how long the entry is kept, so a wrong clock must not set it.
             if max(event.time - entry.now, entry.now - event.time) > .seconds(3_600) {

@@ -19,6 +19,9 @@ import Wire
     /// The `ItemQuota` weight of all versions, delete markers, open uploads and small parts.
     public internal(set) var items: UInt64 = 0
     public internal(set) var maxItems: UInt64 = .max
+    /// How many objects and versions lifecycle rules have deleted, and when they last did.
+    public internal(set) var expiredCount: UInt64 = 0
+    public internal(set) var lastExpired: Timestamp?
 
     /// The total size of all object versions and of the parts of open multipart uploads.
     public var sizeBytes: UInt64 { UInt64(clamping: self.balance) }

@@ -15,8 +15,12 @@ import Wire
     }
 
     public static func withoutSecrets(_ answer: BucketPage) -> BucketPage {
-        // Listings don't show CORS rules.
-        answer.map { $0.withoutKey.with(crossOrigin: []) }
+        // Listings don't show rules and policies.
+        answer.map {
+            var bucket = $0.withoutKey
+            (bucket.crossOrigin, bucket.settings.policy, bucket.settings.lifecycle) = ([], nil, nil)
+            return bucket
+        }
     }
 }
 

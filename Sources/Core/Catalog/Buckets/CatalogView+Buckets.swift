@@ -40,14 +40,4 @@ extension CatalogView {
         try self.get(Tables.charges[drive]) ?? BucketCharges()
     }
 
-    // MARK: Versions that end by time
-
-    /// Returns the first buckets that are due for a scan for expired versions.
-    public func bucketsToExpire(at reading: ClockReading) throws(StoreError) -> [BucketName] {
-        let time = try self.clock(at: reading).time
-        let rows = try self.queuedRows(of: Tables.versionScans.section, through: time)
-        return try rows.compactMap { $0.key(in: Tables.versionScans) }.map {
-            (key) throws(StoreError) in try key.fields(in: Tables.versionScans)
-        }
-    }
 }

@@ -14,6 +14,8 @@ import Wire
     /// See `BucketUsage.limitBytes`.
     public private(set) var limitBytes: UInt64?
     public private(set) var maxItems: UInt64 = .max
+    /// With object lock, versioning is enabled too.
+    public private(set) var settings = BucketSettings()
 
     public enum Outcome: UInt8, CommandOutcome, SecretOutcome {
         case bucketCreated = 16
@@ -35,7 +37,9 @@ import Wire
         if let refusal: Outcome = try entry.secrets.refusal(of: self.wrappedKey) { return refusal }
         let bucket = Bucket(
             name: self.name, version: entry.version, owner: self.owner, created: entry.now,
-            wrappedKey: self.wrappedKey)
+            wrappedKey: self.wrappedKey,
+            versioning: self.settings.objectLock == nil ? .never : .enabled, settings: self.settings
+        )
         try entry.add(Tables.buckets[self.name], bucket)
         entry.quotas.set(
             BucketUsage(

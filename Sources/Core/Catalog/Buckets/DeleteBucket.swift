@@ -27,6 +27,8 @@ import Wire
         if bucket.revocations.revokedCount > 0 {
             try entry.revocations.deleteRevokedURLs(of: self.name)
         }
+        // The scan removes what is left of the bucket in the expiry queue.
+        if bucket.settings.lifecycle != nil { try LifecycleScan.start(in: self.name, entry) }
         let settings = entry.view.scan(Tables.settings.prefix(self.name))
         while let row = try settings.next() { entry.delete(row.key) }
         var usage = try entry.view.usage(of: self.name, ownedBy: bucket.owner)

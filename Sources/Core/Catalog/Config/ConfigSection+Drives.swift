@@ -5,8 +5,8 @@ import Wire
 extension ConfigSection {
     public static let links = ConfigSection(
         "links", title: "Rules for links",
-        help: "They cover existing links too, and file requests and signed URLs into drives. "
-            + "A blocked link works again when its rule is relaxed.",
+        help: "They cover existing links too, and file requests, signed URLs into drives and "
+            + "public buckets. A blocked link works again when its rule is relaxed.",
         fields: [
             ConfigField("allow", .flag, label: "Allow public links", defaultValue: "on"),
             ConfigField(

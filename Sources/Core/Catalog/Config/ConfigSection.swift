@@ -10,7 +10,7 @@ import Wire
         .signOn,
         .mail,
         .links,
-        .retention,
+        .retention, .objectLock,
         .webhooks,
         .acme,
         .network,

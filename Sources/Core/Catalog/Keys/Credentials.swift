@@ -9,6 +9,8 @@ import Wire
     @Limit(CatalogLimits.wrappedBytes) public private(set) var wrappedSecret: [UInt8]
     /// The owner's `User.keyEpoch` when the key was created, or 0 if the owner wasn't a user.
     public private(set) var epoch: UInt32 = 0
+    /// The key's limits, or `nil` if it has all of its owner's rights.
+    public private(set) var scope: KeyScope?
 }
 
 extension AccessKey {

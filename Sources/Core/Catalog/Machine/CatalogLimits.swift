@@ -88,7 +88,7 @@ public enum CatalogLimits {
     public static let crossOriginRules = 100
     /// The total encoded size of a bucket's CORS rules (Amazon S3, PutBucketCors: 64 KB).
     public static let crossOriginBytes = 64 << 10
-    /// The maximum size of a `BucketSetting`. The largest that Amazon S3 allows is a 20 KB policy.
+    /// The maximum size of a `BucketSetting`.
     public static let bucketSettingBytes = 64 << 10
     /// The maximum size of an encoded Raft configuration.
     public static let configurationBytes = 4 << 10
@@ -210,8 +210,6 @@ public enum CatalogLimits {
     public static let holdersPerChunk = homesPerChunk + nodesPerChunk
     /// The maximum number of chunks in one command, query or page.
     public static let chunksPerSweep = 1_024
-    /// The maximum number of an object's noncurrent versions that one command expires.
-    public static let versionsPerExpiry = 64
     /// The log time for which a deleted chunk's tombstone is kept. Uploads take far less time.
     public static let tombstoneLifetime: Duration = .seconds(86_400)
     /// The maximum age at which a command may still create a chunk's row, counted from when the

@@ -11,10 +11,7 @@ public enum CommandTable {
         // Buckets and signed URLs.
         CreateBucket.self,
         DeleteBucket.self,
-        SetCrossOrigin.self,
-        SetVersioning.self,
-        SetVersionExpiry.self,
-        QueueVersionExpiry.self,
+        ConfigureBucket.self,
         SetBucketSetting.self,
         SetBucketLimit.self,
         ChargeBucket.self,
@@ -26,7 +23,7 @@ public enum CommandTable {
         CopyObject.self,
         DeleteObject.self,
         DeleteVersion.self,
-        ExpireVersions.self,
+        ChangeObject.self,
 
         // Uploads and manifests.
         OpenUpload.self,
@@ -190,7 +187,8 @@ public enum CommandTable {
     /// one for which all of an edge's commands wait.
     public static let urgentTags = Set(
         [
-            RevokeSignedURL.rules, RaiseURLEpoch.rules, ChangeUser.rules, InviteUser.rules,
+            RevokeSignedURL.rules, RaiseURLEpoch.rules, ConfigureBucket.rules, ChangeObject.rules,
+            ChangeUser.rules, InviteUser.rules,
             AcceptInvitation.rules, SetPassword.rules, SetTwoFactor.rules, RemoveUser.rules,
             RevokeUserSession.rules, SetTeamMember.rules, SetMembership.rules, RemoveTeam.rules,
             AllowMemberLinks.rules, ChangeWebhook.rules,

@@ -56,7 +56,7 @@ import Wire
     public let etag: ObjectETag
     @Limit(32...32) public let sha256: [UInt8]?
     @Limit(CatalogLimits.checksumsPerObject) public let checksums: [ObjectChecksum]
-    public let attributes: ObjectAttributes
+    public var attributes: ObjectAttributes
 }
 
 /// A bucket's row.
@@ -71,10 +71,9 @@ import Wire
     /// The bucket's key, wrapped by the master key. It is empty if it was omitted from an answer.
     @Limit(CatalogLimits.wrappedBytes) public private(set) var wrappedKey: [UInt8]
     public private(set) var revocations: URLRevocationState
-    @Limit(CatalogLimits.crossOriginRules) public private(set) var crossOrigin: [CrossOriginRule]
-    public private(set) var versioning: Versioning
-    /// The log time for which a noncurrent version is kept, or `nil` to keep it indefinitely.
-    public private(set) var versionLifetime: Duration?
+    @Limit(CatalogLimits.crossOriginRules) public var crossOrigin: [CrossOriginRule]
+    public var versioning: Versioning
+    public var settings: BucketSettings
     /// Whether the bucket backs a drive. A drive's files have no object keys, so commands and
     /// queries that address objects by key find nothing in it.
     public let isDrive: Bool
@@ -87,7 +86,8 @@ import Wire
         name: BucketName, version: VersionID, owner: OwnerID, created: Timestamp,
         wrappedKey: [UInt8], revocations: URLRevocationState? = nil,
         crossOrigin: [CrossOriginRule] = [],
-        versioning: Versioning = .never, versionLifetime: Duration? = nil, isDrive: Bool = false
+        versioning: Versioning = .never, settings: BucketSettings = BucketSettings(),
+        isDrive: Bool = false
     ) {
         self.name = name
         self.version = version
@@ -97,11 +97,17 @@ import Wire
         self.revocations = revocations ?? URLRevocationState(epoch: version)
         self.crossOrigin = crossOrigin
         self.versioning = versioning
-        self.versionLifetime = versionLifetime
+        self.settings = settings
         self.isDrive = isDrive
     }
 
     public var withoutKey: Bucket { self.with(wrappedKey: []) }
+
+    public var withoutCrossOrigin: Bucket {
+        var bucket = self
+        bucket.crossOrigin = []
+        return bucket
+    }
 
     func with(wrappedKey: [UInt8]) -> Bucket {
         var bucket = self
@@ -121,28 +127,7 @@ import Wire
         return bucket
     }
 
-    public func with(crossOrigin: [CrossOriginRule]) -> Bucket {
-        var bucket = self
-        bucket.crossOrigin = crossOrigin
-        return bucket
-    }
-
-    public func with(_ versioning: Versioning) -> Bucket {
-        var bucket = self
-        bucket.versioning = versioning
-        return bucket
-    }
-
-    public func with(versionLifetime: Duration?) -> Bucket {
-        var bucket = self
-        bucket.versionLifetime = versionLifetime
-        return bucket
-    }
-
-    private var isWellFormed: Bool {
-        CrossOriginRule.areWithinLimits(self.crossOrigin)
-            && (self.versionLifetime ?? .zero) <= .seconds(UInt32.max)
-    }
+    private var isWellFormed: Bool { CrossOriginRule.areWithinLimits(self.crossOrigin) }
 }
 
 /// A group's ownership of a slot.

@@ -16,10 +16,13 @@ import Wire
     /// The new object's attributes, or `nil` to copy the source's.
     public private(set) var attributes: ObjectAttributes?
     public private(set) var precondition: ObjectPrecondition = .none
+    /// The new object's tags, ACL and lock, which it never inherits.
+    public private(set) var controls = ObjectControls()
 
     @Wire public enum Outcome: CommandOutcome, ConditionalOutcome {
         @Tag(22) case stored(VersionID, at: Timestamp)
         @Tag(21) case noSuchBucket
+        @Tag(112) case bucketRefused(BucketRefusal)
         @Tag(238) case tooManyFiles
         @Tag(237) case quotaExceeded
         /// The source version no longer exists.
@@ -47,12 +50,13 @@ import Wire
         // last reference.
         try entry.objects.supersede(current, of: self.key, in: bucket)
 
-        let head = ObjectHead(
+        var head = ObjectHead(
             version: entry.version(in: bucket), manifest: source.manifest,
             isInline: source.isInline, sealedFor: source.sealedFor, size: source.size,
             modified: entry.now, etag: source.etag, sha256: source.sha256,
             checksums: source.checksums, attributes: self.attributes ?? source.attributes)
-        try entry.objects.makeCurrent(head, of: self.key, in: self.bucket)
+        head.attributes.controls = self.controls
+        try entry.objects.makeCurrent(head, of: self.key, in: bucket)
         return .stored(head.version, at: head.modified)
     }
 }

@@ -26,25 +26,8 @@ import Wire
         guard let bucket = try entry.bucket(self.bucket) else { return .noSuchBucket }
         let current = try entry.view.head(self.key, in: self.bucket)
         if let refusal: Outcome = self.precondition.refusal(for: current) { return refusal }
-        if current != nil {
-            entry.delete(Tables.heads[self.bucket, self.key.utf8])
-            entry.invalidate(.object(self.bucket, self.key))
-        }
-        try entry.objects.supersede(current, of: self.key, in: bucket)
-        guard bucket.versioning != .never else { return .objectDeleted(existed: current != nil) }
-        // Amazon S3 writes a delete marker even if there was no object. Deleting is never refused,
-        // so a full bucket omits such a marker.
-        let usage = try entry.view.usage(of: bucket.name, ownedBy: bucket.owner)
-        if current == nil, usage.items >= usage.maxItems {
-            // With versioning suspended, the marker that hid an old version may just have gone.
-            switch try entry.view.latestOlderVersion(of: self.key, in: bucket.name) {
-            case nil, .deleteMarker: return .objectDeleted(existed: false)
-            case .object: break
-            }
-        }
-        try entry.quotas.addUsage(0, items: 1, to: bucket.name, mayExceed: true)
-        let marker = entry.version(in: bucket)
-        entry.objects.keep(.deleteMarker(marker, at: entry.now), of: self.key, in: bucket.name)
-        return .objectHidden(by: marker)
+        let marker = try entry.objects.deleteCurrent(current, of: self.key, in: bucket)
+        try ObjectExpiry.schedule(self.key, in: bucket, entry)
+        return marker.map { .objectHidden(by: $0) } ?? .objectDeleted(existed: current != nil)
     }
 }

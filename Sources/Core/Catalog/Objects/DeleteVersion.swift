@@ -10,18 +10,26 @@ import Wire
     public let bucket: BucketName
     public let key: ObjectKey
     public let version: VersionName
+    public private(set) var bypassesGovernance: Bool = false
 
     @Wire public enum Outcome: CommandOutcome {
         /// The version was deleted or didn't exist. `wasMarker` is true for a delete marker.
         @Tag(115) case versionDeleted(wasMarker: Bool)
         @Tag(21) case noSuchBucket
+        @Tag(112) case bucketRefused(BucketRefusal)
     }
 
     public var slot: Slot? { self.bucket.slot }
 
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        guard let bucket = try entry.bucket(self.bucket) else { return .noSuchBucket }
+        let outcome = try self.delete(in: entry)
+        try ObjectExpiry.schedule(self.key, in: bucket, entry)
+        return outcome
+    }
+
+    private func delete(in entry: OpenEntry) throws(StoreError) -> Outcome {
         let (key, name, objects) = (self.key, self.bucket, entry.objects)
-        guard try entry.bucket(name) != nil else { return .noSuchBucket }
         let current = try entry.view.head(key, in: name)
         if let current, VersionName(of: current.version) == self.version {
             entry.delete(Tables.heads[name, key.utf8])

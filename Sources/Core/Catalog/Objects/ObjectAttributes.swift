@@ -8,6 +8,7 @@ import Wire
     @Limit(CatalogLimits.headersPerObject) public var headers: [ObjectHeader] = []
     /// The `x-amz-meta-…` headers, with lowercase names and without that prefix.
     @Limit(CatalogLimits.headersPerObject) public var metadata: [ObjectHeader] = []
+    public var controls = ObjectControls()
 
     /// Whether a drive accepts `contentType`.
     public var fitsDrive: Bool {
@@ -20,7 +21,8 @@ import Wire
         let textBytes = (self.contentType?.utf8.count ?? 0) + (key?.utf8.count ?? 0)
         // Each name and value is stored with its length.
         return ItemQuota.weight(
-            metadataBytes: textBytes + ObjectHeader.sizeBytes(of: all) + 8 * all.count)
+            metadataBytes: textBytes + ObjectHeader.sizeBytes(of: all) + 8 * all.count
+                + self.controls.tagBytes)
     }
 
     private var isWellFormed: Bool {

@@ -24,22 +24,63 @@ struct Objects {
         bucket.versioning == .enabled || replaced.version.isNumbered
     }
 
-    /// Releases a deleted version's data and quota.
+    /// Releases a deleted version's data and quota. Every removal of a version passes through here.
+    ///
+    /// - Throws: `StoreError.aborted`, which rolls the command back, if the version is locked.
     func release(_ head: ObjectHead, of key: ObjectKey, in bucket: BucketName) throws(StoreError) {
+        let bypasses = (self.entry.command as? DeleteVersion)?.bypassesGovernance ?? false
+        if head.attributes.controls.isLocked(by: self.entry.clock, bypassesGovernance: bypasses) {
+            throw self.entry.abort(
+                with: CommandResult(DeleteVersion.Outcome.bucketRefused(.versionLocked)))
+        }
         try self.entry.manifests.releaseManifest(of: head, in: bucket)
         try self.entry.quotas.addUsage(
             -Int64(clamping: head.size), items: -Int64(head.attributes.weight(with: key)),
             to: bucket)
     }
 
-    /// Stores a new version as the object's current one.
-    func makeCurrent(_ head: ObjectHead, of key: ObjectKey, in bucket: BucketName)
-        throws(StoreError)
-    {
+    /// Stores a new version as the object's current one, by default with the bucket's retention.
+    func makeCurrent(_ new: ObjectHead, of key: ObjectKey, in bucket: Bucket) throws(StoreError) {
+        var (head, now) = (new, self.entry.now)
+        if let since = new.attributes.controls.retention?.since {
+            head.attributes.controls.retention?.since = min(since, now)
+        } else if let rule = bucket.settings.objectLock?.defaultRetention {
+            head.attributes.controls.retention = ObjectRetention(
+                rule.mode, since: now, until: now + rule.period)
+        }
+        if let refusal = head.attributes.controls.refusal(by: bucket.settings) {
+            throw self.entry.abort(with: CommandResult(PutObject.Outcome.bucketRefused(refusal)))
+        }
         try self.entry.quotas.addUsage(
-            Int64(clamping: head.size), items: Int64(head.attributes.weight(with: key)), to: bucket)
-        self.entry.put(Tables.heads[bucket, key.utf8], head)
-        self.entry.invalidate(.object(bucket, key))
+            Int64(clamping: head.size), items: Int64(head.attributes.weight(with: key)),
+            to: bucket.name)
+        self.entry.put(Tables.heads[bucket.name, key.utf8], head)
+        self.entry.invalidate(.object(bucket.name, key))
+        try ObjectExpiry.schedule(key, in: bucket, self.entry)
+    }
+
+    /// Deletes the current version, if any, and returns the delete marker that replaces it, if any.
+    func deleteCurrent(_ current: ObjectHead?, of key: ObjectKey, in bucket: Bucket)
+        throws(StoreError) -> VersionID?
+    {
+        if current != nil {
+            self.entry.delete(Tables.heads[bucket.name, key.utf8])
+            self.entry.invalidate(.object(bucket.name, key))
+        }
+        try self.supersede(current, of: key, in: bucket)
+        guard bucket.versioning != .never else { return nil }
+        // Amazon S3 writes a delete marker even if there was no object. Deleting is never refused,
+        // so a full bucket omits such a marker.
+        let usage = try self.entry.view.usage(of: bucket.name, ownedBy: bucket.owner)
+        if current == nil, usage.items >= usage.maxItems {
+            // With versioning suspended, the marker that hid an old version may just have gone.
+            guard case .object = try self.entry.view.latestOlderVersion(of: key, in: bucket.name)
+            else { return nil }
+        }
+        try self.entry.quotas.addUsage(0, items: 1, to: bucket.name, mayExceed: true)
+        let marker = self.entry.version(in: bucket)
+        self.keep(.deleteMarker(marker, at: self.entry.now), of: key, in: bucket.name)
+        return marker
     }
 
     /// Retires the current version before a new version or delete marker replaces it. It is kept as

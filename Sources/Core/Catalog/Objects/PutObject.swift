@@ -22,6 +22,7 @@ import Wire
     @Wire public enum Outcome: CommandOutcome, ConditionalOutcome {
         @Tag(22) case stored(VersionID, at: Timestamp)
         @Tag(21) case noSuchBucket
+        @Tag(112) case bucketRefused(BucketRefusal)
         @Tag(238) case tooManyFiles
         @Tag(237) case quotaExceeded
         /// The bucket was deleted and recreated with a different key after the data was encrypted.
@@ -58,7 +59,7 @@ import Wire
             sealedFor: bucket.version, size: self.size, modified: entry.now,
             etag: self.etag, sha256: self.sha256, checksums: self.checksums,
             attributes: self.attributes)
-        try entry.objects.makeCurrent(head, of: self.key, in: self.bucket)
+        try entry.objects.makeCurrent(head, of: self.key, in: bucket)
         return .stored(head.version, at: head.modified)
     }
 

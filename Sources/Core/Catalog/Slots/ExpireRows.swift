@@ -55,16 +55,15 @@ extension ExpireRows {
         var needsEntry =
             !(.zero..<Self.clockPeriod ~= clock.time - logged)
             || clock.skipped(since: logged) > .zero
-        var expired: [(end: Timestamp, row: SlotRowName)] = []
-        // A leader duty handles the version scans that are due, and requeues them.
-        for section in SlotSection.allCases
-        where section.isIndexed && section != Tables.versionScans.section {
+        // The kinds take turns, so that a million expired objects don't delay an expired lock.
+        var expired: [(rank: Int, end: Timestamp, row: SlotRowName)] = []
+        for section in SlotSection.allCases where section.isIndexed {
             let first = try view.queuedRows(of: section, through: clock.time)
-            for row in first {
+            for (rank, row) in first.enumerated() {
                 guard let value = try view.value(of: row), let span = try row.lifespan(value) else {
                     continue
                 }
-                if clock.hasEnded(span) { expired.append((span.end, row)) }
+                if clock.hasEnded(span) { expired.append((rank, span.end, row)) }
             }
             // Queries refuse by log time what has expired, even if it isn't old enough to delete.
             if needsEntry || first.isEmpty { continue }

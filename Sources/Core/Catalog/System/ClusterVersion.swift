@@ -9,11 +9,11 @@ import Wire
 @Wire public struct ClusterVersion: WireMessage, Hashable, Comparable, CustomStringConvertible {
     /// The base formats.
     public static let first = Self(1)
-    /// Adds `BucketSetting.publicAccessBlock`. It is a separate version for the upgrade test.
-    public static let publicAccessBlock = Self(2)
+    /// Adds `BucketSetting.tags`. It is a separate version for the upgrade test.
+    public static let bucketTags = Self(2)
 
     /// The versions of a cluster in which this release can run.
-    public static let supported = Self.first...Self.publicAccessBlock
+    public static let supported = Self.first...Self.bucketTags
     /// The release that introduced the newest version. Once it is published, that can't change.
     public static let newestRelease = "0.1.0"
 

@@ -1,7 +1,8 @@
 import Primitives
+import Wire
 
 /// The log time for which a row is kept. It ends once both the date and the row's age say so.
-struct Lifespan {
+@Wire struct Lifespan: WireMessage, Equatable {
     let start: Timestamp
     let end: Timestamp
     /// The row's latest stamp, if it must be corrected when log time goes back to before that.

@@ -17,7 +17,8 @@ public enum RowSchema {
         Tables.restore.kind, Tables.formerLayout.kind, Tables.acme.kind,
         // Objects.
         Tables.buckets.kind, Tables.bucketsByOwner.kind, Tables.settings.kind, Tables.usages.kind,
-        Tables.charges.kind, Tables.revokedURLs.kind, Tables.versionScans.kind, Tables.heads.kind,
+        Tables.charges.kind, Tables.revokedURLs.kind, Tables.lifecycleScans.kind,
+        Tables.objectExpiries.kind, Tables.heads.kind,
         Tables.versions.kind, Tables.nullVersions.kind, Tables.manifests.kind, Tables.parts.kind,
         Tables.manifestReferences.kind, Tables.unreferenced.kind, Tables.unreferencedByAge.kind,
         Tables.uploads.kind, Tables.uploadProgress.kind, Tables.uploadsByAge.kind,

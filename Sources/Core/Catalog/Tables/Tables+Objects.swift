@@ -16,9 +16,11 @@ extension Tables {
     static let charges = Table<InBucket, BucketCharges>(0x7c, section: 37, isRestored: false)
     /// The expiry and number of each `RevokedURL`, so that expired ones come first.
     static let revokedURLs = IndexTable<Key3<InBucket, Int64, UInt64>>(0x45, section: 13)
-    static let versionScans = Table<InBucket, VersionScan>(
-        0x5d, section: 28, lifespan: { Lifespan(start: $0.due, end: $0.due, stamp: $0.queued) },
-        restamp: VersionScan.restamp)
+    static let lifecycleScans: Table<InBucket, LifecycleScan> = Table(
+        0x5d, section: 28, lifespan: { Lifespan(from: $0.queued, for: .zero).stamped() },
+        expire: LifecycleScan.advance)
+    static let objectExpiries: Table<Key2<InBucket, TrailingBytes>, ObjectExpiry> = Table(
+        0x5e, section: 59, lifespan: { $0.lifespan }, expire: ObjectExpiry.expire)
 
     // MARK: Objects
 

@@ -25,7 +25,11 @@ import Wire
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let progress = try entry.view.progress(of: self.upload) else { return .noSuchUpload }
         if let time = self.untouchedSince, progress.touched > time { return .uploadActive }
+        let key = try entry.view.upload(self.upload)?.key
         try entry.uploads.abort(self.upload)
+        if let key, let bucket = try entry.bucket(self.upload.bucket) {
+            try ObjectExpiry.schedule(key, in: bucket, entry)
+        }
         return .uploadAborted
     }
 }

@@ -29,6 +29,7 @@ import Wire
     @Wire public enum Outcome: CommandOutcome, ConditionalOutcome {
         @Tag(22) case stored(VersionID, at: Timestamp)
         @Tag(21) case noSuchBucket
+        @Tag(112) case bucketRefused(BucketRefusal)
         @Tag(238) case tooManyFiles
         @Tag(237) case quotaExceeded
         /// The upload doesn't exist, was aborted, was completed more than
@@ -79,7 +80,7 @@ import Wire
             etag: self.etag, sha256: self.sha256, checksums: self.checksums,
             attributes: upload.attributes)
         if !upload.isImplicit { try entry.uploads.recordCompletion(head, of: upload, in: name) }
-        try entry.objects.makeCurrent(head, of: self.key, in: name.bucket)
+        try entry.objects.makeCurrent(head, of: self.key, in: bucket)
         return .stored(head.version, at: head.modified)
     }
 

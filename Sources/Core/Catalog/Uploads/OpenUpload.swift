@@ -43,6 +43,7 @@ import Wire
             let listed = ListedUpload(
                 key: self.key, id: id, opened: entry.now, checksum: self.checksum)
             entry.put(Tables.listedUploads[self.bucket, self.key.utf8, id], listed)
+            try ObjectExpiry.schedule(self.key, in: bucket, entry)
         }
         return .uploadOpened(id)
     }

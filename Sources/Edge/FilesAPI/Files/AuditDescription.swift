@@ -80,6 +80,8 @@ struct AuditDescription {
         case .memberAdded: "Set the team role of \(name)" + self[.role, " to "]
         case .memberRemoved: "Removed the team member \(name)"
         case .driveTransferred: "Transferred the drive to \(name)"
+        case .bucketChanged: "Changed the bucket \(name)" + self[.changed, ": "]
+        case .objectChanged: "Changed the object \(name)" + self[.changed, ": "]
         case .configChanged: "Changed the \(name) settings" + self[.changed, ": "]
         }
     }

@@ -52,6 +52,13 @@ extension APIExchange {
     /// edges do so when they get the invalidation.
     package func dropLeases(in bucket: BucketName) { self.leaseDraft?.table.drop(in: bucket) }
 
+    /// Makes a cache node redirect its client to an edge, instead of passing the response on.
+    package func referToEdge() {
+        if self.cacheNode != nil {
+            self.extendHeaders { $0.addChecked(CacheHeader.needsEdge, "1") }
+        }
+    }
+
     /// The table that makes a lease of this request's content, or `nil` if it gets none.
     var leaseTable: LeaseTable? {
         // A response to HEAD has no body for a lease, and a download limit counts bytes.

@@ -10,6 +10,8 @@ extension CacheHeader {
     package static let have = "Holdfast-Have"
     /// Marks the response to a share link that doesn't exist.
     package static let wrongLink = "Holdfast-Wrong-Link"
+    /// Marks a refusal after which the cache node sends its client to an edge.
+    package static let needsEdge = "Holdfast-Needs-Edge"
 }
 
 /// These take a POST. The first two respond with 410 if the edge doesn't know the lease, and with

@@ -9,7 +9,7 @@ package enum LeaseTag: Sendable {
     case drive(BucketName)
     /// A file with its versions and its path, and its drive's folders, grants and share links.
     case file(DriveItem)
-    /// An object's current version, and its bucket's owner, revoked URLs and CORS rules.
+    /// An object's current version, and its bucket's owner, revoked URLs and settings.
     case object(BucketName, ObjectKey)
     /// A user's account, teams and sessions.
     case user(UserName)
@@ -17,6 +17,12 @@ package enum LeaseTag: Sendable {
     case signingKeys
     /// The `LinkRules`.
     case linkRules
+
+    /// Returns the tags of an object and of its bucket's owner.
+    package static func all(of key: ObjectKey, in bucket: Bucket) -> [LeaseTag] {
+        let user = UserName.reserved.contains(bucket.owner.text) ? nil : UserName(bucket.owner.text)
+        return [.object(bucket.name, key)] + (user.map { [.user($0)] } ?? [])
+    }
 
     /// The slot whose group announces the changes, or `nil` for group 0.
     var slot: Slot? {

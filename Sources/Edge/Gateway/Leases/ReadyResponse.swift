@@ -62,6 +62,9 @@ package final class ReadyResponse: Sendable {
         _ head: ObjectHead, _ settings: ObjectResponse, apiHeaders: HeaderBlock,
         crossOrigin: [CrossOriginRule], validity: Duration?
     ) {
+        // Permission to read an object doesn't cover its tags.
+        var head = head
+        head.attributes.controls = ObjectControls()
         self.head = head
         self.settings = settings
         self.apiHeaders = apiHeaders

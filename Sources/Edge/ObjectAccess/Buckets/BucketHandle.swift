@@ -68,40 +68,39 @@ package struct BucketHandle {
         }
     }
 
-    // MARK: Versions
+    // MARK: Settings in the bucket's row
 
-    /// Enables or suspends versioning for future overwrites and deletes.
+    /// Changes a setting, immediately on this edge, and within a second on all others.
     ///
-    /// - Throws: `.noSuchBucket` if the bucket doesn't exist.
-    package func setVersioning(_ versioning: Versioning) async throws {
-        let set = SetVersioning(bucket: self.name, versioning: versioning)
-        switch try await self.metadata.submit(set, deadline: self.deadline) {
-        case .versioningSet: self.buckets.known.forget(self.name)
+    /// - Throws: `BucketRefusal`, or `.noSuchBucket` if `owner` has no such bucket.
+    package func configure(_ change: ConfigureBucket.Change, ownedBy owner: OwnerID? = nil)
+        async throws
+    {
+        defer {
+            self.buckets.known.forget(self.name)
+            self.buckets.crossOrigin.forget(self.name)
+        }
+        let command = ConfigureBucket(self.name, change, owner: owner)
+        switch try await self.metadata.submit(command, deadline: self.deadline) {
+        case .bucketConfigured: return
         case .noSuchBucket: throw AccessError.noSuchBucket(self.name)
-        case .malformed: throw AccessError.broken("versioning can be suspended, but not disabled")
+        case .bucketRefused(let refusal): throw refusal
         }
     }
 
-    /// Sets how long noncurrent versions are retained, or removes the limit if `lifetime` is `nil`.
-    package func setVersionLifetime(_ lifetime: Duration?) async throws {
-        let set = SetVersionExpiry(bucket: self.name, lifetime: lifetime)
-        switch try await self.metadata.submit(set, deadline: self.deadline) {
-        case .versioningSet: self.buckets.known.forget(self.name)
+    /// Changes the tags, ACL or lock of a version.
+    ///
+    /// - Throws: `BucketRefusal`, or `.unavailable` if the version has just been replaced.
+    package func change(_ key: ObjectKey, version: VersionID, _ change: ChangeObject.Change)
+        async throws
+    {
+        let command = ChangeObject(bucket: self.name, key: key, version: version, change)
+        switch try await self.metadata.submit(command, deadline: self.deadline) {
+        case .objectChanged: return
         case .noSuchBucket: throw AccessError.noSuchBucket(self.name)
-        }
-    }
-
-    // MARK: CORS rules
-
-    /// Replaces a bucket's CORS rules. They take effect immediately on this edge, and within a
-    /// second on all others.
-    package func setCrossOrigin(_ rules: [CrossOriginRule]) async throws {
-        let set = SetCrossOrigin(bucket: self.name, rules: rules)
-        let result = try await self.metadata.submit(set, deadline: self.deadline)
-        self.buckets.crossOrigin.forget(self.name)
-        switch result {
-        case .crossOriginSet: return
-        case .noSuchBucket: throw AccessError.noSuchBucket(self.name)
+        case .noSuchKey: throw AccessError.unavailable("the object changed during the request")
+        case .tooManyFiles: throw AccessError.tooManyFiles
+        case .bucketRefused(let refusal): throw refusal
         }
     }
 

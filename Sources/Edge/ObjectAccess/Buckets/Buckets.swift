@@ -7,10 +7,12 @@ import Primitives
 /// A bucket and its unwrapped key, which an edge keeps only in memory.
 package final class OpenBucket: Sendable {
     package let bucket: Bucket
+    package let permissions: BucketPermissions
     let key: SymmetricKey
 
-    init(bucket: Bucket, key: SymmetricKey) {
+    init(bucket: Bucket, key: SymmetricKey, after earlier: OpenBucket? = nil) {
         self.bucket = bucket
+        self.permissions = BucketPermissions(bucket, after: earlier?.permissions)
         self.key = key
     }
 
@@ -32,6 +34,8 @@ package struct Buckets: Sendable {
         maxEntries: 512,
         // Any client can ask for buckets that don't exist.
         maxNegativeEntries: 10_000)
+    private let activeOwners = TTLCache<OwnerID, Bool>(
+        lifetime: .seconds(1), maxEntries: 10_000, maxNegativeEntries: 0)
 
     init(_ settings: ObjectAccessSettings, environment: any Environment, metadata: Metadata) {
         self.environment = environment
@@ -59,7 +63,7 @@ package struct Buckets: Sendable {
             guard let key = SymmetricKey(bytes: found.key) else {
                 throw AccessError.broken("the key of bucket \(name) has \(found.key.count) bytes")
             }
-            return OpenBucket(bucket: found.bucket, key: key)
+            return OpenBucket(bucket: found.bucket, key: key, after: self.known.lastValue(name))
         }
         guard let open else { throw AccessError.noSuchBucket(name) }
         return open
@@ -95,6 +99,13 @@ package struct Buckets: Sendable {
         try await self.metadata.cluster.user(owner, deadline: deadline)
     }
 
+    /// Returns whether an owner isn't disabled, suspended or deleted, as of at most a second ago.
+    package func isActive(_ owner: OwnerID, deadline: Instant) async throws -> Bool {
+        try await self.activeOwners.value(owner, in: self.environment, deadline: deadline) {
+            try await self.user(owner, deadline: deadline)?.isActive != false
+        } == true
+    }
+
     /// Returns the bucket's owner, cached for at most `bucketLifetime`. Authorization relies on it.
     package func owner(of name: BucketName, deadline: Instant) async throws -> OwnerID {
         try await self.cachedBucket(name, deadline: deadline).owner
@@ -124,7 +135,8 @@ package struct Buckets: Sendable {
     /// - Throws: `.bucketTaken` if another owner has the name, or `.unavailable` if the group has
     ///   reached its bucket limit.
     package func createBucket(
-        _ name: BucketName, owner: OwnerID, chargedTo drive: DriveUsage? = nil, deadline: Instant
+        _ name: BucketName, owner: OwnerID, chargedTo drive: DriveUsage? = nil,
+        settings: BucketSettings = BucketSettings(), deadline: Instant
     ) async throws -> BucketCreation {
         for _ in 0..<Self.bucketKeyAttempts {
             let wrapped = try await self.metadata.cluster.generateBucketKey(
@@ -132,7 +144,7 @@ package struct Buckets: Sendable {
             let create = CreateBucket(
                 name: name, owner: owner, wrappedKey: wrapped.bytes,
                 limitBytes: drive?.limitBytes(for: name),
-                maxItems: drive?.maxItems(for: name) ?? .max)
+                maxItems: drive?.maxItems(for: name) ?? .max, settings: settings)
             switch try await self.metadata.submit(create, deadline: deadline) {
             case .bucketCreated: return .created
             case .bucketAlreadyOwned: return .alreadyOwned

@@ -40,7 +40,7 @@ enum CurrentObject: Sendable {
     private static func sizeBytes(of head: ObjectHead) -> Int {
         let headers = head.attributes.headers + head.attributes.metadata
         return 256 + head.checksums.count * 96 + ObjectHeader.sizeBytes(of: headers)
-            + headers.count * 2 * Self.stringBytes
+            + headers.count * 2 * Self.stringBytes + 2 * head.attributes.controls.tagBytes
     }
 
     private static func sizeBytes(of content: Content) -> Int {

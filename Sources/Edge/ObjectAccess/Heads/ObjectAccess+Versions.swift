@@ -13,13 +13,16 @@ extension ObjectAccess {
     /// Permanently deletes a version or a delete marker. Succeeds if it doesn't exist.
     ///
     /// - Returns: Whether it was a delete marker.
-    /// - Throws: `.noSuchBucket` if the bucket doesn't exist.
+    /// - Throws: `.noSuchBucket`, or `BucketRefusal` if the version is locked.
     package func delete(
-        _ version: VersionName, of key: ObjectKey, in bucket: BucketName, deadline: Instant
+        _ version: VersionName, of key: ObjectKey, in bucket: BucketName,
+        bypassesGovernance: Bool = false, deadline: Instant
     ) async throws -> Bool {
-        let delete = DeleteVersion(bucket: bucket, key: key, version: version)
+        let delete = DeleteVersion(
+            bucket: bucket, key: key, version: version, bypassesGovernance: bypassesGovernance)
         switch try await self.metadata.submit(delete, deadline: deadline) {
         case .versionDeleted(let wasMarker): return wasMarker
+        case .bucketRefused(let refusal): throw refusal
         case .noSuchBucket: throw AccessError.noSuchBucket(bucket)
         }
     }

@@ -24,6 +24,8 @@ package struct CopyOptions: Sendable {
     package var attributes: ObjectAttributes?
     /// The precondition on the object that the copy replaces.
     package var precondition = ObjectPrecondition.none
+    /// The copy's tags, ACL and lock.
+    package var controls = ObjectControls()
 
     package init() {}
 }
@@ -44,7 +46,8 @@ extension ObjectAccess {
     ) async throws -> CompletedObject? {
         let copy = CopyObject(
             bucket: target.bucket, source: source, version: head.version, key: target.key,
-            attributes: options.attributes, precondition: options.precondition)
+            attributes: options.attributes, precondition: options.precondition,
+            controls: options.controls)
         switch try await self.metadata.submit(copy, deadline: deadline) {
         case .stored(let version, let modified):
             self.counters.writes.objectsCopied.add()
@@ -52,6 +55,7 @@ extension ObjectAccess {
                 version: version, modified: modified, etag: head.etag, checksums: head.checksums,
                 sizeBytes: head.size)
         case .sourceChanged: return nil
+        case .bucketRefused(let refusal): throw refusal
         case .quotaExceeded: throw AccessError.quotaExceeded
         case .tooManyFiles: throw AccessError.tooManyFiles
         case .preconditionFailed: throw AccessError.preconditionFailed
@@ -107,6 +111,7 @@ extension ObjectStore {
         let body = ObjectBody(reader)
         var put = PutOptions()
         put.attributes = options.attributes ?? reader.head.attributes
+        put.attributes.controls = options.controls
         put.precondition = options.precondition
         put.declared.sizeBytes = reader.head.size
         put.declared.sha256 = reader.head.sha256

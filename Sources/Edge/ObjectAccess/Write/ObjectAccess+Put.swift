@@ -101,6 +101,7 @@ extension ObjectAccess {
         case .quotaExceeded: throw AccessError.quotaExceeded
         case .tooManyFiles: throw AccessError.tooManyFiles
         case .noSuchBucket: throw AccessError.noSuchBucket(bucket.bucket.name)
+        case .bucketRefused(let refusal): throw refusal
         case .bucketReplaced: throw self.buckets.bucketReplaced(bucket)
         case .chunkMarkedForDeletion: throw self.bodies.lateCommit()
         }
@@ -117,6 +118,7 @@ extension ObjectAccess {
         case .quotaExceeded: throw AccessError.quotaExceeded
         case .tooManyFiles: throw AccessError.tooManyFiles
         case .noSuchBucket: throw AccessError.noSuchBucket(bucket)
+        case .bucketRefused(let refusal): throw refusal
         case .noSuchUpload: throw AccessError.noSuchUpload
         case .uploadChanged, .uploadAlreadyCompleted:
             throw AccessError.broken("another edge modified the implicit upload")

@@ -4,56 +4,82 @@ import Gateway
 import HTTPSyntax
 import ObjectAccess
 import Primitives
+import Wire
 
 /// The S3 operations on buckets themselves.
 package enum BucketOperations {
     static func list(_ request: S3Request) async throws {
+        guard let principal = request.principal else { throw AccessError.forbidden }
         let list = try BucketListRequest(request.query)
         let buckets = try await request.access.buckets.listBuckets(
-            of: request.owner, deadline: request.deadline)
+            of: principal.owner, deadline: request.deadline
+        )
+        .filter { principal.scope?.bucket ?? $0.name == $0.name }
         await request.respond(
-            list.document(of: buckets, owner: request.owner, region: request.region))
+            list.document(of: buckets, owner: principal.owner, region: request.region))
     }
 
     static func create(_ name: BucketName, _ request: S3Request) async throws {
+        guard let principal = request.principal else { throw AccessError.forbidden }
         guard !name.isAddress else { throw S3Refusal(.invalidBucketName) }
-        try ACLOperations.check(request.headers)
-        if request.headers.text("x-amz-bucket-object-lock-enabled")?.lowercased() == "true" {
-            throw S3Refusal(.notImplemented, "Object lock is not implemented")
+        if principal.scope != nil {
+            // Tools such as rclone create a bucket before they write to it.
+            try await request.authorize(.getBucketLocation, in: name)
+            throw S3Refusal(.bucketAlreadyOwnedByYou)
         }
-        if let ownership = request.headers.nonEmptyText("x-amz-object-ownership"),
-            ownership != "BucketOwnerEnforced"
-        {
-            throw S3Refusal(
-                .notImplemented, "Only BucketOwnerEnforced is supported, not \(ownership)")
-        }
-        let body = try await request.collectBody()
-        if !body.isEmpty { try self.check(XMLElement.read(request: body)) }
+        let settings = try self.settings(request.headers)
+        let tags = try self.tags(in: await request.collectBody())
         try await request.authority.authorizeCreation(
-            of: name, by: request.requester.principal, deadline: request.deadline)
-        // As in us-east-1, the owner may create a bucket again, which makes retries safe.
+            of: name, by: principal, deadline: request.deadline)
+        var changes: [ConfigureBucket.Change] = settings.isListable ? [.acl(isPublic: true)] : []
+        if let lock = settings.objectLock { changes.append(.objectLock(lock)) }
+        for change in changes { try await request.changes.check(change, from: BucketSettings()) }
         let drive = try await request.authority.drive(
-            charging: name, ownedBy: request.owner, deadline: request.deadline)
-        _ = try await request.access.buckets.createBucket(
-            name, owner: request.owner, chargedTo: drive, deadline: request.deadline)
+            charging: name, ownedBy: principal.owner, deadline: request.deadline)
+        let creation = try await request.access.buckets.createBucket(
+            name, owner: principal.owner, chargedTo: drive, settings: settings,
+            deadline: request.deadline)
+        // As in us-east-1, the owner may create a bucket again, which makes retries safe. But that
+        // changes nothing, so it must not confirm any settings.
+        guard creation == .created || settings == BucketSettings() && tags.isEmpty else {
+            throw S3Refusal(.bucketAlreadyOwnedByYou)
+        }
+        if !tags.isEmpty { try await request.bucket(name).setSetting(.tags, to: tags.encoded) }
+        for change in changes {
+            try await request.changes.audit(change.summary, in: request.bucket(name).read())
+        }
         var headers = request.exchange.makeHeaders()
         headers.addChecked("Location", "/\(name)")
         await request.exchange.respond(.ok, headers)
     }
 
-    /// Checks a `CreateBucketConfiguration`. Any region is accepted, because a cluster has only
-    /// one.
-    private static func check(_ configuration: XMLElement) throws {
-        guard configuration.name == "CreateBucketConfiguration" else {
-            throw S3Refusal(.malformedXML)
+    private static func settings(_ headers: Headers) throws -> BucketSettings {
+        var settings = BucketSettings(isListable: try ACLOperations.isPublic(headers))
+        if headers.text("x-amz-bucket-object-lock-enabled")?.lowercased() == "true" {
+            settings.objectLock = ObjectLockConfiguration()
         }
-        guard configuration.first("Tags")?.children.isEmpty ?? true else {
-            throw S3Refusal(
-                .notImplemented, "Create the bucket without tags, then use PutBucketTagging")
+        if let name = headers.nonEmptyText("x-amz-object-ownership") {
+            settings.ownership = .named(name)
+            guard settings.ownership != nil else {
+                throw S3Refusal(.invalidArgument, "x-amz-object-ownership is invalid")
+            }
         }
+        if settings.isListable, !settings.honorsACLs { throw BucketRefusal.hasPublicACL }
+        return settings
+    }
+
+    /// Reads a `CreateBucketConfiguration`. Any region is accepted, because a cluster has only one.
+    private static func tags(in body: [UInt8]) throws -> TagSet {
+        guard !body.isEmpty else { return TagSet([]) }
+        let root = try XMLElement.read(request: body)
+        guard root.name == "CreateBucketConfiguration" else { throw S3Refusal(.malformedXML) }
+        return try TagSet(elements: root.first("Tags")?.children ?? [], limit: TagSet.limit)
     }
 
     static func head(_ name: BucketName, _ request: S3Request) async throws {
+        // A scoped key may see that its bucket exists, even if it can't list all of it.
+        try await request.authorize(
+            request.principal?.scope == nil ? .listBucket : .getBucketLocation, in: name)
         _ = try await request.bucket(name).read()
         var headers = request.exchange.makeHeaders()
         headers.addChecked("Content-Type", "application/xml")

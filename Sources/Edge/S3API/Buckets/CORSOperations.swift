@@ -5,7 +5,7 @@ import HTTPSyntax
 import ObjectAccess
 import Primitives
 
-/// GetBucketCors, PutBucketCors and DeleteBucketCors.
+/// GetBucketCors and PutBucketCors.
 enum CORSOperations {
     static func get(_ name: BucketName, _ request: S3Request) async throws {
         let bucket = try await request.bucket(name).read()
@@ -15,18 +15,7 @@ enum CORSOperations {
 
     static func put(_ name: BucketName, _ request: S3Request) async throws {
         let body = try await request.collectBody(limitBytes: CORSDocument.limitBytes)
-        try await self.set(CORSDocument.read(body), of: name, request, .ok)
-    }
-
-    static func delete(_ name: BucketName, _ request: S3Request) async throws {
-        try await self.set([], of: name, request, .noContent)
-    }
-
-    private static func set(
-        _ rules: [CrossOriginRule], of name: BucketName, _ request: S3Request, _ status: Status
-    ) async throws {
-        try await request.bucket(name).setCrossOrigin(rules)
-        await request.respond(status)
+        try await request.configure(.crossOrigin(CORSDocument.read(body)))
     }
 }
 

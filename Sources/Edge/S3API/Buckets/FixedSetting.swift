@@ -16,9 +16,9 @@ package struct FixedSetting: Sendable {
 
     /// The query parameter that selects the setting.
     let parameter: String
-    /// The setting's name within its operation names, such as `BucketPolicy`.
+    /// The setting's name within its operation names, such as `BucketLogging`.
     package let name: String
-    var isForObjects = false
+    let actions: (get: S3Action, put: S3Action)
     let value: Value
     /// Returns whether a document has the fixed value. It is `nil` if the setting has no PUT.
     var accepts: (@Sendable (XMLElement) -> Bool)?
@@ -35,17 +35,8 @@ package struct FixedSetting: Sendable {
         _ method: HTTPSyntax.Method, _ verb: String,
         _ operation: @escaping @Sendable (S3Request) async throws -> Void
     ) -> S3Route {
-        guard self.isForObjects else {
-            return .bucket(method, self.parameter, verb + self.name) {
-                (_, request) in
-                try await operation(request)
-            }
-        }
-        return .object(method, self.parameter, verb + self.name, allowing: ["versionId"]) {
-            (object, request) in
-            try await request.requireObject(object)
-            try await operation(request)
-        }
+        let action = method == .get ? self.actions.get : self.actions.put
+        return .bucket(method, self.parameter, verb + self.name, action) { try await operation($1) }
     }
 
     private func get(_ request: S3Request) async throws {
@@ -77,37 +68,13 @@ package struct FixedSetting: Sendable {
     }
 }
 
-extension S3Request {
-    /// Throws unless the object exists in the requested version.
-    func requireObject(_ object: ObjectName) async throws {
-        let version = try self.query.version()
-        _ = try await self.store(of: object.bucket).head(
-            HashedObject(object.key, in: object.bucket), version: version, age: .current,
-            deadline: self.deadline)
-    }
-}
-
 // MARK: Settings
 
 extension FixedSetting {
-    package static let all = Self.bucketSettings + Self.objectSettings
-
-    private static let bucketSettings = [
-        FixedSetting(parameter: "policy", name: "BucketPolicy", value: .none(.noSuchBucketPolicy)),
-        FixedSetting(
-            parameter: "policyStatus", name: "BucketPolicyStatus",
-            value: .none(.noSuchBucketPolicy), mayBeDeleted: false),
-        FixedSetting(
-            parameter: "ownershipControls", name: "BucketOwnershipControls",
-            value: Self.document("OwnershipControls") { xml in
-                xml.element("Rule") { $0.element("ObjectOwnership", "BucketOwnerEnforced") }
-            },
-            accepts: { root in
-                root.name == "OwnershipControls"
-                    && root.first("Rule")?.first("ObjectOwnership")?.text == "BucketOwnerEnforced"
-            }),
+    package static let all = [
         FixedSetting(
             parameter: "encryption", name: "BucketEncryption",
+            actions: (.getEncryptionConfiguration, .putEncryptionConfiguration),
             value: Self.document("ServerSideEncryptionConfiguration") { xml in
                 xml.element("Rule") { xml in
                     xml.element("ApplyServerSideEncryptionByDefault") {
@@ -125,21 +92,27 @@ extension FixedSetting {
             }),
         FixedSetting(
             parameter: "replication", name: "BucketReplication",
+            actions: (.getReplicationConfiguration, .putReplicationConfiguration),
             value: .none(.noSuchReplicationConfiguration)),
         FixedSetting(
             parameter: "notification", name: "BucketNotificationConfiguration",
+            actions: (.getBucketNotification, .putBucketNotification),
             value: Self.document("NotificationConfiguration") { _ in },
             accepts: { $0.name == "NotificationConfiguration" && $0.children.isEmpty },
             mayBeDeleted: false),
         FixedSetting(
             parameter: "logging", name: "BucketLogging",
+            actions: (.getBucketLogging, .putBucketLogging),
             value: Self.document("BucketLoggingStatus") { _ in },
             accepts: { $0.name == "BucketLoggingStatus" && $0.children.isEmpty },
             mayBeDeleted: false),
         FixedSetting(
-            parameter: "website", name: "BucketWebsite", value: .none(.noSuchWebsiteConfiguration)),
+            parameter: "website", name: "BucketWebsite",
+            actions: (.getBucketWebsite, .deleteBucketWebsite),
+            value: .none(.noSuchWebsiteConfiguration)),
         FixedSetting(
             parameter: "requestPayment", name: "BucketRequestPayment",
+            actions: (.getBucketRequestPayment, .putBucketRequestPayment),
             value: Self.document("RequestPaymentConfiguration") {
                 $0.element("Payer", "BucketOwner")
             },
@@ -148,30 +121,12 @@ extension FixedSetting {
             }, mayBeDeleted: false),
         FixedSetting(
             parameter: "accelerate", name: "BucketAccelerateConfiguration",
+            actions: (.getAccelerateConfiguration, .putAccelerateConfiguration),
             value: Self.document("AccelerateConfiguration") { _ in },
             accepts: {
                 $0.name == "AccelerateConfiguration" && $0.first("Status")?.text == "Suspended"
             }, mayBeDeleted: false),
-        FixedSetting(
-            parameter: "object-lock", name: "ObjectLockConfiguration",
-            value: .none(.noSuchBucketLock), mayBeDeleted: false),
     ]
-
-    private static let objectSettings = [
-        FixedSetting(
-            parameter: "tagging", name: "ObjectTagging", isForObjects: true,
-            value: Self.document("Tagging") { $0.element("TagSet", "") }, accepts: Self.hasNoTags),
-        FixedSetting(
-            parameter: "retention", name: "ObjectRetention", isForObjects: true,
-            value: .none(.noSuchObjectLock), mayBeDeleted: false),
-        FixedSetting(
-            parameter: "legal-hold", name: "ObjectLegalHold", isForObjects: true,
-            value: .none(.noSuchObjectLock), mayBeDeleted: false),
-    ]
-
-    private static let hasNoTags: @Sendable (XMLElement) -> Bool = { root in
-        root.name == "Tagging" && root.first("TagSet").map { $0.children.isEmpty } ?? false
-    }
 
     private static func document(
         _ root: StaticString, _ content: @escaping @Sendable (inout XMLWriter) -> Void

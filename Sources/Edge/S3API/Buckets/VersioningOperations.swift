@@ -14,9 +14,8 @@ enum VersioningOperations {
 
     static func put(_ name: BucketName, _ request: S3Request) async throws {
         let body = try await request.collectBody(limitBytes: self.documentLimitBytes)
-        let versioning = try VersioningDocument.read(body)
-        try await request.bucket(name).setVersioning(versioning)
-        await request.respond()
+        try await request.configure(
+            .versioning(isEnabled: VersioningDocument.read(body) == .enabled))
     }
 }
 

@@ -14,7 +14,7 @@ enum ListingOperations {
         var page = try await request.store(of: list.bucket).list(list, deadline: request.deadline)
         // With `max-keys=0`, the query only checks that the bucket exists.
         if listing.maxKeys == 0 { page = ObjectPage() }
-        await request.respond(listing.document(of: page, in: bucket, owner: request.owner))
+        await request.respond(listing.document(of: page, in: bucket, owner: try request.owner))
     }
 
     static func listVersions(_ bucket: BucketName, _ request: S3Request) async throws {
@@ -22,7 +22,7 @@ enum ListingOperations {
         var page = try await request.access.list(
             listing.list(in: bucket), deadline: request.deadline)
         if listing.limit == 0 { page = VersionPage() }
-        await request.respond(listing.document(of: page, in: bucket, owner: request.owner))
+        await request.respond(listing.document(of: page, in: bucket, owner: try request.owner))
     }
 }
 

@@ -51,6 +51,7 @@ package enum AttributesOperation {
         let reader = try await request.store(of: object.bucket).read(
             HashedObject(object.key, in: object.bucket), version: version, age: .current,
             on: request.exchange.loop, deadline: request.deadline)
+        try request.granted.check(reader.head)
         let plan = try ReadPlan(.head, request.headers, reader.head)
         if case .preconditionFailed = plan { throw S3Refusal(.preconditionFailed) }
         if case .notModified = plan { return await request.respond(.notModified) }
@@ -91,7 +92,9 @@ package enum AttributesOperation {
             // Unlike everywhere else, this ETag has no quotes.
             if names.contains(.etag) { xml.element("ETag", head.etag.text) }
             if names.contains(.checksum), !head.checksums.isEmpty {
-                xml.element("Checksum") { $0.checksums(head.checksums, withType: true) }
+                xml.element("Checksum") {
+                    $0.checksums(head.checksums, withType: true, withPartCount: false)
+                }
             }
             if names.contains(.parts), let parts { xml.parts(parts) }
             if names.contains(.storageClass) { xml.element("StorageClass", "STANDARD") }

@@ -6,20 +6,52 @@ import ObjectAccess
 
 /// CopyObject and UploadPartCopy.
 package enum CopyOperations {
-    private static func authorizeSource(_ source: CopySource, _ request: S3Request) async throws {
-        try await request.authorize(
-            "GetObject", .object(source.name), expectation: "x-amz-source-expected-bucket-owner")
+    /// Authorizes reading the source, and returns its head.
+    private static func open(_ source: CopySource, _ request: S3Request) async throws -> (
+        ObjectHead, Permission
+    ) {
+        let name = source.name
+        let permission = try await request.authority.authorize(
+            request.principal, AccessRequest(.getObject, name.key, version: source.version),
+            in: name.bucket, for: request.exchange)
+        try permission.checkOwner(
+            request.headers.nonEmptyText("x-amz-source-expected-bucket-owner"))
+        let head = try await refusingDeleteMarker {
+            do {
+                return try await request.store(of: name.bucket).head(
+                    HashedObject(name.key, in: name.bucket), version: source.version, age: .current,
+                    deadline: request.deadline)
+            } catch { throw permission.concealing(error) }
+        }
+        return (head, permission)
     }
 
     static func copyObject(to target: ObjectName, _ request: S3Request) async throws {
         let copy = try CopyRequest(request.headers, to: target)
-        try await self.authorizeSource(copy.source, request)
+        let (source, permission) = try await self.open(copy.source, request)
+        let store = try await request.store(of: target.bucket)
+        var options = copy.options
+        options.controls = try ObjectControls(request.headers, at: request.now)
+        // Tags are left behind if the requester can't read them, or the target is a drive.
+        let copiesTags =
+            copy.copiesTags && store is ObjectAccess
+            && permission.allows(.getObjectTagging, on: source)
+        if copy.copiesTags {
+            options.controls.tags = copiesTags ? source.attributes.controls.tags : []
+        }
+        try await request.authorize(
+            .putObject, target.key, in: target.bucket, setting: options.controls, as: .start)
         let copied = try await refusingDeleteMarker {
-            try await request.store(of: target.bucket).copy(
-                copy.source, in: request.store(of: copy.source.name.bucket), to: target,
-                copy.options, on: request.exchange.loop,
-                deadline: request.deadline
-            ) { if let refusal = copy.refusal(of: $0) { throw refusal } }
+            try await store.copy(
+                copy.source, in: request.store(of: copy.source.name.bucket), to: target, options,
+                on: request.exchange.loop, deadline: request.deadline
+            ) { head in
+                try permission.check(head)
+                if let refusal = copy.refusal(of: head) { throw refusal }
+                if copiesTags, head.attributes.controls.tags != options.controls.tags {
+                    throw AccessError.unavailable("the source's tags changed during the copy")
+                }
+            }
         }
         var headers = request.exchange.makeHeaders()
         headers.add(version: copied.version)
@@ -33,13 +65,16 @@ package enum CopyOperations {
         _ number: PartNumber, of upload: UploadID, of target: ObjectName, _ request: S3Request
     ) async throws {
         let copy = try PartCopyRequest(request.headers)
-        try await self.authorizeSource(copy.source, request)
+        let (_, permission) = try await self.open(copy.source, request)
         let part = try await refusingDeleteMarker {
             try await request.store(of: target.bucket).copyPart(
                 number, of: upload, of: target, from: copy.source,
                 in: request.store(of: copy.source.name.bucket), on: request.exchange.loop,
                 deadline: request.deadline
-            ) { try copy.range(of: $0).get() }
+            ) { head in
+                try permission.check(head)
+                return try copy.range(of: head).get()
+            }
         }
         var xml = XMLWriter()
         xml.element("CopyPartResult", namespace: XMLWriter.s3Namespace) {

@@ -8,6 +8,8 @@ import Primitives
 package struct CopyRequest: Sendable {
     package let source: CopySource
     package let conditions: Conditions
+    /// Whether the copy gets the source's tags, rather than those in `x-amz-tagging`.
+    let copiesTags: Bool
     package private(set) var options = CopyOptions()
 
     /// Parses the headers of a copy to `target`.
@@ -22,8 +24,9 @@ package struct CopyRequest: Sendable {
         }
         self.source = try Self.source(headers)
         self.conditions = try Self.conditions(headers)
+        self.copiesTags = try !Self.replaces("x-amz-tagging-directive", headers)
         self.options.precondition = try ObjectPrecondition(headers)
-        if try Self.replacesMetadata(headers) {
+        if try Self.replaces("x-amz-metadata-directive", headers) {
             self.options.attributes = try ObjectAttributes(headers)
         } else if self.source == CopySource(target), !Self.changesSomething(headers) {
             throw S3Refusal(
@@ -82,11 +85,11 @@ package struct CopyRequest: Sendable {
         return list
     }
 
-    private static func replacesMetadata(_ headers: Headers) throws -> Bool {
-        switch headers.text("x-amz-metadata-directive") {
+    private static func replaces(_ directive: StaticString, _ headers: Headers) throws -> Bool {
+        switch headers.text(directive) {
         case nil, "COPY": return false
         case "REPLACE": return true
-        default: throw S3Refusal(.invalidArgument, "Unknown metadata directive.")
+        default: throw S3Refusal(.invalidArgument, "\(directive) must be COPY or REPLACE")
         }
     }
 

@@ -2,18 +2,28 @@ import Catalog
 import DriveAccess
 import Formats
 import Gateway
+import HTTPSyntax
 import ObjectAccess
 import Primitives
 
 enum DeleteObjectsOperation {
     /// The maximum number of concurrent deletions per request.
     private static let deletesInFlight = 16
+    /// The `AccessRequest.maxSteps` of all keys together.
+    private static let maxSteps = 10_000_000
 
     static func delete(_ bucket: BucketName, _ request: S3Request) async throws {
+        // A stranger's document isn't worth parsing unless a policy could allow it.
+        if request.principal == nil,
+            try await request.access.buckets.cachedBucket(bucket, deadline: request.deadline)
+                .settings.policy == nil
+        {
+            throw AccessError.forbidden
+        }
         let document = try await request.document(limitBytes: DeleteDocument.limitBytes) {
             try DeleteDocument($0)
         }
-        let outcomes = await self.delete(document.items, in: bucket, request)
+        let outcomes = try await self.delete(document.items, in: bucket, request)
         var xml = XMLWriter()
         xml.element("DeleteResult", namespace: XMLWriter.s3Namespace) { xml in
             for (item, outcome) in zip(document.items, outcomes) {
@@ -26,10 +36,34 @@ enum DeleteObjectsOperation {
     /// Deletes the items and returns their outcomes in the same order.
     private static func delete(
         _ items: [DeleteDocument.Item], in bucket: BucketName, _ request: S3Request
-    ) async -> [ItemDeletion] {
-        let (stores, deadline) = (request.stores, request.deadline)
-        let results = await DriveAccess.concurrently(items, limit: self.deletesInFlight) {
-            try await self.delete($0, in: bucket, of: stores, by: deadline)
+    ) async throws -> [ItemDeletion] {
+        let wanted = items.map { item in
+            var access = AccessRequest(
+                .deleteObject, item.object, version: item.version.flatMap { VersionName($0) })
+            access.maxSteps = min(access.maxSteps, self.maxSteps / items.count)
+            return access
+        }
+        let all = try await request.authority.decide(
+            wanted, of: request.principal, in: bucket, for: request.exchange)
+        request.permission = all.first(where: \.isGranted)
+        try request.granted.checkOwner(request.headers.nonEmptyText("x-amz-expected-bucket-owner"))
+        let (stores, deadline, wantsBypass) = (
+            request.stores, request.deadline, request.bypassesGovernance
+        )
+        let bypasses = all.map {
+            wantsBypass && $0.isGranted && $0.request.version != nil && $0.mayBypassGovernance
+        }
+        if bypasses.contains(true) {
+            try await request.changes.audit(
+                "deletion of \(bypasses.count { $0 }) versions, bypassing governance",
+                in: request.granted.bucket)
+        }
+        let results = await DriveAccess.concurrently(
+            Array(items.indices), limit: self.deletesInFlight
+        ) {
+            guard all[$0].isGranted else { throw AccessError.forbidden }
+            return try await self.delete(
+                items[$0], bypasses: bypasses[$0], in: bucket, of: stores, by: deadline)
         }
         return results.map { result in
             do { return try result.get() } catch { return .refused(S3Refusal(of: error)) }
@@ -37,7 +71,7 @@ enum DeleteObjectsOperation {
     }
 
     private static func delete(
-        _ item: DeleteDocument.Item, in bucket: BucketName, of stores: ObjectStores,
+        _ item: DeleteDocument.Item, bypasses: Bool, in bucket: BucketName, of stores: ObjectStores,
         by deadline: Instant
     ) async throws -> ItemDeletion {
         guard let key = item.object else { return .refused(S3Refusal(.keyTooLong)) }
@@ -49,7 +83,7 @@ enum DeleteObjectsOperation {
                 return .refused(ObjectOperations.versionWithCondition)
             }
             let wasMarker = try await stores.plain.delete(
-                version, of: key, in: bucket, deadline: deadline)
+                version, of: key, in: bucket, bypassesGovernance: bypasses, deadline: deadline)
             return .deleted(marker: wasMarker ? version : nil)
         }
         let deletion = try await stores.store(of: bucket, deadline: deadline).delete(

@@ -1,4 +1,5 @@
 import Catalog
+import Formats
 import Gateway
 import HTTPSyntax
 import ObjectAccess
@@ -17,13 +18,36 @@ package enum ObjectOperations {
         if request.query.contains("partNumber") { response.part = try request.query.partNumber() }
         response.includesChecksums =
             request.headers.text("x-amz-checksum-mode")?.uppercased() == "ENABLED"
+        let permission = try request.granted
+        if request.principal == nil { try self.allowReuse(of: response, object.key, request) }
         do {
             try await response.serve(
                 HashedObject(object.key, in: object.bucket), of: request.store(of: object.bucket),
-                to: request.exchange)
+                to: request.exchange
+            ) { head in
+                try permission.check(head)
+                request.exchange.extendHeaders { $0.addControls(of: head, permission) }
+            }
         } catch {
             throw await self.addDeleteMarker(of: object, to: Refusal(of: error), request)
         }
+    }
+
+    /// Lets caches repeat the response to an anonymous read, if only its URL has influenced it.
+    private static func allowReuse(
+        of response: ObjectResponse, _ key: ObjectKey, _ request: S3Request
+    ) throws {
+        guard response.overrides.isEmpty else {
+            throw S3Refusal(.invalidRequest, "Anonymous requests can't override response headers")
+        }
+        let (permission, path) = (try request.granted, request.exchange.head.path)
+        // On a bucket's host these are folders, but `ReuseKey` ignores most of their query.
+        guard !path.starts(with: "/f/".utf8), !path.starts(with: "/s/".utf8),
+            response.version == nil,
+            !response.includesChecksums, !permission.permissions.hasConditions
+        else { return }
+        request.exchange.allowReuse(
+            until: nil, tags: [.linkRules] + LeaseTag.all(of: key, in: permission.bucket))
     }
 
     /// Adds the delete marker that hides the object, if any, to a `NoSuchKey` error. Only versioned
@@ -60,7 +84,10 @@ package enum ObjectOperations {
         if request.headers.contains("x-amz-copy-source") {
             return try await CopyOperations.copyObject(to: object, request)
         }
-        let put = try PutRequest(request.exchange.head, payload: request.requester.payload)
+        let controls = try ObjectControls(request.headers, at: request.now)
+        try await request.authorize(
+            .putObject, object.key, in: object.bucket, setting: controls, as: .start)
+        let put = try request.put()
         let body = request.body(put.form)
         let stored: StoredObject
         do {
@@ -73,6 +100,9 @@ package enum ObjectOperations {
         if let hash = stored.sha256 { headers.addChecked("x-holdfast-sha256", Hex.encode(hash)) }
         headers.add(version: stored.version)
         stored.checksums.add(to: &headers)
+        headers.addExpiration(
+            size: stored.sizeBytes, tags: controls.tags, created: stored.modified,
+            try request.granted)
         await request.exchange.respond(.ok, headers)
     }
 
@@ -94,8 +124,15 @@ package enum ObjectOperations {
         var headers = request.exchange.makeHeaders()
         if let version = try request.query.version() {
             guard precondition == .none else { throw self.versionWithCondition }
+            let permission = try request.granted
+            let bypasses = request.bypassesGovernance && permission.mayBypassGovernance
             let wasMarker = try await request.access.delete(
-                version, of: object.key, in: object.bucket, deadline: request.deadline)
+                version, of: object.key, in: object.bucket, bypassesGovernance: bypasses,
+                deadline: request.deadline)
+            if bypasses {
+                try await request.changes.audit(
+                    "version deleted, bypassing governance", of: object.key, in: permission.bucket)
+            }
             headers.add(version)
             if wasMarker { headers.addChecked("x-amz-delete-marker", "true") }
         } else {
@@ -105,6 +142,36 @@ package enum ObjectOperations {
             if case .hidden(let marker) = deletion { headers.add(deleteMarker: marker) }
         }
         await request.exchange.respond(.noContent, headers)
+    }
+}
+
+extension HeaderBlock {
+    /// Describes a version's tags, lock and expiry, as far as the requester may see them.
+    fileprivate mutating func addControls(of head: ObjectHead, _ permission: Permission) {
+        let controls = head.attributes.controls
+        if !controls.tags.isEmpty, permission.allows(.getObjectTagging, on: head) {
+            self.add("x-amz-tagging-count", number: controls.tags.count)
+        }
+        if let retention = controls.retention, permission.allows(.getObjectRetention, on: head) {
+            self.addChecked("x-amz-object-lock-mode", retention.mode.name)
+            self.addChecked("x-amz-object-lock-retain-until-date", ISOTime.text(retention.until))
+        }
+        if let isOn = controls.hasLegalHold, permission.allows(.getObjectLegalHold, on: head) {
+            self.addChecked("x-amz-object-lock-legal-hold", isOn ? "ON" : "OFF")
+        }
+        self.addExpiration(size: head.size, tags: controls.tags, created: head.modified, permission)
+    }
+
+    fileprivate mutating func addExpiration(
+        size: UInt64, tags: [ObjectTag], created: Timestamp, _ permission: Permission
+    ) {
+        guard let rules = permission.bucket.settings.lifecycle, let key = permission.request.key,
+            permission.request.version == nil,
+            let (date, rule) = rules.expiry(of: key, size: size, tags: tags, created: created)
+        else { return }
+        let id = String(decoding: PercentCoding.encode(Array(rule.utf8)), as: UTF8.self)
+        self.addChecked(
+            "x-amz-expiration", #"expiry-date="\#(HTTPDate.text(date))", rule-id="\#(id)""#)
     }
 }
 

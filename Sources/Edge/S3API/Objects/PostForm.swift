@@ -74,11 +74,6 @@ package struct PostForm: Equatable, Sendable {
 
     /// Converts the form to the head of an equivalent PUT, so that one parser handles both.
     package func putHead() throws -> RequestHead {
-        if let tags = self["tagging"], !tags.isEmpty,
-            try !TagSet(document: Array(tags.utf8)).isEmpty
-        {
-            throw S3Refusal(.notImplemented, "Tags are not implemented")
-        }
         var block = HeaderBlock()
         for (name, value) in self.fields {
             let isStored =

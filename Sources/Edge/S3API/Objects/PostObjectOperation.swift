@@ -26,9 +26,10 @@ package enum PostObjectOperation {
             .preconditionFailed, "Bucket POST must be of the enclosure-type multipart/form-data")
     }
 
+    /// - Parameter makeRequest: Returns the request of the form's signer, or an anonymous one.
     static func post(
-        _ exchange: APIExchange, _ drives: DriveAccess, _ authority: Authority,
-        _ authenticator: RequestAuthenticator
+        _ exchange: APIExchange, _ authenticator: RequestAuthenticator,
+        makeRequest: (Principal?) throws -> S3Request
     ) async throws {
         let call = try S3Call(
             exchange.head.method, path: exchange.path, query: S3Query(exchange.head.query))
@@ -39,30 +40,37 @@ package enum PostObjectOperation {
         else { throw S3Refusal(.accessDenied) }
         let file = FormFile(ExchangeBody(exchange), decoder)
         let form = try await file.readFields()
-        guard let policyText = form["policy"] else { throw S3Refusal(.accessDenied) }
-        var signer = try await authenticator.signer(
-            ofPolicy: policyText, { form[$0] }, for: exchange)
-        let key = try form.key()
-        let policy = try PostPolicy(policyText)
-        try policy.check(form.policyFields(key: key, in: bucket), at: authenticator.wallClock)
-        signer.presignedUntil = policy.expiration
-        guard let lengths = policy.lengths else { throw S3Refusal(.entityTooLarge) }
-        file.allowed = lengths
-        let object = ObjectName(bucket: bucket, key: key)
-        try await authority.authorize(signer, to: call.route.name, .object(object), for: exchange)
-
-        if let expected = form["x-amz-expected-bucket-owner"], !expected.isEmpty,
-            expected != signer.owner.text
+        var signer: Principal?
+        if let text = form["policy"] {
+            signer = try await authenticator.signer(ofPolicy: text, { form[$0] }, for: exchange)
+            let (key, policy) = (try form.key(), try PostPolicy(text))
+            try policy.check(form.policyFields(key: key, in: bucket), at: authenticator.wallClock)
+            signer?.presignedUntil = policy.expiration
+            guard let lengths = policy.lengths else { throw S3Refusal(.entityTooLarge) }
+            file.allowed = lengths
+        } else if ["signature", "x-amz-signature", "awsaccesskeyid", "x-amz-credential"].contains(
+            where: { form[$0] != nil })
         {
-            throw S3Refusal(.accessDenied, "The bucket does not belong to \(expected)")
+            throw S3Refusal(.accessDenied)
         }
-
-        let put = try PutRequest(form.putHead(), payload: .unsigned)
-        let body = S3RequestBody(file, put.form, chain: nil)
-        let stores = ObjectStores(drives, for: signer, exchange)
+        let (request, key, head) = try (makeRequest(signer), form.key(), form.putHead())
+        var controls = try ObjectControls(head.headers, at: request.now)
+        if let tags = form["tagging"], !tags.isEmpty {
+            controls.tags = try TagSet(document: Array(tags.utf8), limit: ObjectControls.maxTags)
+                .tags
+        }
+        do {
+            try await request.authorize(
+                .putObject, key, in: bucket, setting: controls, as: .start, form: head.headers)
+        } catch AccessError.noSuchBucket where signer == nil { throw AccessError.forbidden }
+        var put = try PutRequest(head, payload: .unsigned)
+        put.options.attributes.controls = controls
+        let (object, body) = (
+            ObjectName(bucket: bucket, key: key), S3RequestBody(file, put.form, chain: nil)
+        )
         let stored: StoredObject
         do {
-            stored = try await stores.store(of: bucket, deadline: exchange.deadline).put(
+            stored = try await request.store(of: bucket).put(
                 key, in: bucket, body, put.options, on: exchange.loop, deadline: exchange.deadline)
         } catch AccessError.bodyMismatch(.sha256) { throw put.wrongSHA256 }
         await self.respond(

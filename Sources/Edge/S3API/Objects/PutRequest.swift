@@ -8,7 +8,7 @@ import Signing
 
 /// The parsed headers of PutObject: what to store with the object, and how to verify the body.
 package struct PutRequest: Sendable {
-    package private(set) var options: PutOptions
+    package internal(set) var options: PutOptions
     package private(set) var form = BodyFormat()
     /// Whether the request's signature covers the body's SHA-256.
     private var isSignedHash = false
@@ -163,8 +163,7 @@ package struct PutRequest: Sendable {
     /// Headers that request unimplemented features. Empty values are ignored, because some clients
     /// always send them.
     private static let unknown: [StaticString] = [
-        "x-amz-tagging", "x-amz-website-redirect-location", "x-amz-object-lock-mode",
-        "x-amz-object-lock-retain-until-date", "x-amz-write-offset-bytes",
+        "x-amz-website-redirect-location", "x-amz-write-offset-bytes",
         "x-amz-server-side-encryption-aws-kms-key-id", "x-amz-server-side-encryption-context",
     ]
 
@@ -175,10 +174,6 @@ package struct PutRequest: Sendable {
         if !mayCopy, headers.contains("x-amz-copy-source") {
             throw S3Refusal.notImplemented(header: "x-amz-copy-source")
         }
-        if let hold = headers.nonEmptyText("x-amz-object-lock-legal-hold"), hold != "OFF" {
-            throw S3Refusal.notImplemented(header: "x-amz-object-lock-legal-hold")
-        }
-        try ACLOperations.check(headers)
         try ObjectOperations.refuseCustomerKeys(headers)
         if let encryption = headers.nonEmptyText("x-amz-server-side-encryption"),
             encryption != "AES256"

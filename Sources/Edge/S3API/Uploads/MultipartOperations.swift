@@ -11,8 +11,10 @@ import Signing
 enum MultipartOperations {
     static func create(_ object: ObjectName, _ request: S3Request) async throws {
         try PutRequest.refuseConditions(request.headers)
-        let put = try PutRequest(
-            request.exchange.head, payload: request.requester.payload, mayLackLength: true)
+        let controls = try ObjectControls(request.headers, at: request.now)
+        try await request.authorize(
+            .putObject, object.key, in: object.bucket, setting: controls, as: .start)
+        let put = try request.put(mayLackLength: true)
         let checksum = try UploadChecksum.read(request.headers)
         let upload = try await request.store(of: object.bucket).openUpload(
             of: object.key, in: object.bucket, attributes: put.options.attributes,
@@ -45,7 +47,7 @@ enum MultipartOperations {
         if request.headers.contains("x-amz-copy-source") {
             return try await CopyOperations.copyPart(number, of: upload, of: object, request)
         }
-        let put = try PutRequest(request.exchange.head, payload: request.requester.payload)
+        let put = try request.put()
         let body = request.body(put.form)
         let stored: StoredPart
         do {
@@ -75,7 +77,7 @@ enum MultipartOperations {
         await request.respond(
             UploadDocuments.listing(
                 of: page, of: upload, object.key, checksum: opened.checksum, after: marker,
-                limit: limit, owner: request.owner))
+                limit: limit, owner: try request.owner))
     }
 
     static func complete(_ object: ObjectName, _ request: S3Request) async throws {
@@ -134,7 +136,7 @@ enum MultipartOperations {
             listing.list(in: bucket), deadline: request.deadline)
         if listing.limit == 0 { page = UploadPage() }
         await request.respond(
-            UploadDocuments.listing(of: page, in: bucket, listing, owner: request.owner))
+            UploadDocuments.listing(of: page, in: bucket, listing, owner: try request.owner))
     }
 }
 

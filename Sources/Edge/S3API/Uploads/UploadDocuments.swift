@@ -129,9 +129,11 @@ extension XMLWriter {
     }
 
     /// Writes checksums as elements such as `ChecksumCRC32`.
-    mutating func checksums(_ checksums: [ObjectChecksum], withType: Bool) {
+    mutating func checksums(
+        _ checksums: [ObjectChecksum], withType: Bool, withPartCount: Bool = true
+    ) {
         for checksum in checksums {
-            let parts = checksum.partCount == 0 ? "" : "-\(checksum.partCount)"
+            let parts = checksum.partCount == 0 || !withPartCount ? "" : "-\(checksum.partCount)"
             self.element(
                 named: "Checksum\(checksum.algorithm.name.uppercased())",
                 Base64.encode(checksum.value) + parts)

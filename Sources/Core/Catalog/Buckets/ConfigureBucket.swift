@@ -1,0 +1,89 @@
+import OrderedStorage
+import Primitives
+import Wire
+
+/// Replaces one of the settings in a bucket's row.
+@Wire public struct ConfigureBucket: Command {
+    public static let rules = CommandRules(tag: 117, scope: .dataGroups, proposer: .edge)
+
+    @Wire public enum Change: WireMessage, Equatable {
+        /// The policy, or `nil` to delete it, and its `BucketPolicy.isPublic`.
+        @Tag(1) @Limit(BucketPolicy.maxBytes) case policy(String?, isPublic: Bool)
+        @Tag(2) case publicAccessBlock(PublicAccessBlock?)
+        @Tag(3) case ownership(ObjectOwnership?)
+        @Tag(4) case acl(isPublic: Bool)
+        @Tag(5) @Limit(LifecycleConfiguration.maxRules) case lifecycle([LifecycleRule])
+        @Tag(6) case objectLock(ObjectLockConfiguration)
+        /// Enables or suspends versioning.
+        @Tag(7) case versioning(isEnabled: Bool)
+        /// The CORS rules. The first that matches a request applies.
+        @Tag(8) @Limit(CatalogLimits.crossOriginRules) case crossOrigin([CrossOriginRule])
+    }
+
+    @Label("_") public let bucket: BucketName
+    @Label("_") public let change: Change
+    /// The owner for whom the change was authorized. The name may have passed to another since.
+    public private(set) var owner: OwnerID?
+
+    @Wire public enum Outcome: CommandOutcome {
+        @Tag(113) case bucketConfigured
+        @Tag(21) case noSuchBucket
+        @Tag(112) case bucketRefused(BucketRefusal)
+    }
+
+    /// Leaves space in the row for a longer key or owner.
+    private static let maxRowBytes = CatalogLimits.rowValueBytes - 1_024
+
+    public var slot: Slot? { self.bucket.slot }
+
+    /// The other settings can revoke access or free space.
+    public var grows: Bool {
+        if case .crossOrigin(let rules) = self.change { !rules.isEmpty } else { false }
+    }
+
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        guard var bucket = try entry.anyBucket(self.bucket),
+            self.owner ?? bucket.owner == bucket.owner
+        else { return .noSuchBucket }
+        guard !bucket.isDrive else { return .bucketRefused(.isDrive) }
+        let rules = bucket.settings.lifecycle
+        if let refusal = self.change(&bucket, at: entry.now) { return .bucketRefused(refusal) }
+        guard bucket.encoded.count <= Self.maxRowBytes else {
+            return .bucketRefused(.settingsTooLarge)
+        }
+        entry.setBucket(self.bucket, bucket)
+        entry.invalidateAccess(to: self.bucket)
+        if bucket.settings.lifecycle != rules { try LifecycleScan.start(in: self.bucket, entry) }
+        return .bucketConfigured
+    }
+
+    private func change(_ bucket: inout Bucket, at now: Timestamp) -> BucketRefusal? {
+        let old = bucket.settings
+        switch self.change {
+        case .policy(let text, let isPublic):
+            if isPublic, old.publicAccessBlock?.blocksPolicy == true { return .publicAccessBlocked }
+            bucket.settings.policy = text
+        case .publicAccessBlock(let block): bucket.settings.publicAccessBlock = block
+        case .ownership(let ownership):
+            if ownership == .bucketOwnerEnforced, old.isListable { return .hasPublicACL }
+            bucket.settings.ownership = ownership
+        case .acl(let isPublic):
+            if isPublic, let refusal = old.publicACLRefusal { return refusal }
+            bucket.settings.isListable = isPublic
+        case .lifecycle(let rules):
+            guard rules != old.lifecycle?.rules else { break }
+            bucket.settings.lifecycle =
+                rules.isEmpty ? nil : LifecycleConfiguration(rules: rules, changed: now)
+        case .objectLock(let configuration):
+            guard bucket.versioning == .enabled else { return .lockNeedsVersioning }
+            bucket.settings.objectLock = configuration
+        case .versioning(let isEnabled):
+            guard isEnabled || old.objectLock == nil else { return .lockNeedsVersioning }
+            bucket.versioning = isEnabled ? .enabled : .suspended
+        case .crossOrigin(let rules):
+            guard CrossOriginRule.areWithinLimits(rules) else { return .settingsTooLarge }
+            bucket.crossOrigin = rules
+        }
+        return nil
+    }
+}

@@ -1,0 +1,58 @@
+import Primitives
+import Signing
+
+/// Everything about a request that `BucketPermissions` may decide by.
+public struct AccessRequest: Sendable {
+    /// The client's connection, as an edge or a trusted proxy has seen it.
+    @Memberwise public struct Client: Sendable {
+        public let address: String
+        public let isSecure: Bool
+        public let referer: String?
+        public let userAgent: String?
+    }
+
+    /// The step of an upload.
+    public enum UploadStep: Sendable {
+        /// The request that determines the new object's tags, ACL and lock.
+        case start
+        /// A part, or the end. Conditions on the new object were checked at the start.
+        case continuation
+    }
+
+    /// The action, which `version` may turn into its versioned form.
+    public var action: S3Action
+    /// The object, or `nil` for an action on the bucket.
+    public var key: ObjectKey?
+    public var version: VersionName?
+    /// The owner of the credential, or `nil` for an anonymous request.
+    public var user: OwnerID?
+    public var teams: [Membership] = []
+    public var scope: KeyScope?
+    public var time = Timestamp(milliseconds: 0)
+    /// It is `nil` behind a cache node, whose claims aren't trusted.
+    public var client: Client?
+    /// The request's values of condition keys such as `s3:prefix`.
+    public var values: [ConditionKey: String] = [:]
+    /// The tags, ACL and lock that the request sets.
+    public var requested = ObjectControls()
+    /// Those of the addressed version, if it exists and `BucketPermissions.needsObject`.
+    public var existing: ObjectControls?
+    public var uploadStep: UploadStep?
+    /// Whether administrators allow public access.
+    public var allowsPublicAccess = true
+    /// The request is denied if the policy's wildcards need more steps than this.
+    public var maxSteps = 250_000
+
+    public init(_ action: S3Action, _ key: ObjectKey? = nil, version: VersionName? = nil) {
+        (self.action, self.key, self.version) = (action, key, version)
+    }
+
+    var effectiveAction: S3Action { self.version == nil ? self.action : self.action.versioned }
+
+    /// Returns the same request for another action.
+    public func with(_ action: S3Action) -> AccessRequest {
+        var request = self
+        request.action = action
+        return request
+    }
+}

@@ -1,0 +1,98 @@
+import Primitives
+import Signing
+
+/// Decides every request for a bucket, whatever its API. See `Design/buckets.md`.
+public final class BucketPermissions: Sendable {
+    public enum Decision: Equatable, Sendable {
+        case denied
+        /// The requester is the owner, or the policy names them.
+        case allowed
+        /// Allowed by a statement for everyone, or by an ACL.
+        case allowedPublicly
+        /// The bucket is another owner's drive, on whose root the requester needs this role.
+        case needsRole(DriveRole)
+    }
+
+    public let bucket: Bucket
+    private let policy: BucketPolicy?
+
+    /// - Parameter earlier: The same bucket's last permissions, whose parsed policy may be reused.
+    public init(_ bucket: Bucket, after earlier: BucketPermissions? = nil) {
+        self.bucket = bucket
+        self.policy = bucket.settings.policy.flatMap { text in
+            earlier?.bucket.settings.policy?.utf8.elementsEqual(text.utf8) == true
+                ? earlier?.policy : try? BucketPolicy(text, of: bucket.name)
+        }
+    }
+
+    /// Whether the policy or the bucket's ACL allows anything to strangers.
+    public var isPublic: Bool {
+        let settings = self.bucket.settings
+        return self.policy?.isPublic == true && !self.isRestricted
+            || settings.isListable && settings.honorsACLs
+    }
+
+    /// Whether equal requests may get different decisions, so that none may be cached.
+    public var hasConditions: Bool { self.policy?.keys.isEmpty == false }
+
+    /// Whether a request that is denied behind a cache node may be allowed at an edge.
+    public var dependsOnClient: Bool {
+        self.policy?.keys.isDisjoint(with: ConditionKey.ofClient) == false
+    }
+
+    private var isRestricted: Bool {
+        self.bucket.settings.publicAccessBlock?.restrictsPolicy == true
+            && self.policy?.isPublic == true
+    }
+
+    /// Returns whether the decision may depend on `AccessRequest.existing`.
+    public func needsObject(for request: AccessRequest) -> Bool {
+        guard request.key != nil, !self.bucket.isDrive, request.action != .putObject,
+            request.action != .deleteObject
+        else { return false }
+        if self.policy?.keys.contains(.existingTag) == true { return true }
+        return request.user != self.bucket.owner && request.action == .getObject
+            && self.bucket.settings.honorsACLs && self.decide(request) == .denied
+    }
+
+    /// Decides a request. A key's scope and a Deny come first, then ownership, an Allow and ACLs.
+    public func decide(_ request: AccessRequest) -> Decision {
+        guard request.scope?.covers(request, in: self.bucket.name) != false else { return .denied }
+        let (isOwner, settings) = (request.user == self.bucket.owner, self.bucket.settings)
+        if isOwner, settings.policy == nil || request.action.kind == .own { return .allowed }
+        if self.bucket.isDrive { return Self.decideInDrive(request) }
+        // A policy that this release can't parse may have a Deny.
+        guard request.action.kind != .own, (settings.policy == nil) == (self.policy == nil) else {
+            return .denied
+        }
+
+        let resource =
+            Array(self.bucket.name.text.utf8) + (request.key.map { [0x2f] + $0.utf8 } ?? [])
+        var matcher = WildcardMatcher(maxSteps: request.maxSteps)
+        let statements = (self.policy?.statements ?? []).filter {
+            $0.applies(to: request, on: resource, &matcher)
+        }
+        guard statements.allSatisfy(\.isAllow), !matcher.isExhausted else { return .denied }
+        if isOwner { return .allowed }
+        let allows = self.isRestricted ? [] : statements
+        if allows.contains(where: { $0.names(request) }) { return .allowed }
+
+        // `s3:*` for everyone must not hand the bucket, or its locks, to anonymous clients.
+        let needsUser = request.action.kind == .administer || request.action == .putObjectRetention
+        guard request.allowsPublicAccess, request.user != nil || !needsUser else { return .denied }
+        let isAllowedByACL =
+            request.action == .getObject && request.existing?.isPublic == true
+            || request.action.kind == .list && settings.isListable
+        return !allows.isEmpty || isAllowedByACL && settings.honorsACLs ? .allowedPublicly : .denied
+    }
+
+    private static func decideInDrive(_ request: AccessRequest) -> Decision {
+        guard request.user != nil else { return .denied }
+        if request.action == .listBucketMultipartUploads { return .needsRole(.editor) }
+        switch request.action.kind {
+        case .probe, .list, .read: return .needsRole(.viewer)
+        case .upload, .modify: return .needsRole(.editor)
+        case .administer, .own: return .denied
+        }
+    }
+}

@@ -1,0 +1,149 @@
+import Catalog
+import ClusterClient
+import Formats
+import IORuntime
+import ObjectAccess
+import Primitives
+
+/// Carries out authorized changes to who may use a bucket and how long its objects last. It applies
+/// the administrators' rules to them, and records them in the owner's audit log.
+@Memberwise package struct BucketChanges {
+    package let authority: Authority
+    package let directory: UserDirectory
+    /// The sender, or `nil` if the request is anonymous.
+    package let principal: Principal?
+    package let exchange: APIExchange
+
+    private func handle(_ bucket: Bucket) -> BucketHandle {
+        let access = ObjectAccess(self.authority.access, authorization: self.exchange.authorization)
+        return BucketHandle(bucket.name, of: access, deadline: self.exchange.deadline)
+    }
+
+    /// Changes a setting of a bucket.
+    ///
+    /// - Throws: `BucketRefusal`, or 403 if an administrator's rule forbids it.
+    package func apply(_ change: ConfigureBucket.Change, to bucket: Bucket) async throws {
+        try await self.check(change, from: bucket.settings)
+        try await self.handle(bucket).configure(change, ownedBy: bucket.owner)
+        self.exchange.dropLeases(in: bucket.name)
+        try await self.audit(change.summary, in: bucket)
+    }
+
+    /// Changes the tags, ACL or lock of a version. It throws the same errors.
+    package func apply(
+        _ change: ChangeObject.Change, to key: ObjectKey, _ version: VersionID, in bucket: Bucket
+    ) async throws {
+        try await self.handle(bucket).change(key, version: version, change)
+        if let summary = change.summary { try await self.audit(summary, of: key, in: bucket) }
+    }
+
+    /// Throws 403 if an administrator's rule forbids a change.
+    package func check(_ change: ConfigureBucket.Change, from settings: BucketSettings) async throws
+    {
+        switch change {
+        case .policy(_, isPublic: true), .acl(isPublic: true): try await self.requirePublicAccess()
+        case .objectLock(let lock):
+            let isAllowed = try await self.directory.config()[.objectLock].flag("allow")
+            guard isAllowed || settings.objectLock != nil else {
+                throw Refusal(.forbidden, "Ask an administrator to allow object lock")
+            }
+            try await self.checkRetention(lock.defaultRetention?.period ?? .zero)
+        case .policy, .acl, .publicAccessBlock, .ownership, .lifecycle, .versioning, .crossOrigin:
+            break
+        }
+    }
+
+    /// Throws unless the bucket and the administrators allow a version to get these controls.
+    package func check(_ controls: ObjectControls, in bucket: Bucket) async throws {
+        guard !controls.isEmpty else { return }
+        guard !bucket.isDrive else { throw BucketRefusal.isDrive }
+        // The cached bucket may be from before the setting that allows them.
+        if controls.refusal(by: bucket.settings) != nil,
+            let refusal = controls.refusal(by: try await self.handle(bucket).read().settings)
+        {
+            throw refusal
+        }
+        if controls.isPublic { try await self.requirePublicAccess() }
+        guard let retention = controls.retention else { return }
+        guard retention.until > retention.since else {
+            throw Refusal(.invalidArgument, "The retain until date must be in the future")
+        }
+        try await self.checkRetention(retention.until - retention.since)
+    }
+
+    private func requirePublicAccess() async throws {
+        guard try await self.authority.allowsPublicAccess(deadline: self.exchange.deadline) else {
+            throw Refusal(
+                .forbidden, "An administrator has restricted links, which includes public buckets")
+        }
+    }
+
+    /// The client's clock may be ahead by as much as its signature allows.
+    private static let clockAllowance: Duration = .seconds(900)
+
+    private func checkRetention(_ period: Duration) async throws {
+        let values = try await self.directory.config()[.objectLock]
+        guard period - Self.clockAllowance <= values.days("max_retention") ?? .zero else {
+            throw Refusal(
+                .forbidden, "An administrator limits retention to \(values["max_retention"]) days")
+        }
+    }
+
+    /// Records a change in the audit log of the owner's drive, if they have one.
+    package func audit(_ summary: String, of key: ObjectKey? = nil, in bucket: Bucket) async throws
+    {
+        guard let owner = UserName(bucket.owner.text), !UserName.reserved.contains(owner.text)
+        else { return }
+        let (access, name) = (
+            self.authority.access, "\(bucket.name)" + (key.map { "/\($0)" } ?? "")
+        )
+        let entry = AuditEntry(
+            key == nil ? .bucketChanged : .objectChanged,
+            by: self.principal.flatMap { UserName($0.owner.text) } ?? owner,
+            from: RequestOrigin(
+                address: self.exchange.auditAddress(self.exchange.clientAddress),
+                label: self.principal?.label ?? ""),
+            at: access.environment.wallClock,
+            name: name.prefix(bytes: CatalogLimits.itemNameBytes.upperBound),
+            details: [.changed: summary])
+        // The change may have ended the request's own authorization.
+        _ = try await access.metadata.cluster.submit(
+            RecordAudit([entry], in: owner.drive), deadline: self.exchange.deadline)
+    }
+}
+
+extension ConfigureBucket.Change {
+    /// The change in the words of the audit log.
+    package var summary: String {
+        switch self {
+        case .policy(nil, _): "policy deleted"
+        case .policy(_, let isPublic): isPublic ? "public policy" : "policy"
+        case .publicAccessBlock(let block): "public access block" + (block == nil ? " deleted" : "")
+        case .ownership(let ownership):
+            ownership == .bucketOwnerEnforced ? "ACLs disabled" : "ACLs allowed"
+        case .acl(let isPublic): isPublic ? "public ACL" : "private ACL"
+        case .lifecycle(let rules): "lifecycle rules" + (rules.isEmpty ? " deleted" : "")
+        case .objectLock(let lock):
+            lock.defaultRetention.map {
+                "object lock, \($0.mode) for \($0.count) \($0.isInYears ? "years" : "days")"
+            }
+                ?? "object lock without a default retention"
+        case .versioning(let isEnabled): isEnabled ? "versioning enabled" : "versioning suspended"
+        case .crossOrigin: "CORS rules"
+        }
+    }
+}
+
+extension ChangeObject.Change {
+    fileprivate var summary: String? {
+        switch self {
+        case .tags: nil
+        case .acl(let isPublic): ConfigureBucket.Change.acl(isPublic: isPublic).summary
+        case .legalHold(let isOn): isOn ? "legal hold on" : "legal hold off"
+        case .retention(let retention, let bypasses):
+            (retention.map { "\($0.mode) retention until \(ISOTime.textInSeconds($0.until))" }
+                ?? "retention removed")
+                + (bypasses ? ", bypassing governance" : "")
+        }
+    }
+}

@@ -1,0 +1,59 @@
+import Catalog
+import Formats
+import Gateway
+import HTTPSyntax
+import ObjectAccess
+
+/// A bucket's policy, its status, and the public access block.
+enum PolicyOperations {
+    static func get(_: BucketName, _ request: S3Request) async throws {
+        guard let policy = try await request.settings().policy else {
+            throw S3Refusal(.noSuchBucketPolicy)
+        }
+        var headers = request.exchange.makeHeaders()
+        headers.addChecked("Content-Type", "application/json")
+        await request.exchange.respond(.ok, headers, body: Array(policy.utf8))
+    }
+
+    static func put(_ name: BucketName, _ request: S3Request) async throws {
+        let change = try await request.document(limitBytes: S3Request.documentLimitBytes) {
+            guard let text = String(validating: $0, as: UTF8.self) else {
+                throw S3Refusal(.malformedPolicy)
+            }
+            return ConfigureBucket.Change.policy(
+                text, isPublic: try BucketPolicy(text, of: name).isPublic)
+        }
+        try await request.configure(change, .noContent)
+    }
+
+    static func getStatus(_ name: BucketName, _ request: S3Request) async throws {
+        let permissions = BucketPermissions(
+            try await request.bucket(name).read(), after: request.permission?.permissions)
+        await request.respond("PolicyStatus") { $0.element("IsPublic", permissions.isPublic) }
+    }
+
+    static func getBlock(_: BucketName, _ request: S3Request) async throws {
+        guard let block = try await request.settings().publicAccessBlock else {
+            throw S3Refusal(.noSuchPublicAccessBlock)
+        }
+        await request.respond("PublicAccessBlockConfiguration") { xml in
+            xml.element("BlockPublicAcls", block.blocksACLs)
+            xml.element("IgnorePublicAcls", block.ignoresACLs)
+            xml.element("BlockPublicPolicy", block.blocksPolicy)
+            xml.element("RestrictPublicBuckets", block.restrictsPolicy)
+        }
+    }
+
+    static func putBlock(_: BucketName, _ request: S3Request) async throws {
+        let root = try await request.document("PublicAccessBlockConfiguration")
+        try root.allow(
+            "BlockPublicAcls", "IgnorePublicAcls", "BlockPublicPolicy", "RestrictPublicBuckets")
+        func flag(_ name: String) throws -> Bool {
+            try root.value(name) { Bool($0.lowercased()) } ?? false
+        }
+        let block = try PublicAccessBlock(
+            blocksACLs: flag("BlockPublicAcls"), ignoresACLs: flag("IgnorePublicAcls"),
+            blocksPolicy: flag("BlockPublicPolicy"), restrictsPolicy: flag("RestrictPublicBuckets"))
+        try await request.configure(.publicAccessBlock(block))
+    }
+}

@@ -1,0 +1,151 @@
+import Catalog
+import Gateway
+import HTTPSyntax
+import ObjectAccess
+import Primitives
+
+/// Translates S3's headers and parameters for `Authority`.
+extension S3Request {
+    /// The permission for the target. It throws 403 if there is none yet.
+    var granted: Permission {
+        get throws {
+            guard let permission else { throw AccessError.forbidden }
+            return permission
+        }
+    }
+
+    /// The owner of the target's bucket.
+    var owner: OwnerID { get throws { try self.granted.bucket.owner } }
+
+    var changes: BucketChanges {
+        BucketChanges(
+            authority: self.authority, directory: self.directory, principal: self.principal,
+            exchange: self.exchange)
+    }
+
+    var bypassesGovernance: Bool {
+        self.headers.text("x-amz-bypass-governance-retention")?.lowercased() == "true"
+    }
+
+    /// Requires an action on the request's target, and those that its headers imply.
+    ///
+    /// - Parameters:
+    ///   - controls: What the request sets, which the bucket and the administrators must allow too.
+    ///   - form: The headers that a form's fields stand for.
+    func authorize(
+        _ action: S3Action, _ key: ObjectKey? = nil, in bucket: BucketName,
+        setting controls: ObjectControls = ObjectControls(),
+        as step: AccessRequest.UploadStep? = nil, form: Headers? = nil
+    ) async throws {
+        let headers = form ?? self.headers
+        var request = AccessRequest(
+            action, key, version: key == nil ? nil : try self.query.version())
+        (request.requested, request.uploadStep) = (controls, step)
+        var others = step == .start ? controls.actions : []
+        if key == nil, action.kind == .list {
+            request.values[.prefix] = String(
+                decoding: self.query.value("prefix") ?? [], as: UTF8.self)
+            request.values[.delimiter] = try self.query.text("delimiter")
+            request.values[.maxKeys] = try self.query.text("max-keys")
+        } else if action != .getObject {
+            request.values[.acl] = headers.nonEmptyText("x-amz-acl")
+            request.values[.metadataDirective] = headers.nonEmptyText("x-amz-metadata-directive")
+            request.values[.encryption] = headers.nonEmptyText("x-amz-server-side-encryption")
+            if headers.contains("x-amz-copy-source") {
+                let source = try CopyRequest.source(headers).name
+                request.values[.copySource] = "\(source.bucket)/\(source.key)"
+            }
+            // A condition on the ETag tells about the content.
+            if headers.contains("if-match") || headers.text("if-none-match") ?? "*" != "*" {
+                others.append(.getObject)
+            }
+            if self.bypassesGovernance, action == .putObjectRetention {
+                others.append(.bypassGovernanceRetention)
+            }
+        }
+        let permission = try await self.authority.authorize(
+            self.principal, request, and: others, in: bucket, for: self.exchange)
+        self.permission = permission
+        try permission.checkOwner(headers.nonEmptyText("x-amz-expected-bucket-owner"))
+        try await self.changes.check(controls, in: permission.bucket)
+    }
+
+    /// Returns the requested version of the target, once the permission has proved to cover it.
+    func head(of object: ObjectName) async throws -> ObjectHead {
+        let head = try await self.store(of: object.bucket).head(
+            HashedObject(object.key, in: object.bucket), version: self.query.version(),
+            age: .current, deadline: self.deadline)
+        try self.granted.check(head)
+        return head
+    }
+
+    /// Returns the current settings of the target's bucket.
+    func settings() async throws -> BucketSettings {
+        let bucket = try await self.bucket(self.granted.bucket.name).read()
+        guard try bucket.owner == self.owner else { throw AccessError.forbidden }
+        return bucket.settings
+    }
+
+    /// Changes a setting of the target's bucket, and responds.
+    func configure(_ change: ConfigureBucket.Change, _ status: Status = .ok) async throws {
+        try await self.changes.apply(change, to: self.granted.bucket)
+        await self.respond(status)
+    }
+
+    /// Changes the requested version of the target, and responds.
+    func change(_ object: ObjectName, _ change: ChangeObject.Change, _ status: Status = .ok)
+        async throws
+    {
+        let (head, bucket) = (try await self.head(of: object), try self.granted.bucket)
+        // In a drive, only the values that every file has get this far.
+        if !bucket.isDrive {
+            try await self.changes.apply(change, to: object.key, head.version, in: bucket)
+        }
+        self.exchange.extendHeaders { $0.add(version: head.version) }
+        await self.respond(status)
+    }
+}
+
+extension Permission {
+    /// Tools ask for the bypass with every deletion, so without permission it is only ignored.
+    var mayBypassGovernance: Bool {
+        self.bucket.settings.objectLock != nil
+            && self.permissions.decide(self.request.with(.bypassGovernanceRetention)) != .denied
+    }
+
+    /// Throws 403 if the client expects the bucket to have another owner.
+    func checkOwner(_ expected: String?) throws {
+        guard let expected, expected != self.bucket.owner.text else { return }
+        throw S3Refusal(.accessDenied, "The bucket does not belong to \(expected)")
+    }
+
+    /// Replaces an error that says that the object doesn't exist, unless the requester may list it.
+    func concealing(_ error: any Error) -> any Error {
+        let refusal = Refusal(of: error)
+        guard [.noSuchKey, .noSuchVersion].contains(refusal.kind) || refusal.deleteMarker != nil
+        else { return error }
+        var list = self.request.with(.listBucket)
+        (list.key, list.version, list.values) = (nil, nil, [.prefix: list.key?.description ?? ""])
+        return self.permissions.decide(list) == .denied ? AccessError.forbidden : error
+    }
+}
+
+extension ObjectControls {
+    /// Parses the tags, ACL and lock that an upload's headers give its object.
+    init(_ headers: Headers, at now: Timestamp) throws {
+        self.init(
+            tags: try TagSet(header: headers.combined("x-amz-tagging") ?? []).tags,
+            isPublic: try ACLOperations.isPublic(headers))
+        try self.readLock(headers, at: now)
+    }
+
+    /// What an upload needs for them, besides `s3:PutObject`.
+    fileprivate var actions: [S3Action] {
+        var actions: [S3Action] = []
+        if !self.tags.isEmpty { actions.append(.putObjectTagging) }
+        if self.isPublic { actions.append(.putObjectAcl) }
+        if self.retention != nil { actions.append(.putObjectRetention) }
+        if self.hasLegalHold == true { actions.append(.putObjectLegalHold) }
+        return actions
+    }
+}
