@@ -461,6 +461,7 @@ package actor MetaNode {
                 .init(id, $0, self.dutyReports.repairs(of: id), self.layout())
             }
             report?.outbox = self.dutyReports.outbox(of: id)
+            report?.events = self.dutyReports.eventBacklogs.withLock { $0[id] }
             return report
         }
     }

@@ -130,6 +130,11 @@ import Primitives
     public static let listName = "access_keys"
     public let id: String
     public let active: Bool
+    public let bucket: String?
+    public let prefix: String?
+    public let access: String?
+    public let expiresAt: String?
+    public let expired: Bool
 }
 
 /// A new access key and its secret.

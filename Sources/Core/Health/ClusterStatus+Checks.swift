@@ -50,6 +50,7 @@ extension ClusterStatus {
                 return count == 0 ? [] : ["found \(Self.counted(count, "corrupt chunk"))"]
             }
         case .mailFailing: self.onEachNode { $0.groups.compactMap(Self.unsentMail) }
+        case .eventsFailing: self.onEachNode { $0.groups.compactMap(Self.unsentEvents) }
         case .signOnFailing: Set(self.reports.compactMap(\.signOnProblem)).sorted()
         case .noBackup: self.absentBackup
         case .backupIncomplete:
@@ -154,10 +155,21 @@ extension ClusterStatus {
 
     /// One brief outage or mistyped address is no reason to warn.
     private static func unsentMail(_ replica: NodeReport.Replica) -> String? {
-        guard let outbox = replica.outbox, let error = outbox.lastError,
-            outbox.oldestSeconds >= 120 || outbox.dropped >= 3
+        Self.backlog(replica.outbox, of: "mail", minDropped: 3, in: replica)
+    }
+
+    private static func unsentEvents(_ replica: NodeReport.Replica) -> String? {
+        Self.backlog(replica.events, of: "event", minDropped: 1, in: replica)
+    }
+
+    private static func backlog(
+        _ outbox: NodeReport.Outbox?, of noun: String, minDropped: UInt64,
+        in replica: NodeReport.Replica
+    ) -> String? {
+        guard let outbox, let error = outbox.lastError,
+            outbox.oldestSeconds >= 120 || outbox.dropped >= minDropped
         else { return nil }
-        return "has \(Self.counted(outbox.length, "mail")) waiting in group \(replica.group)"
+        return "has \(Self.counted(outbox.length, noun)) waiting in group \(replica.group)"
             + (outbox.length == 0 ? "" : ", the oldest for \(Self.span(outbox.oldestSeconds))")
             + (outbox.dropped == 0 ? "" : ", and gave up on \(outbox.dropped)") + ": \(error)"
     }

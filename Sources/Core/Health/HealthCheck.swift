@@ -30,6 +30,7 @@ public enum HealthCheck: String, CaseIterable, Codable, Sendable {
     case backupForeign = "backup_foreign"
     case backupTooOld = "backup_too_old"
     case mailFailing = "mail_failing"
+    case eventsFailing = "events_failing"
 
     public enum Severity: String, Codable, Sendable {
         /// The cluster has lost some of its margin.
@@ -68,6 +69,7 @@ public enum HealthCheck: String, CaseIterable, Codable, Sendable {
         case .backupForeign: "A clone may share the backup destination"
         case .backupTooOld: "The last backup failed or is too old"
         case .mailFailing: "Email isn't being sent"
+        case .eventsFailing: "Bucket events aren't being delivered"
         }
     }
 
@@ -99,6 +101,7 @@ public enum HealthCheck: String, CaseIterable, Codable, Sendable {
         case .backupForeign: "Stop any clone, and run holdfast backup create --adopt."
         case .backupTooOld: "Run holdfast backup create, and fix any error that it reports."
         case .mailFailing: "Run holdfast config test mail ADDRESS, and fix what it reports."
+        case .eventsFailing: "Run holdfast config test bucket_events, and fix what it reports."
         }
     }
 

@@ -80,15 +80,17 @@ import Wire
         public var repairs: Repairs?
         /// The group's unsent mail, if this replica leads.
         public var outbox: Outbox?
+        /// The undelivered events of the group's buckets, if this replica leads.
+        public var events: Outbox?
     }
 
     @Wire public struct Outbox: WireMessage, Codable, Equatable {
         public var length: UInt64 = 0
-        /// How long the oldest mail has been due.
+        /// How long the oldest message has been due.
         public var oldestSeconds: UInt64 = 0
-        /// The mails that were given up since the last one was sent.
+        /// The messages that were given up recently.
         public var dropped: UInt64 = 0
-        /// Why the last attempt failed, while a mail waits for a retry or some were given up.
+        /// Why the last attempt failed, while a message waits for a retry or some were given up.
         @Limit(NodeReport.maxTextBytes) public var lastError: String? = nil
 
         private var isWellFormed: Bool { NodeReport.isPrintable(self.lastError ?? "") }

@@ -72,7 +72,7 @@ public struct SigV2Claim: Equatable, Sendable {
     }
 
     /// The subresources and response overrides. Other query parameters are not signed.
-    private static let signedParameters: Set<String> = [
+    public static let signedParameters: Set<String> = [
         "accelerate", "acl", "analytics", "cors", "delete", "inventory", "lifecycle", "location",
         "logging", "metrics", "notification", "object-lock", "partNumber", "policy", "replication",
         "requestPayment", "response-cache-control", "response-content-disposition",

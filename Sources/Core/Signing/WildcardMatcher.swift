@@ -8,6 +8,12 @@ public struct WildcardMatcher: Sendable {
     /// Whether a match was given up, so that its result means nothing.
     public var isExhausted: Bool { self.stepsLeft < 0 }
 
+    /// Counts other work against the same budget, and returns whether it fits.
+    public mutating func spend(_ steps: Int) -> Bool {
+        self.stepsLeft -= steps
+        return !self.isExhausted
+    }
+
     /// Returns whether the whole text matches. Only the last star needs backtracking, because
     /// earlier ones have already matched as little as possible.
     public mutating func matches(_ pattern: ArraySlice<UInt8>, _ text: [UInt8]) -> Bool {
@@ -15,8 +21,7 @@ public struct WildcardMatcher: Sendable {
         var (place, position) = (pattern.startIndex, 0)
         var lastStar: (after: Int, position: Int)?
         while position < text.count {
-            self.stepsLeft -= 1
-            if self.isExhausted { return false }
+            guard self.spend(1) else { return false }
             let byte = place < pattern.endIndex ? pattern[place] : nil
             if byte == any {
                 place += 1

@@ -178,7 +178,7 @@ final class EdgeRouter: HTTPResponder {
             let isPage = match == nil && !hostNamesBucket && Self.isUnsignedPageLoad(head)
             let kind = Refusal(of: error).kind
             if isPage, [.forbidden, .noSuchKey].contains(kind) {
-                await self.web.sendNotFound(exchange)
+                await self.web.sendFallback(exchange)
             } else {
                 await (isPage ? self.web : api).refuse(error, exchange)
             }
@@ -214,11 +214,12 @@ final class EdgeRouter: HTTPResponder {
 }
 
 extension RequestHead {
-    /// Whether this is an S3 read without credentials, such as that of a public object.
+    /// Whether this is an S3 read without credentials, whose answer depends only on its URL.
     package var isAnonymousRead: Bool {
         (self.method == .get || self.method == .head || self.method == .options) && self.isUnsigned
             && self.path.count > 1 && !SignedURLAPI.handles(self) && !FilesAPI.handles(self)
             && !NextcloudAPI.handles(self) && !WebDAVAPI.handles(self) && !WebUI.handles(self)
-            && !CloudFrontAPI.handles(self)
+            && !CloudFrontAPI.handles(self) && !self.headers.contains("x-amz-checksum-mode")
+            && !self.headers.contains("x-amz-expected-bucket-owner")
     }
 }

@@ -113,6 +113,19 @@ struct JSONBody {
         return time
     }
 
+    func bucket(_ name: String) throws -> BucketName {
+        guard let bucket = BucketName(try self.requiredText(name)), !bucket.isAddress else {
+            throw Refusal.invalid(
+                name, "Enter a bucket name such as my-app: 3 to 63 of a-z, 0-9, . and -")
+        }
+        return bucket
+    }
+
+    /// Returns the member `prefix`, the beginning of object keys. By default it is empty.
+    func keyPrefix() throws -> String {
+        try self.text("prefix", limitBytes: CatalogLimits.objectKeyBytes.upperBound) ?? ""
+    }
+
     func user(_ name: String) throws -> UserName {
         guard let user = UserName(try self.requiredText(name)) else {
             throw Refusal.invalid(name, "Enter a \(name) such as ada: \(UserName.rule)")

@@ -15,6 +15,15 @@ extension APIExchange {
     /// The cache node that passed the request on. `clientAddress` is then only that node's claim.
     package var cacheNode: HTTPPeer? { self.request.peer }
 
+    /// What bucket policies may rely on, or `nil` behind a cache node. It ignores the public URL.
+    var trustedClient: AccessRequest.Client? {
+        guard self.cacheNode == nil else { return nil }
+        return AccessRequest.Client(
+            address: self.clientAddress, isSecure: self.request.isSecure,
+            referer: self.head.headers.text("referer"),
+            userAgent: self.head.headers.text("user-agent"))
+    }
+
     /// Whether `origin` is a configured URL, rather than what the request names.
     package var hasPublicURL: Bool { self.publicURL != nil }
 

@@ -43,7 +43,7 @@ package struct Authority: Sendable {
         return all[0]
     }
 
-    /// Decides each of some requests. The exchange is stopped once one that was granted no longer is.
+    /// Decides several requests. The exchange is stopped if a granted one is denied later.
     package func decide(
         _ requests: [AccessRequest], of principal: Principal?, in name: BucketName,
         for exchange: APIExchange
@@ -89,7 +89,8 @@ package struct Authority: Sendable {
         _ requests: [AccessRequest], by permissions: BucketPermissions, _ live: LiveSubject?,
         _ deadline: Instant
     ) async throws -> [Permission] {
-        let (bucket, subject) = (permissions.bucket, try await live?.current(deadline: deadline))
+        let subject = try await live?.current(deadline: deadline)
+        let bucket = permissions.bucket
         if permissions.hasConditions {
             try self.access.metadata.cluster.clock.requireSynchronized()
         }
@@ -188,15 +189,4 @@ package struct Authority: Sendable {
         return drive
     }
 
-}
-
-extension APIExchange {
-    fileprivate var trustedClient: AccessRequest.Client? {
-        guard self.cacheNode == nil else { return nil }
-        // Unlike `self.isSecure`, this doesn't follow the public URL.
-        return AccessRequest.Client(
-            address: self.clientAddress, isSecure: self.request.isSecure,
-            referer: self.head.headers.text("referer"),
-            userAgent: self.head.headers.text("user-agent"))
-    }
 }

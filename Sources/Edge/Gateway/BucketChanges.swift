@@ -48,6 +48,14 @@ import Primitives
                 throw Refusal(.forbidden, "Ask an administrator to allow object lock")
             }
             try await self.checkRetention(lock.defaultRetention?.period ?? .zero)
+        case .events(let rules):
+            // Not from the cache, which may lack a target that was just added.
+            let config = try await self.authority.access.metadata.cluster.config(
+                deadline: self.exchange.deadline)
+            let known = EventTarget.all(in: config[.bucketEvents]).map { $0.name }
+            if let name = rules.map(\.arn.target).first(where: { !known.contains($0) }) {
+                throw Refusal(.invalidArgument, "The operator has defined no target \(name.text)")
+            }
         case .policy, .acl, .publicAccessBlock, .ownership, .lifecycle, .versioning, .crossOrigin:
             break
         }
@@ -130,6 +138,7 @@ extension ConfigureBucket.Change {
                 ?? "object lock without a default retention"
         case .versioning(let isEnabled): isEnabled ? "versioning enabled" : "versioning suspended"
         case .crossOrigin: "CORS rules"
+        case .events(let rules): "event notifications" + (rules.isEmpty ? " deleted" : "")
         }
     }
 }

@@ -12,7 +12,7 @@ package struct Principal: Equatable, Sendable {
     /// The access key that signed the request, without its secret, or `nil` for other credentials.
     package private(set) var accessKey: AccessKey?
     /// The session that sent the request, or `nil` for other credentials.
-    var session: TokenHash?
+    private(set) var session: TokenHash?
     /// When the presigned URL or form expires, or `nil` if the request is neither.
     package var presignedUntil: Timestamp?
 
@@ -23,6 +23,13 @@ package struct Principal: Equatable, Sendable {
         self.owner = owner
         self.teams = teams
         self.label = label
+    }
+
+    /// Creates the principal of a session, which must not be scoped.
+    package init(of signedIn: SignedInUser) {
+        self.init(
+            signedIn.user.name.owner, teams: signedIn.user.teams, label: signedIn.session.label)
+        self.session = signedIn.session.token
     }
 
     init(_ accessKey: AccessKey, teams: [Membership]) {

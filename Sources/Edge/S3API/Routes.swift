@@ -14,7 +14,8 @@ extension S3Route {
         .bucket(.head, "", "HeadBucket", nil, BucketOperations.head),
         .bucket(.delete, "", "DeleteBucket", .deleteBucket, BucketOperations.delete),
         .bucket(
-            .get, "location", "GetBucketLocation", .getBucketLocation, BucketOperations.getLocation),
+            .get, "location", "GetBucketLocation", .getBucketLocation,
+            BucketOperations.getLocation),
         .bucket(.get, "", "ListObjects", .listBucket, ListingOperations.listObjects),
         .bucket(
             .get, "versions", "ListObjectVersions", .listBucketVersions,
@@ -47,6 +48,12 @@ extension S3Route {
         .bucket(.put, "tagging", "PutBucketTagging", .putBucketTagging, TaggingOperations.put),
         .bucket(
             .delete, "tagging", "DeleteBucketTagging", .putBucketTagging, TaggingOperations.delete),
+        .bucket(
+            .get, "notification", "GetBucketNotificationConfiguration", .getBucketNotification,
+            EventOperations.get),
+        .bucket(
+            .put, "notification", "PutBucketNotificationConfiguration", .putBucketNotification,
+            EventOperations.put),
         .bucket(.get, "policy", "GetBucketPolicy", .getBucketPolicy, PolicyOperations.get),
         .bucket(.put, "policy", "PutBucketPolicy", .putBucketPolicy, PolicyOperations.put),
         .reset("policy", "DeleteBucketPolicy", .deleteBucketPolicy, .policy(nil, isPublic: false)),
@@ -87,7 +94,9 @@ extension S3Route {
         .object(
             .head, "", "HeadObject", .getObject, allowing: ["partNumber"], ObjectOperations.get),
         .object(.delete, "", "DeleteObject", .deleteObject, ObjectOperations.delete),
-        .object(.get, "attributes", "GetObjectAttributes", .getObject, AttributesOperation.get),
+        .object(
+            .get, "attributes", "GetObjectAttributes", .getObjectAttributes, AttributesOperation.get
+        ),
         .object(.get, "acl", "GetObjectAcl", .getObjectAcl, ACLOperations.get),
         .object(.put, "acl", "PutObjectAcl", nil, ACLOperations.put),
         .object(.get, "tagging", "GetObjectTagging", .getObjectTagging, TaggingOperations.get),
@@ -113,7 +122,8 @@ extension S3Route {
             .put, "uploadId", "UploadPart", .putObject, allowing: ["partNumber"],
             MultipartOperations.putPart),
         .object(
-            .get, "uploadId", "ListParts", .listMultipartUploadParts, MultipartOperations.listParts),
+            .get, "uploadId", "ListParts", .listMultipartUploadParts,
+            MultipartOperations.listParts),
         .object(
             .post, "uploadId", "CompleteMultipartUpload", .putObject, allowing: [],
             MultipartOperations.complete),

@@ -9,6 +9,7 @@ import DriveAccess
 import Gateway
 import HTTPSyntax
 import ObjectAccess
+import Signing
 
 /// The S3 API of an edge (Amazon S3 API Reference).
 package struct S3API: EdgeAPI {
@@ -55,8 +56,15 @@ package struct S3API: EdgeAPI {
         // Authenticate first, to reveal nothing to a client without a valid signature.
         let requester = try await self.authenticate(exchange)
         let request = try self.request(exchange, of: requester.principal, signed: requester)
-        try await S3Call(exchange.head.method, path: exchange.path, query: request.query).perform(
-            request)
+        let call = try S3Call(exchange.head.method, path: exchange.path, query: request.query)
+        // Otherwise whoever has a URL for an upload could append `legal-hold` to it.
+        let isSigV2 = requester.principal.presignedUntil != nil && !requester.isPresigned
+        if isSigV2, call.route.subresource != "",
+            !SigV2Claim.signedParameters.contains(call.route.subresource)
+        {
+            throw S3Refusal(.accessDenied, "\(call.route.name) requires Signature Version 4")
+        }
+        try await call.perform(request)
     }
 
     /// Refuses all requests alike until one is authorized, since drives are named after users.

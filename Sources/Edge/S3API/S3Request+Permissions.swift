@@ -42,6 +42,7 @@ extension S3Request {
             action, key, version: key == nil ? nil : try self.query.version())
         (request.requested, request.uploadStep) = (controls, step)
         var others = step == .start ? controls.actions : []
+        if action == .getObjectAttributes { others.append(.getObject) }
         if key == nil, action.kind == .list {
             request.values[.prefix] = String(
                 decoding: self.query.value("prefix") ?? [], as: UTF8.self)

@@ -63,7 +63,7 @@ import Signing
         S3RequestBody(ExchangeBody(self.exchange), form, chain: self.signature?.chain)
     }
 
-    /// Reads a small XML body, and returns its root. Throws `MalformedXML` if that has another name.
+    /// Reads a small XML body, and returns its root. Throws `MalformedXML` for another root.
     func document(_ name: String) async throws -> XMLElement {
         let root = try XMLElement.read(request: try await self.collectBody())
         guard root.name == name else { throw S3Refusal(.malformedXML) }

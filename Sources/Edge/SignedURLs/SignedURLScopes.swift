@@ -24,10 +24,13 @@ package final class SignedURLScope: Sendable {
     /// Creates a scope.
     ///
     /// - Parameter user: The bucket's owner, or `nil` if the owner isn't a user.
-    init(_ bucket: Bucket, user: User?, revocations: URLRevocationState, revoked: Set<UInt64>) {
+    init(
+        _ bucket: Bucket, user: User?, revocations: URLRevocationState, revoked: Set<UInt64>,
+        after earlier: SignedURLScope?
+    ) {
         self.bucket = bucket
         self.owner = Principal(bucket.owner, teams: user?.teams ?? [])
-        self.permissions = BucketPermissions(bucket)
+        self.permissions = BucketPermissions(bucket, after: earlier?.permissions)
         self.revocations = revocations
         self.revoked = revoked
         self.epochs = SignedURLAPI.epochs(of: revocations, keyEpoch: user?.keyEpoch ?? 0)
@@ -117,7 +120,9 @@ package final class SignedURLScopes: Sendable {
         let bucket = try await self.source.currentBucket(name, deadline: deadline)
         let user = try await self.source.user(bucket.owner, deadline: deadline)
         guard bucket.revocations.revokedCount > 0 else {
-            return SignedURLScope(bucket, user: user, revocations: bucket.revocations, revoked: [])
+            return SignedURLScope(
+                bucket, user: user, revocations: bucket.revocations, revoked: [],
+                after: self.scopes.lastValue(name))
         }
         let key = ListName(bucket: name, revision: bucket.revocations.revision)
         let list = try await self.lists.value(key, in: self.environment, deadline: deadline) {
@@ -127,7 +132,9 @@ package final class SignedURLScopes: Sendable {
             }
         }
         return list.map {
-            SignedURLScope(bucket, user: user, revocations: $0.revocations, revoked: $0.revoked)
+            SignedURLScope(
+                bucket, user: user, revocations: $0.revocations, revoked: $0.revoked,
+                after: self.scopes.lastValue(name))
         }
     }
 }

@@ -77,7 +77,15 @@ package struct WebUI: EdgeAPI {
             .respond(toLink: exchange)
         } else if path.starts(with: Self.appPrefix) {
             try await self.sendFile(at: path.dropFirst(Self.appPrefix.count), exchange)
-        } else if path.elementsEqual("/".utf8) || path.elementsEqual("/ui".utf8) {
+        } else {
+            await self.sendFallback(exchange)
+        }
+    }
+
+    /// Answers a browser at a path that has no page: the root leads to the app, and others get 404.
+    package func sendFallback(_ exchange: APIExchange) async {
+        let path = exchange.head.path
+        if path.elementsEqual("/".utf8) || path.elementsEqual("/ui".utf8) {
             await Self.redirect(to: "/ui/", exchange)
         } else {
             await self.sendNotFound(exchange)
@@ -147,7 +155,7 @@ package struct WebUI: EdgeAPI {
             expires: visit?.link.expires)
     }
 
-    package func sendNotFound(_ exchange: APIExchange) async {
+    private func sendNotFound(_ exchange: APIExchange) async {
         var headers = Self.headers(exchange)
         headers.addChecked("Content-Type", "text/html; charset=utf-8")
         headers.addChecked("Cache-Control", "no-store")

@@ -30,7 +30,7 @@ extension ClusterOperator {
     /// Creates an access key for an owner, who doesn't need to exist yet. The secret can't be
     /// retrieved again.
     package func createAccessKey(
-        for owner: OwnerID
+        for owner: OwnerID, scope: KeyScope? = nil
     ) async throws(OperatorError) -> (id: AccessKeyID, secret: String) {
         let name =
             AccessKeyID.operatorPrefix + Hex.encode(self.environment.randomBytes(8)).uppercased()
@@ -43,7 +43,8 @@ extension ClusterOperator {
         let made = try await self.addCredential(.accessKey(id)) {
             made async throws(OperatorError) in
             let key = AccessKey(
-                id: id, owner: owner, state: .active, wrappedSecret: made.wrapped, epoch: epoch)
+                id: id, owner: owner, state: .active, wrappedSecret: made.wrapped, epoch: epoch,
+                scope: scope)
             return AddResult(try await self.submit(CreateAccessKey(key)))
         }
         return (id, String(decoding: made.revealed, as: UTF8.self))

@@ -1,6 +1,8 @@
 import APIDocuments
 import Catalog
 import Cryptography
+import FileClient
+import Formats
 import IORuntime
 import Node
 import Primitives
@@ -10,7 +12,7 @@ import Settings
 /// authority.
 enum KeyCommand {
     static let subcommand = Subcommand(
-        name: "key", summary: "create, list, disable and revoke keys",
+        name: "key", summary: BucketCommand.summary,
         help: """
             \(Self.verbs.usage(of: "key"))
 
@@ -32,16 +34,27 @@ enum KeyCommand {
             "list", "[--json]", also: "[--dir DIR]",
             help: "list all keys with their owner and state"
         ) { call in
-            Self.report(try await call.cluster().keys(), isJSON: call.options.flag("json"))
+            let keys = try await call.cluster().keys()
+            Self.report(keys, at: call.environment.wallClock, isJSON: call.options.flag("json"))
         },
         Verb(
-            "create", "OWNER [--json]", also: "[--dir DIR]",
-            help: "create an access key with full access to OWNER's buckets and no others. "
+            "create", "OWNER [--bucket BUCKET] [OPTIONS] [--json]",
+            also: "[--dir DIR] " + Self.scopeOptions,
+            help: "create an access key with OWNER's rights, or only for BUCKET, with --prefix, "
+                + "--access and --expires as in holdfast help bucket. "
                 + "The secret is shown only once"
         ) { call in
             let owner = try Self.owner(call.operands[0])
-            let key = try await call.cluster().createAccessKey(for: owner)
-            Self.report(key, owner, isJSON: call.options.flag("json"))
+            let scope = try call.options.value("bucket").map {
+                try Self.scope(in: $0, call.options, from: call.environment.wallClock)
+            }
+            if scope == nil,
+                let name = ["prefix", "access", "expires"].first(where: call.options.isGiven)
+            {
+                throw CommandError.option(name, requires: "--bucket")
+            }
+            let key = try await call.cluster().createAccessKey(for: owner, scope: scope)
+            Self.report((key.id.text, key.secret), owner, isJSON: call.options.flag("json"))
         },
         Verb(
             "disable", "ID", also: "[--dir DIR]",
@@ -111,6 +124,33 @@ enum KeyCommand {
         to close connections that are already open.
 
         """
+
+    /// The options of a scoped key. `--prefix` is a list, because `add-signer` takes several.
+    static let scopeOptions = "[--prefix PREFIX]… [--access MODE] [--expires WHEN]"
+
+    static func scope(in name: String, _ options: ParsedOptions, from now: Timestamp) throws
+        -> KeyScope
+    {
+        guard let bucket = BucketName(name) else {
+            throw CommandError.usage("invalid bucket name '\(name)'")
+        }
+        guard let access = KeyScope.Access.named(options.value("access") ?? "read-write") else {
+            throw CommandError.usage("--access: expected read, write or read-write")
+        }
+        let lifetime = try options.lifetime(in: KeyScope.lifetimeSeconds, from: now)
+        return KeyScope(
+            bucket: bucket, prefix: try Self.prefix(options), access: access,
+            expires: lifetime.map { now + Duration.seconds($0) })
+    }
+
+    static func prefix(_ options: ParsedOptions) throws -> String {
+        let prefix = options.repeated.first?.value ?? ""
+        let maxBytes = CatalogLimits.objectKeyBytes.upperBound
+        guard options.repeated.count <= 1, prefix.utf8.count <= maxBytes else {
+            throw CommandError.usage("--prefix: expected one prefix of at most \(maxBytes) bytes")
+        }
+        return prefix
+    }
 
     private static func set(_ state: AccessKeyState, _ call: Invocation) async throws {
         guard let id = AccessKeyID(call.operands[0]) else {
@@ -184,17 +224,26 @@ extension KeyCommand {
         var state: String?
         var prefixes: [String]?
         var secret: String?
+        var bucket: String?
+        var prefix: String?
+        var access: String?
+        var expires: String?
     }
 
-    private static func report(_ keys: ClusterOperator.Keys, isJSON: Bool) {
+    private static func report(_ keys: ClusterOperator.Keys, at now: Timestamp, isJSON: Bool) {
+        func line(_ key: AccessKey) -> Line {
+            Line(
+                key: key.id.text, kind: "access", owner: key.owner.text,
+                state: key.scope?.hasExpired(at: now) == true ? "expired" : "\(key.state)",
+                bucket: key.scope?.bucket.text, prefix: key.scope?.prefix,
+                access: key.scope?.access.name, expires: key.scope?.expires.map { ISOTime.text($0) }
+            )
+        }
         // The key with the highest number is the newest, and signs new URLs.
         let signing = keys.urlKeys.compactMap { UInt32($0.id) }.max().map(String.init)
         if isJSON {
             let lines =
-                keys.accessKeys.map {
-                    Line(
-                        key: $0.id.text, kind: "access", owner: $0.owner.text, state: "\($0.state)")
-                }
+                keys.accessKeys.map(line)
                 + keys.urlKeys.map { key in
                     guard let grant = key.grant else {
                         return Line(
@@ -209,7 +258,11 @@ extension KeyCommand {
             return
         }
         for key in keys.accessKeys {
-            OutputLine.write("\(key.id)  access key of \(key.owner), \(key.state)")
+            let details = [
+                line(key).state, key.scope?.summary, line(key).expires.map { "until \($0)" },
+            ]
+            let text = TransferText.printable(details.compactMap { $0 }.joined(separator: ", "))
+            OutputLine.write("\(key.id)  access key of \(key.owner), \(text)")
         }
         for key in keys.urlKeys {
             if let grant = key.grant {
@@ -223,12 +276,10 @@ extension KeyCommand {
         }
     }
 
-    private static func report(
-        _ made: (id: AccessKeyID, secret: String), _ owner: OwnerID, isJSON: Bool
-    ) {
+    static func report(_ made: (id: String, secret: String), _ owner: OwnerID?, isJSON: Bool) {
         if isJSON {
             let line = Line(
-                key: made.id.text, kind: "access", owner: owner.text, secret: made.secret)
+                key: made.id, kind: "access", owner: owner?.text, secret: made.secret)
             Terminal.write(JSONLine.text(line), to: .output)
         } else {
             OutputLine.write(

@@ -61,6 +61,7 @@ struct Subcommand: Sendable {
         SlotsCommand.subcommand,
         ClockCommand.subcommand,
         KeyCommand.subcommand,
+        BucketCommand.subcommand,
         UserCommand.subcommand,
         TeamCommand.subcommand,
         ConfigCommand.subcommand,

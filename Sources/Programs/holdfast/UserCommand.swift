@@ -64,7 +64,7 @@ enum UserCommand {
         Verb("quota", "NAME --quota SIZE|none", run: Self.setQuota),
         Verb(
             "remove", "NAME --transfer-to OTHER|nobody [--yes]",
-            help: "delete a user permanently; their drive goes to OTHER, or is deleted",
+            help: "delete a user permanently; OTHER gets their drives and buckets",
             run: Self.remove),
         Verb(
             "policy", "[--directory on|off] [--require-two-factor on|off]",
@@ -175,7 +175,10 @@ enum UserCommand {
             try Self.name(call.operands[0]), try Self.newOwner(call).map(Self.name)
         )
         try await call.cluster().withAccounts { accounts in
-            try await accounts.remove(name, newOwner: newOwner)
+            for (bucket, owner) in try await accounts.remove(name, newOwner: newOwner) {
+                let reason = newOwner == nil ? ", because it has object lock" : ""
+                OutputLine.write("transferred bucket \(bucket) to \(owner)\(reason)")
+            }
         }
     }
 
@@ -212,7 +215,8 @@ enum UserCommand {
         guard call.options.flag("yes") else {
             throw CommandError.usage(
                 "--transfer-to nobody permanently deletes every drive of \(call.operands[0]), "
-                    + "with its trash and versions; add --yes to confirm")
+                    + "with its trash and versions, and their buckets without object lock; "
+                    + "add --yes to confirm")
         }
         return nil
     }

@@ -36,7 +36,7 @@ enum VersionsCommand {
         Verb(
             "enable", "BUCKET [--days N]",
             help: "enable versioning: keep overwritten and deleted objects forever, or for N "
-                + "days, after which they are deleted within hours"
+                + "days, after which they are deleted within a day. Other lifecycle rules stay"
         ) { call in
             let days = try call.settings.number("days", in: Self.days)
             let (bucket, client) = try await Self.bucket(call, for: "enable")

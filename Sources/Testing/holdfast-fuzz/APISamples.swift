@@ -35,8 +35,12 @@ enum APISamples {
         |x-amz-checksum-crc32: poTHxg==|If-None-Match: *||0123456789
         PUT /box/b/c|x-amz-copy-source: box/a|x-amz-metadata-directive: REPLACE\#
         |x-amz-copy-source-if-unmodified-since: Sun, 06 Nov 2094 08:49:37 GMT
+        PATCH /v1/config/object_lock||{"allow":"on"}
         parts=UploadId POST /box/m?uploads
         PUT /box/m?uploadId=$parts&partNumber=1||a
+        PUT /vault|x-amz-bucket-object-lock-enabled: true|x-amz-object-ownership: ObjectWriter
+        PUT /vault/a|x-amz-tagging: k=v+w&l|x-amz-acl: public-read|x-amz-object-lock-mode: \#
+        GOVERNANCE|x-amz-object-lock-retain-until-date: 2026-02-01T00:00:00Z||a
         delta=id POST /v1/uploads||{"path":"/ada/r","size":10,\#
         "base":{"file_id":"$file","version_id":"$new"}}
         """#)
@@ -158,6 +162,26 @@ enum APISamples {
         GET /index.php/login/v2/flow/0-0.1767225600.a.b
         """#
 
+    static let policy = """
+        {"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":"*","Action":"s3:Get*",\
+        "Resource":"arn:aws:s3:::box/p/?*.txt","Condition":{"NumericLessThan":{"s3:max-keys":9},\
+        "DateLessThan":{"aws:CurrentTime":"2030-01-01"},"Null":{"s3:ExistingObjectTag/k":true},\
+        "ForAllValues:StringLike":{"s3:RequestObjectTagKeys":["k*"]}}},{"Effect":"Deny",\
+        "Principal":{"AWS":["arn:aws:iam:::user/ben"]},"NotAction":"s3:PutObject",\
+        "NotResource":"arn:aws:s3:::box","Condition":{"IpAddress":{"aws:SourceIp":"10.0.0.0/8"}}}]}
+        """
+
+    static let lifecycle = """
+        <LifecycleConfiguration><Rule><Status>Enabled</Status><Filter/><Expiration><Days>9</Days>\
+        </Expiration><NoncurrentVersionExpiration><NoncurrentDays>3</NoncurrentDays>\
+        <NewerNoncurrentVersions>2</NewerNoncurrentVersions></NoncurrentVersionExpiration>\
+        <AbortIncompleteMultipartUpload><DaysAfterInitiation>1</DaysAfterInitiation>\
+        </AbortIncompleteMultipartUpload></Rule><Rule><ID>t</ID><Status>Enabled</Status><Filter>\
+        <And><Prefix>t/</Prefix><Tag><Key>k</Key><Value>v</Value></Tag><ObjectSizeLessThan>9\
+        </ObjectSizeLessThan></And></Filter><Expiration><Date>2030-01-01T00:00:00Z</Date>\
+        </Expiration></Rule></LifecycleConfiguration>
+        """
+
     private static let s3 = #"""
         token=NextContinuationToken GET /box?list-type=2&max-keys=1&encoding-type=url
         GET /box?list-type=2&continuation-token=$token&delimiter=/&prefix=b&start-after=a
@@ -177,6 +201,24 @@ enum APISamples {
         PUT /box?acl|x-amz-acl: private
         PUT /box?publicAccessBlock||<PublicAccessBlockConfiguration><BlockPublicAcls>true\#
         </BlockPublicAcls></PublicAccessBlockConfiguration>
+        PUT /box?policy||\#(Self.policy)
+        GET /box?policyStatus
+        PUT /box?lifecycle||\#(Self.lifecycle)
+        PUT /box?ownershipControls||<OwnershipControls><Rule><ObjectOwnership>ObjectWriter\#
+        </ObjectOwnership></Rule></OwnershipControls>
+        PUT /box/t/a|x-amz-copy-source: vault/a|x-amz-tagging-directive: COPY
+        PUT /box/a?tagging||<Tagging><TagSet><Tag><Key>k</Key><Value/></Tag></TagSet></Tagging>
+        PUT /vault?object-lock||<ObjectLockConfiguration><ObjectLockEnabled>Enabled\#
+        </ObjectLockEnabled><Rule><DefaultRetention><Mode>COMPLIANCE</Mode><Days>1</Days>\#
+        </DefaultRetention></Rule></ObjectLockConfiguration>
+        PUT /vault/a?retention|x-amz-bypass-governance-retention: true||<Retention><Mode>\#
+        GOVERNANCE</Mode><RetainUntilDate>2026-01-20T00:00:00Z</RetainUntilDate></Retention>
+        PUT /vault/a?legal-hold||<LegalHold><Status>ON</Status></LegalHold>
+        GET /vault/a
+        400 PUT /box?notification||<NotificationConfiguration><QueueConfiguration><Filter><S3Key>\#
+        <FilterRule><Name>prefix</Name><Value>a</Value></FilterRule></S3Key></Filter><Event>\#
+        s3:ObjectCreated:*</Event><Queue>arn:aws:sqs:::hook</Queue></QueueConfiguration>\#
+        </NotificationConfiguration>
         POST /f/box/a?expires-in=60&starts-in=1&methods=PUT&network=10.0.0.0/8&body-limit=9
         POST /f/box/?revoke=all
         """#

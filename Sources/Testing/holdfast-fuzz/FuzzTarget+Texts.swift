@@ -1,3 +1,4 @@
+import CFuzzing
 import Catalog
 import Cryptography
 import FileClient
@@ -14,6 +15,7 @@ import Settings
 import Signing
 import SyncPlan
 import WebDAV
+import Wire
 
 extension FuzzTarget {
     private static let date = "Sun, 06 Nov 1994 08:49:37 GMT"
@@ -53,12 +55,15 @@ extension FuzzTarget {
             #"<and xmlns="DAV:"><gt><prop><getlastmodified/></prop><literal>1700000000</literal>"#
                 + "</gt><like><prop><displayname/></prop><literal>%a%</literal></like></and>"
         ) { SearchCondition(try XMLElement.read($0)) },
-        Self(
-            "document.lifecycle",
-            "<LifecycleConfiguration><Rule><Status>Enabled</Status><Filter/>"
-                + "<NoncurrentVersionExpiration><NoncurrentDays>3</NoncurrentDays>"
-                + "</NoncurrentVersionExpiration></Rule></LifecycleConfiguration>"
-        ) { try LifecycleDocument.read($0) },
+        Self("document.lifecycle", APISamples.lifecycle) {
+            let rules = try LifecycleDocument.read($0)
+            _ = LifecycleDocument.text(rules)
+            let stored = LifecycleConfiguration(rules: rules, changed: Timestamp(milliseconds: 1))
+            _ = stored.expiry(
+                of: sample(ObjectKey("t/a")), size: 5, tags: [], created: stored.changed)
+            return Self.roundTrip(stored) { try LifecycleConfiguration(decoding: $0.encoded) }
+        },
+        .text("document.bucket-policy", APISamples.policy) { try Self.decide(by: $0) },
         Self(
             "document.cors",
             "<CORSConfiguration><CORSRule><AllowedOrigin>https://*.a</AllowedOrigin><AllowedMethod>"
@@ -70,7 +75,7 @@ extension FuzzTarget {
             "<AccessControlPolicy><AccessControlList><Grant><Grantee><ID>ada</ID></Grantee>"
                 + "<Permission>FULL_CONTROL</Permission></Grant></AccessControlList>"
                 + "</AccessControlPolicy>"
-        ) { try ACLOperations.check($0, owner: sample(OwnerID("ada"))) },
+        ) { try ACLOperations.read($0) },
         Self(
             "document.post-policy",
             #"{"expiration":"2026-01-01T00:00:00Z","conditions":[{"bucket":"b"},"#
@@ -166,4 +171,27 @@ extension FuzzTarget {
             return ObjectKey($0)
         },
     ]
+
+    /// Parses a policy, and checks that a cache node's ignorance of the client never adds a right.
+    private static func decide(by text: String) throws -> BucketPolicy {
+        var request = AccessRequest(.getObject, ObjectKey("p/é.txt"))
+        (request.values, request.requested.tags) = ([.maxKeys: "5"], [ObjectTag("k", "v")])
+        let bucket = Bucket(
+            name: sample(BucketName("box")), version: VersionID(position: 1),
+            owner: sample(OwnerID("ada")), created: request.time, wrappedKey: [],
+            settings: BucketSettings(policy: text))
+        let (policy, permissions) = (
+            try BucketPolicy(text, of: bucket.name), BucketPermissions(bucket)
+        )
+        for user in [nil, OwnerID("ben"), bucket.owner] {
+            (request.user, request.client) = (user, nil)
+            let isAllowed = permissions.decide(request) != .denied
+            request.client = .init(
+                address: "10.0.0.1", isSecure: true, referer: "a", userAgent: nil)
+            if permissions.decide(request) == .denied, isAllowed {
+                holdfast_fuzz_fail("allows more through a cache node")
+            }
+        }
+        return policy
+    }
 }

@@ -17,6 +17,8 @@ export {pickFolder} from "./files/folder-picker.js";
 
 export {AccountView} from "./views/account.js";
 
+export {BucketsView} from "./views/buckets.js";
+
 export {openAccountMenu} from "./accounts/menu.js";
 
 export {SetupView, setupSteps} from "./accounts/setup.js";

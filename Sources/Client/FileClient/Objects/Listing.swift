@@ -75,7 +75,7 @@ package struct ListingPage: Equatable, Sendable {
 
     /// Decodes a key. Listings are requested percent-encoded, because keys may contain characters
     /// that XML forbids.
-    static func decode(_ element: XMLElement?, _ isEncoded: Bool) -> String? {
+    package static func decode(_ element: XMLElement?, _ isEncoded: Bool) -> String? {
         guard let text = element?.text else { return nil }
         guard isEncoded else { return text }
         // Amazon S3 encodes a space as "+", and a plus sign as "%2B".

@@ -11,29 +11,46 @@ package struct VersionClient: Sendable {
 
     private var edges: EdgeClient { self.objects.edges }
 
-    /// Enables versioning.
+    private static let ruleID = "old versions"
+
+    /// Enables versioning. Lifecycle rules that were set in another way stay.
     ///
     /// - Parameter days: How long to retain noncurrent versions, including existing ones, or `nil`
     ///   to keep them forever.
     package func enable(
         in bucket: RemotePath, days: Int?
     ) async throws(FileClientError) {
-        if let days {
-            var document = XMLWriter(hasDeclaration: false)
-            document.element("LifecycleConfiguration") { xml in
-                xml.element("Rule") { xml in
-                    xml.element("Status", "Enabled")
-                    xml.element("NoncurrentVersionExpiration") {
-                        $0.element("NoncurrentDays", days)
-                    }
-                }
+        let others = try await self.rules(of: bucket).filter { $0.first("ID")?.text != Self.ruleID }
+        var document = XMLWriter(hasDeclaration: false)
+        document.element("LifecycleConfiguration") { xml in
+            for rule in others { xml.element(rule) }
+            guard let days else { return }
+            xml.element("Rule") { xml in
+                xml.element("ID", Self.ruleID)
+                xml.element("Filter")
+                xml.element("Status", "Enabled")
+                xml.element("Expiration") { $0.element("ExpiredObjectDeleteMarker", true) }
+                xml.element("NoncurrentVersionExpiration") { $0.element("NoncurrentDays", days) }
             }
-            _ = try await self.edges.fetch(
-                EdgeRequest(.put, bucket, query: [("lifecycle", "")]), body: document.bytes)
-        } else {
-            _ = try await self.edges.fetch(EdgeRequest(.delete, bucket, query: [("lifecycle", "")]))
         }
+        let isEmpty = others.isEmpty && days == nil
+        _ = try await self.edges.fetch(
+            EdgeRequest(isEmpty ? .delete : .put, bucket, query: [("lifecycle", "")]),
+            body: isEmpty ? [] : document.bytes)
         try await self.setVersioning("Enabled", of: bucket)
+    }
+
+    private func rules(of bucket: RemotePath) async throws(FileClientError) -> [XMLElement] {
+        do throws(FileClientError) {
+            let response = try await self.edges.fetch(
+                EdgeRequest(.get, bucket, query: [("lifecycle", "")]))
+            if let document = response.document { return document.all("Rule") }
+        } catch {
+            guard case .refused(let refusal, _) = error, refusal.status == Status.notFound.rawValue
+            else { throw error }
+            return []
+        }
+        throw .malformedResponse(subject: bucket.description)
     }
 
     /// Suspends versioning. Existing versions are kept.

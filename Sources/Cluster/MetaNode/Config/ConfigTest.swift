@@ -1,5 +1,6 @@
 import Catalog
 import ClusterClient
+import Formats
 import HTTPSyntax
 import HTTPTransport
 import IORuntime
@@ -17,6 +18,7 @@ struct ConfigTest: Sendable {
         ConfigSection.links.name: Self.links,
         ConfigSection.retention.name: Self.retention,
         ConfigSection.webhooks.name: Self.webhooks,
+        ConfigSection.bucketEvents.name: Self.bucketEvents,
         ConfigSection.acme.name: Self.acme,
         ConfigSection.network.name: Self.network,
     ]
@@ -28,6 +30,26 @@ struct ConfigTest: Sendable {
     /// The administrator, or `nil` for the operator.
     let user: User?
     let deadline: Instant
+
+    private static func bucketEvents(_ test: ConfigTest) async throws -> [ConfigFinding] {
+        let targets = try WebhookReceiver.targets(in: test.settings)
+        guard !targets.isEmpty else { return [.ok("No target is defined")] }
+        let message: JSONValue = ["Service": "Holdfast", "Event": "s3:TestEvent", "Records": []]
+        return await withTaskGroup(of: ConfigFinding.self) { group in
+            for (name, receiver) in targets {
+                let id = "msg_" + Hex.encode(test.meta.environment.randomBytes(16))
+                group.addTask {
+                    guard let error = await receiver.deliver(message.bytes, id: id, at: nil) else {
+                        return .ok("\(name.text) accepted the test event")
+                    }
+                    return .problem("\(name.text): \(error)")
+                }
+            }
+            var findings: [ConfigFinding] = []
+            for await finding in group { findings.append(finding) }
+            return findings.sorted { $0.text < $1.text }
+        }
+    }
 
     private static func network(_ test: ConfigTest) async throws -> [ConfigFinding] {
         guard let url = HTTPURL(test.input) else { return [.problem("Enter \(HTTPURL.rule)")] }

@@ -13,6 +13,8 @@ package final class DutyReports: Sendable {
     package let recount: RecountCounters
     package let repair: RepairGauges
     let webhooks: (delivered: Counter, failed: Counter)
+    let events: (delivered: Counter, failed: Counter, discarded: Counter)
+    let eventBacklogs = Mutex<[GroupID: NodeReport.Outbox]>([:])
     private let deletionBacklog: Gauge
     private let deletionBacklogs = Mutex<[GroupID: UInt64]>([:])
     private let pendingWork: Gauge
@@ -35,6 +37,14 @@ package final class DutyReports: Sendable {
             registry.counter(
                 "holdfast_webhook_failures_total",
                 help: "Failed attempts to send a webhook message.")
+        )
+        self.events = (
+            registry.counter(
+                "holdfast_event_deliveries_total", help: "Bucket events that were accepted."),
+            registry.counter(
+                "holdfast_event_failures_total", help: "Failed attempts to send a bucket event."),
+            registry.counter(
+                "holdfast_event_discards_total", help: "Bucket events whose target was removed.")
         )
         self.mailSent = registry.counter(
             "holdfast_mail_sent_total", help: "Messages that the mail server has accepted.")

@@ -68,7 +68,7 @@ struct LeaderContext: Sendable {
         RetentionSync.self,
         ShareDelivery.self, JobRecovery.self, SlotMover.self, BucketAccounting.self,
         DeletionBacklog.self, WorkDispatch.self, HoldingsScan.self, WebhookDispatch.self,
-        MailDelivery.self, HealthMail.self,
+        MailDelivery.self, HealthMail.self, EventDelivery.self,
     ]
 
     init(_ meta: MetaNode, _ group: GroupID, _ term: Term) {
@@ -171,5 +171,12 @@ struct LeaderContext: Sendable {
             results.count == commands.count
         else { return nil }
         return results
+    }
+
+    /// Proposes an urgent command, and returns its outcome. Throws if it has none that is known.
+    func submit<C: Command>(_ command: C) async throws -> C.Outcome {
+        guard let result = await self.propose([AnyCommand(command)], isUrgent: true)?.first
+        else { throw ClusterError.unavailable("the command's outcome is unknown") }
+        return try result.outcome(of: C.self)
     }
 }

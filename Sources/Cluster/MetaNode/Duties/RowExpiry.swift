@@ -10,7 +10,7 @@ struct RowExpiry: LeaderDuty {
     private let lead: LeaderContext
 
     private static let pause: Duration = .seconds(5)
-    /// The pause between commands while there is a backlog, so that requests are not delayed.
+    /// The shortest pause between commands. A backlog takes at most half of the group's time.
     private static let shortPause: Duration = .milliseconds(20)
 
     init(_ lead: LeaderContext) { self.lead = lead }
@@ -24,6 +24,8 @@ struct RowExpiry: LeaderDuty {
         }
         await self.lead.noteClock(error: found?.clock.error(of: reading.date) ?? .zero)
         guard let rows = found?.due else { return nil }
-        return await self.lead.propose([AnyCommand(rows)]) == nil ? nil : Self.shortPause
+        let began = self.lead.now
+        guard await self.lead.propose([AnyCommand(rows)]) != nil else { return nil }
+        return max(Self.shortPause, min(self.lead.now - began, Self.pause))
     }
 }

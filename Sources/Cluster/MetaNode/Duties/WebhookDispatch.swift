@@ -6,7 +6,6 @@ import HTTPTransport
 import IORuntime
 import OrderedStorage
 import Primitives
-import Synchronization
 import Telemetry
 
 /// Serves the group's due webhooks, each in a task of its own. See Design/webhooks.md.
@@ -17,7 +16,6 @@ struct WebhookDispatch: LeaderDuty {
     /// A webhook gives up its slot after so many messages.
     private static let roundsPerTurn = 16
     private static let lookupTimeout: Duration = .seconds(5)
-    private static let sendTimeout: Duration = .seconds(15)
     /// The pause after the cluster itself has failed, which counts as no attempt.
     private static let errorPause: Duration = .milliseconds(500)
 
@@ -37,12 +35,9 @@ struct WebhookDispatch: LeaderDuty {
             } ?? []
         self.last = due.count == Self.webhooksPerStep ? due.last : nil
         guard !due.isEmpty else { return nil }
-        // From a random place, so that none waits for a slot indefinitely.
-        let start = self.lead.environment.randomBytes(2).reduce(0) { $0 << 8 | Int($1) } % due.count
-        for (id, creator) in due[start...] + due[..<start] where self.slots.take(id, of: creator) {
-            self.lead.meta.loop.spawn { [self] in
-                await TenantContext(.user(creator.text)).run { await self.serve(id, of: creator) }
-                self.slots.release(id)
+        self.slots.start(due, on: self.lead, key: { ($0.id, $0.creator) }) { [self] webhook in
+            await TenantContext(.user(webhook.creator.text)).run {
+                await self.serve(webhook.id, of: webhook.creator)
             }
         }
         return Self.busyPause
@@ -72,7 +67,7 @@ struct WebhookDispatch: LeaderDuty {
             id, for: Subject(creator, teams: user?.teams ?? []),
             epoch: user.flatMap { $0.isRemoved ? nil : $0.keyEpoch },
             isSuspended: user?.isActive != true || !settings.values.flag("enabled"))
-        switch try await self.propose(advance) {
+        switch try await self.lead.submit(advance) {
         case .nothingToSend: return false
         case .cursorAdvanced: return true
         case .messageReady(let message, let webhook):
@@ -83,62 +78,21 @@ struct WebhookDispatch: LeaderDuty {
             let counters = self.lead.reports.webhooks
             (record.status.map { $0 / 100 == 2 } == true ? counters.delivered : counters.failed)
                 .add()
-            _ = try await self.propose(record)
+            _ = try await self.lead.submit(record)
             return true
         }
     }
 
-    private func propose<C: Command>(_ command: C) async throws -> C.Outcome {
-        guard let result = await self.lead.propose([AnyCommand(command)], isUrgent: true)?.first
-        else { throw ClusterError.unavailable("the command's outcome is unknown") }
-        return try result.outcome(of: C.self)
-    }
-
-    /// Sends a message, signed as Standard Webhooks 1.0 specifies, and returns the status.
+    /// Sends a message, and returns the status.
     private func send(
         _ message: WebhookMessage, of webhook: Webhook, _ outbound: OutboundClient
     ) async throws -> UInt16 {
         guard let url = HTTPURL(webhook.url) else { throw OutboundError.unknownHost(webhook.host) }
         let secret = try self.lead.meta.secrets.masterKeys.unwrap(
             webhook.wrappedSecret, context: MetaSecrets.Context.of(.webhook(webhook.id)))
-        let name = WebhookMessage.name(message.id)
-        let time = (self.lead.time ?? self.lead.environment.wallClock).seconds
-        let signature = HMACSHA256.authenticate(
-            Array("\(name).\(time).".utf8) + message.body, key: secret)
-        var headers = HeaderBlock()
-        try headers.add("Content-Type", "application/json")
-        try headers.add("webhook-id", name)
-        try headers.add("webhook-timestamp", "\(time)")
-        try headers.add("webhook-signature", "v1," + Base64.encode(signature))
-        return try await outbound.send(
-            .post, url, headers: headers, body: message.body, maxResponseBytes: 0,
-            deadline: self.lead.now + Self.sendTimeout
-        ).status.rawValue
+        return try await WebhookReceiver(url: url, key: secret, outbound: outbound)
+            .post(message.body, id: WebhookMessage.name(message.id), at: self.lead.time)
     }
 }
 
-/// The webhooks that a group's leader is serving. Each has one request at a time.
-package final class WebhookSlots: Sendable {
-    package static let capacity = 64
-    /// Further slots, for users who have none.
-    package static let reserve = 64
-
-    private let creators = Mutex<[WebhookID: UserName]>([:])
-
-    package init() {}
-
-    /// Takes a slot, unless the webhook has one already or must wait.
-    package func take(_ id: WebhookID, of creator: UserName) -> Bool {
-        self.creators.withLock { creators in
-            let held = creators.values.count { $0 == creator }
-            let limit = Self.capacity + (held == 0 ? Self.reserve : 0)
-            guard creators[id] == nil, creators.count < limit, held < Webhook.maxPerUser else {
-                return false
-            }
-            creators[id] = creator
-            return true
-        }
-    }
-
-    package func release(_ id: WebhookID) { self.creators.withLock { $0[id] = nil } }
-}
+package typealias WebhookSlots = DeliverySlots<WebhookID, UserName>

@@ -160,7 +160,7 @@ private final class Attempts: Sendable {
     private struct State {
         /// Each user has one attempt at a time.
         var running: [UserName: UInt64] = [:]
-        var retries: [UInt64: (time: Instant, pause: Duration)] = [:]
+        var retries: [UInt64: DeliveryRetry] = [:]
         var lastError: String?
         /// The mails that were given up since the last success, and when the last one was.
         var dropped: (count: Int, time: Instant)?
@@ -190,11 +190,9 @@ private final class Attempts: Sendable {
         self.state.withLock { state in
             state.running[mail.user] = nil
             guard let failure else { return }
-            let pause = state.retries[mail.id].map {
-                min($0.pause * 2, Self.retryPauses.upperBound)
-            }
-            let next = pause ?? Self.retryPauses.lowerBound
-            (state.retries[mail.id], state.lastError) = ((now + next, next), failure)
+            state.retries[mail.id] = DeliveryRetry(
+                after: state.retries[mail.id], pauses: Self.retryPauses, at: now)
+            state.lastError = failure
         }
     }
 

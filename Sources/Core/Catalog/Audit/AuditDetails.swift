@@ -39,6 +39,8 @@ import Wire
         case sender = 30
         /// The seconds for which a link allows public caching, or `none`.
         case publicCache = 31
+        /// The limits of an access key, such as `read access to photos/2026/*`.
+        case scope = 32
 
         public static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
     }

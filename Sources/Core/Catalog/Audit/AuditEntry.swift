@@ -88,6 +88,9 @@ public enum AuditAction: UInt8, CaseIterable, WireMessage {
     case bucketChanged = 70
     /// The lock or ACL of the named `BUCKET/KEY` was changed or bypassed.
     case objectChanged = 71
+    /// An administrator deleted the named bucket's owner, and transferred or deleted the bucket.
+    case bucketTransferred = 72
+    case bucketDeleted = 73
 }
 
 extension OpenEntry {

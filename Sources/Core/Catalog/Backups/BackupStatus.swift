@@ -35,6 +35,11 @@ import Wire
     @Limit(Self.maxNameBytes) public var foreign: String?
     /// When a backup last found damage there, unless a full verification has found none since.
     public var damaged: Timestamp?
+    /// The default retention of the repository's bucket at the last backup.
+    public var lockDays: UInt32 = 0
+    public var isComplianceLock: Bool = false
+    /// The number of backups that the repository must still have.
+    public var keptCount: UInt32 = 0
 }
 
 /// Replaces the `BackupStatus`, unless a later revision is recorded.

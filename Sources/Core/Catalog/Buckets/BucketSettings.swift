@@ -14,6 +14,7 @@ import Wire
     public var lifecycle: LifecycleConfiguration?
     /// Once set, it is never removed, and versioning stays enabled.
     public var objectLock: ObjectLockConfiguration?
+    @Limit(EventRule.maxPerBucket) public var eventRules: [EventRule] = []
 
     /// Whether `public-read` has any effect.
     public var honorsACLs: Bool {
@@ -33,6 +34,9 @@ import Wire
     public let ignoresACLs: Bool
     public let blocksPolicy: Bool
     public let restrictsPolicy: Bool
+
+    public static let all = PublicAccessBlock(
+        blocksACLs: true, ignoresACLs: true, blocksPolicy: true, restrictsPolicy: true)
 }
 
 /// Whether a bucket allows ACLs. Its owner owns all its objects either way.
@@ -63,7 +67,7 @@ public enum BucketRefusal: UInt8, Error, WireMessage, CustomStringConvertible {
         case .lockNotEnabled: "Object lock is not enabled for this bucket"
         case .versionLocked: "The version is protected by object lock"
         case .settingsTooLarge: "The bucket's policy and rules are too large together. Remove some"
-        case .isDrive: "Drives have no policies, ACLs, tags, lifecycle rules or object lock"
+        case .isDrive: "Drives have no policies, ACLs, tags, events, lifecycle rules or object lock"
         }
     }
 }

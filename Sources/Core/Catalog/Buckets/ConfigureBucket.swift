@@ -18,6 +18,7 @@ import Wire
         @Tag(7) case versioning(isEnabled: Bool)
         /// The CORS rules. The first that matches a request applies.
         @Tag(8) @Limit(CatalogLimits.crossOriginRules) case crossOrigin([CrossOriginRule])
+        @Tag(9) @Limit(EventRule.maxPerBucket) case events([EventRule])
     }
 
     @Label("_") public let bucket: BucketName
@@ -83,6 +84,7 @@ import Wire
         case .crossOrigin(let rules):
             guard CrossOriginRule.areWithinLimits(rules) else { return .settingsTooLarge }
             bucket.crossOrigin = rules
+        case .events(let rules): bucket.settings.eventRules = rules
         }
         return nil
     }

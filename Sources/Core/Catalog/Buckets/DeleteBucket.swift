@@ -29,15 +29,10 @@ import Wire
         }
         // The scan removes what is left of the bucket in the expiry queue.
         if bucket.settings.lifecycle != nil { try LifecycleScan.start(in: self.name, entry) }
+        try EventQueue.close(of: bucket, in: entry)
         let settings = entry.view.scan(Tables.settings.prefix(self.name))
         while let row = try settings.next() { entry.delete(row.key) }
-        var usage = try entry.view.usage(of: self.name, ownedBy: bucket.owner)
-        if usage.limitBytes == nil {
-            entry.quotas.deleteUsage(of: self.name, ownedBy: bucket.owner)
-        } else {
-            (usage.balance, usage.items, usage.isDeleted) = (0, 0, true)
-            entry.quotas.set(usage)
-        }
+        try entry.quotas.releaseUsage(of: bucket)
         try entry.set(Tables.buckets[self.name], to: nil)
         entry.invalidate(.bucket(self.name))
         return .bucketDeleted

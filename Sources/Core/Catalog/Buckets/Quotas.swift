@@ -66,6 +66,17 @@ struct Quotas {
         self.entry.put(Tables.usages[usage.bucket, usage.owner], usage)
     }
 
+    /// Stops counting a bucket against its owner's quota.
+    func releaseUsage(of bucket: Bucket) throws(StoreError) {
+        var usage = try self.entry.view.usage(of: bucket.name, ownedBy: bucket.owner)
+        if usage.limitBytes == nil {
+            self.deleteUsage(of: bucket.name, ownedBy: bucket.owner)
+        } else {
+            (usage.balance, usage.items, usage.isDeleted) = (0, 0, true)
+            self.set(usage)
+        }
+    }
+
     func deleteUsage(of bucket: BucketName, ownedBy owner: OwnerID) {
         self.entry.delete(Tables.usages[bucket, owner])
     }

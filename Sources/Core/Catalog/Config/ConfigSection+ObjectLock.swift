@@ -7,6 +7,7 @@ extension ConfigSection {
             ConfigField(
                 "allow", .flag, label: "Allow new buckets with object lock", defaultValue: "off"),
             ConfigField(
-                "max_retention", .days(1...36_500), label: "Longest retention", defaultValue: "365"),
+                "max_retention", .days(1...36_500), label: "Longest retention",
+                defaultValue: "365"),
         ])
 }

@@ -1,3 +1,6 @@
+import HTTPSyntax
+import Primitives
+
 extension ConfigSection {
     public static let webhooks = ConfigSection(
         "webhooks", title: "Webhooks",
@@ -9,4 +12,52 @@ extension ConfigSection {
                 defaultValue: "on")
         ],
         testHelp: "Lists the webhooks whose messages don't arrive.")
+
+    public static let bucketEvents = ConfigSection(
+        "bucket_events", title: "Bucket events",
+        help: "The owner of any S3 bucket can have its events sent to these targets.",
+        fields: [
+            ConfigField(
+                "targets", .lines, label: "Targets",
+                help: "One NAME URL on each line. Only the operator sees the URLs' paths.",
+                rule: { EventTarget.parse(line: $0) == nil ? "lines of the form NAME URL" : nil },
+                redacted: { EventTarget.parse(line: $0).map { "\($0.name.text) \($0.url.origin)" } }
+            ),
+            ConfigField(
+                "secret", .secret, label: "Signing secret",
+                rule: { EventTarget.key(ofSecret: $0) == nil ? "at least 24 bytes in base64" : nil }
+            ),
+        ],
+        isOperatorOnly: true, testHelp: "Sends an s3:TestEvent to each target.",
+        check: { values in
+            let names = EventTarget.all(in: values).map { $0.name }
+            guard Set(names).count == names.count, names.count <= EventTarget.maxCount else {
+                return ConfigProblem(
+                    "targets", "Enter at most \(EventTarget.maxCount), with different names")
+            }
+            return names.isEmpty || values.hasSecret
+                ? nil : ConfigProblem("secret", "Set one first, from: openssl rand -base64 32")
+        })
+}
+
+extension EventTarget {
+    /// Returns the targets in the values of `ConfigSection.bucketEvents`.
+    public static func all(in values: ConfigValues) -> [(name: EventTarget, url: HTTPURL)] {
+        values.lines("targets").compactMap(Self.parse)
+    }
+
+    /// Decodes a secret as the libraries for Standard Webhooks do.
+    public static func key(ofSecret text: String) -> [UInt8]? {
+        Base64.decode(text.dropFirst(text.hasBytePrefix("whsec_") ? 6 : 0)).flatMap {
+            $0.count < 24 ? nil : $0
+        }
+    }
+
+    fileprivate static func parse(line: String) -> (name: EventTarget, url: HTTPURL)? {
+        let words = line.splitBytes(separator: " ").map(String.init)
+        guard words.count == 2, let name = Self(words[0]), let url = HTTPURL(words[1]) else {
+            return nil
+        }
+        return (name, url)
+    }
 }

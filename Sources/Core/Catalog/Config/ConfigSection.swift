@@ -11,7 +11,7 @@ import Wire
         .mail,
         .links,
         .retention, .objectLock,
-        .webhooks,
+        .webhooks, .bucketEvents,
         .acme,
         .network,
     ]
@@ -84,6 +84,8 @@ import Wire
     public private(set) var isAnnounced: Bool = false
     /// Checks a text, or each of the lines. If it is invalid, returns what it "must be".
     public private(set) var rule: (@Sendable (String) -> String?)? = nil
+    /// Returns what administrators may see of a line, if not all of it.
+    public private(set) var redacted: (@Sendable (String) -> String?)? = nil
 
     fileprivate func unmetRule(_ text: String) -> String? {
         guard !text.isEmpty else { return nil }

@@ -5,7 +5,7 @@ import Primitives
 struct LifecycleVisit {
     /// The older versions that one step examines, after the newest ones.
     private static let versionsPerStep = 64
-    /// Checking so many rules costs as much as a row.
+    /// Comparing the prefixes of so many rules costs as much as a row, or as applying one rule.
     private static let rulesPerRow = 16
 
     private let key: ObjectKey
@@ -24,6 +24,7 @@ struct LifecycleVisit {
         entry.meter.remainingRows -= configuration.rules.count / Self.rulesPerRow
         self.rules = configuration.rules(for: key)
         guard !self.rules.isEmpty else { return nil }
+        entry.meter.remainingRows -= self.rules.count
         (self.key, self.bucket, self.configuration) = (key, bucket, configuration)
         (self.deletes, self.entry) = (deletes, entry)
     }
@@ -35,8 +36,9 @@ struct LifecycleVisit {
         if let current = head, self.isDue(self.lifespan(ofLatest: .object(current))) {
             guard self.entry.hasVersions(for: 1) else { return self.state.queued = self.entry.now }
             self.entry.takeNextVersion()
-            _ = try self.entry.objects.deleteCurrent(current, of: self.key, in: self.bucket)
-            try self.countDeletion()
+            let marker = try self.entry.objects.deleteCurrent(
+                current, of: self.key, in: self.bucket)
+            try self.record(marker == nil ? .expiry : .expiryMarker, of: marker)
             head = nil
         }
         if self.bucket.versioning != .never {
@@ -71,7 +73,7 @@ struct LifecycleVisit {
         for version in versions {
             defer { superseded = version.created }
             guard let start = superseded else { continue }
-            self.entry.meter.remainingRows -= rules.count / Self.rulesPerRow
+            self.entry.meter.remainingRows -= rules.count / 2
             let age = rules.filter { $0.keptVersions <= newer && $0.filter.selects(version) }
                 .compactMap(\.noncurrentAge).min()
             guard let age,
@@ -121,17 +123,26 @@ struct LifecycleVisit {
 
     /// Returns whether to delete something now, and otherwise notes when.
     private mutating func isDue(_ span: Lifespan?) -> Bool {
-        if self.deletes, let span, self.entry.clock.hasEnded(span) { return true }
-        self.state.next = self.earliest([self.state.next, span])
+        guard let span else { return false }
+        let (now, end) = (self.entry.now, self.entry.clock.end(of: span))
+        if self.deletes, end <= now { return true }
+        // The queue goes by dates alone. What is overdue but too young, as after downtime, moves
+        // back, or it would hold up the rest. A day is the limit, as the age clock may be advanced.
+        let next =
+            span.end > now
+            ? Lifespan(from: span.end, for: .zero)
+            : Lifespan(from: min(max(end, now), now + .days(1)), for: .zero).stamped(now)
+        self.state.next = self.earliest([self.state.next, next])
         return false
     }
 
     private func delete(_ version: ObjectVersion) throws(StoreError) {
         try self.entry.objects.delete(version, of: self.key, in: self.bucket.name)
-        try self.countDeletion()
+        try self.record(.expiry, of: version.id)
     }
 
-    private func countDeletion() throws(StoreError) {
+    private func record(_ kind: BucketEvent.Kind, of version: VersionID?) throws(StoreError) {
+        try self.entry.objects.announce(kind, version: version, of: self.key, in: self.bucket)
         var usage = try self.entry.view.usage(of: self.bucket.name, ownedBy: self.bucket.owner)
         (usage.expiredCount, usage.lastExpired) = (usage.expiredCount &+ 1, self.entry.now)
         self.entry.quotas.set(usage)

@@ -5,7 +5,7 @@ import Wire
 /// A key's entry in the group's expiry queue: when a lifecycle rule may next delete something of
 /// it. The entry only triggers a `LifecycleVisit`, so an outdated one deletes nothing.
 @Wire struct ObjectExpiry: WireMessage {
-    /// The earliest lifespan of the versions and uploads that have been examined.
+    /// When the first of the examined versions and uploads needs another visit.
     var next: Lifespan?
     /// When a visit was asked for or interrupted. If this is set, the entry is due.
     var queued: Timestamp?
@@ -54,9 +54,13 @@ import Wire
 /// The progress of the one pass over a bucket's keys that follows a change of its lifecycle rules.
 @Wire struct LifecycleScan: WireMessage {
     private static let keysPerStep = 256
+    /// Leaves most of a command to other rows.
+    private static let rowsPerStep = 1_500
 
     let queued: Timestamp
     var last: ObjectKey?
+    /// The `Bucket.version` of a bucket that the pass deletes; see `TransferBucket`.
+    var purged: VersionID?
 
     static func start(in bucket: BucketName, _ entry: OpenEntry) throws(StoreError) {
         try entry.set(Tables.lifecycleScans[bucket], to: LifecycleScan(queued: entry.now))
@@ -66,8 +70,12 @@ import Wire
     static func advance(_ old: Self, at row: RowKey<Self>, in entry: OpenEntry) throws(StoreError) {
         let bucket = try row.fields(in: Tables.lifecycleScans)
         let keys = try old.nextKeys(in: bucket, entry.view)
+        if let purged = old.purged, try entry.bucket(bucket)?.version == purged {
+            return try entry.set(row, to: try old.purge(keys, in: bucket, entry))
+        }
         var scan = LifecycleScan(queued: entry.now, last: old.last)
-        for key in keys where entry.hasSpareRows || key == keys.first {
+        let maxRows = entry.rowsUsed + Self.rowsPerStep
+        for key in keys where entry.hasSpareRows && entry.rowsUsed < maxRows || key == keys.first {
             try ObjectExpiry.expire(
                 ObjectExpiry(), at: Tables.objectExpiries[bucket, key.utf8], in: entry)
             scan.last = key

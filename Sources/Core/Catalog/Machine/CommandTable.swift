@@ -11,6 +11,7 @@ public enum CommandTable {
         // Buckets and signed URLs.
         CreateBucket.self,
         DeleteBucket.self,
+        TransferBucket.self,
         ConfigureBucket.self,
         SetBucketSetting.self,
         SetBucketLimit.self,
@@ -130,6 +131,7 @@ public enum CommandTable {
         ChangeWebhook.self,
         AdvanceWebhook.self,
         RecordWebhookDelivery.self,
+        RemoveEvents.self,
 
         // Locks.
         LockItem.self,

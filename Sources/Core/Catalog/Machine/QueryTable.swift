@@ -7,6 +7,7 @@ public enum QueryTable {
         BucketQuery.self,
         BucketsQuery.self,
         BucketSettingQuery.self,
+        BucketUsageQuery.self,
         RevokedURLsQuery.self,
 
         // Objects and manifests.

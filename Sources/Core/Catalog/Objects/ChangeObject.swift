@@ -51,6 +51,10 @@ import Wire
             entry.objects.keep(.object(head), of: self.key, in: self.bucket)
             try ObjectExpiry.review(self.key, in: bucket, entry)
         }
+        if case .tags(let tags) = self.change {
+            try entry.objects.announce(
+                tags.isEmpty ? .deleteTags : .putTags, head, of: self.key, in: bucket)
+        }
         return .objectChanged
     }
 

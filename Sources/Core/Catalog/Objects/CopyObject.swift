@@ -57,6 +57,7 @@ import Wire
             checksums: source.checksums, attributes: self.attributes ?? source.attributes)
         head.attributes.controls = self.controls
         try entry.objects.makeCurrent(head, of: self.key, in: bucket)
+        try entry.objects.announce(.copy, head, of: self.key, in: bucket)
         return .stored(head.version, at: head.modified)
     }
 }

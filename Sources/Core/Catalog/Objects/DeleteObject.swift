@@ -27,6 +27,10 @@ import Wire
         let current = try entry.view.head(self.key, in: self.bucket)
         if let refusal: Outcome = self.precondition.refusal(for: current) { return refusal }
         let marker = try entry.objects.deleteCurrent(current, of: self.key, in: bucket)
+        if current != nil || marker != nil {
+            try entry.objects.announce(
+                marker == nil ? .delete : .deleteMarker, version: marker, of: self.key, in: bucket)
+        }
         try ObjectExpiry.schedule(self.key, in: bucket, entry)
         return marker.map { .objectHidden(by: $0) } ?? .objectDeleted(existed: current != nil)
     }

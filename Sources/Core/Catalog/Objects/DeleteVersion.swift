@@ -23,17 +23,18 @@ import Wire
 
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let bucket = try entry.bucket(self.bucket) else { return .noSuchBucket }
-        let outcome = try self.delete(in: entry)
+        let outcome = try self.delete(from: bucket, in: entry)
         try ObjectExpiry.schedule(self.key, in: bucket, entry)
         return outcome
     }
 
-    private func delete(in entry: OpenEntry) throws(StoreError) -> Outcome {
+    private func delete(from bucket: Bucket, in entry: OpenEntry) throws(StoreError) -> Outcome {
         let (key, name, objects) = (self.key, self.bucket, entry.objects)
         let current = try entry.view.head(key, in: name)
         if let current, VersionName(of: current.version) == self.version {
             entry.delete(Tables.heads[name, key.utf8])
             try objects.release(current, of: key, in: name)
+            try objects.announce(.delete, version: current.version, of: key, in: bucket)
             try objects.restoreLatest(of: key, in: name, olderThan: current.version)
             entry.invalidate(.object(name, key))
             return .versionDeleted(wasMarker: false)
@@ -42,6 +43,7 @@ import Wire
             return .versionDeleted(wasMarker: false)
         }
         try objects.delete(older, of: key, in: name)
+        try objects.announce(.delete, version: older.id, of: key, in: bucket)
         guard case .deleteMarker = older else { return .versionDeleted(wasMarker: false) }
         if current == nil {
             try objects.restoreLatest(of: key, in: name)

@@ -18,6 +18,8 @@ import Wire
     public private(set) var attributes = ObjectAttributes()
     public let content: ObjectContent
     public private(set) var precondition: ObjectPrecondition = .none
+    /// Forms and copies between buckets are stored by this command too.
+    public private(set) var event: BucketEvent.Kind = .put
 
     @Wire public enum Outcome: CommandOutcome, ConditionalOutcome {
         @Tag(22) case stored(VersionID, at: Timestamp)
@@ -60,6 +62,7 @@ import Wire
             etag: self.etag, sha256: self.sha256, checksums: self.checksums,
             attributes: self.attributes)
         try entry.objects.makeCurrent(head, of: self.key, in: bucket)
+        try entry.objects.announce(self.event, head, of: self.key, in: bucket)
         return .stored(head.version, at: head.modified)
     }
 

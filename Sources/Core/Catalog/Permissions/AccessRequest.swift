@@ -40,7 +40,7 @@ public struct AccessRequest: Sendable {
     public var uploadStep: UploadStep?
     /// Whether administrators allow public access.
     public var allowsPublicAccess = true
-    /// The request is denied if the policy's wildcards need more steps than this.
+    /// The request is denied if the policy needs more steps than this.
     public var maxSteps = 250_000
 
     public init(_ action: S3Action, _ key: ObjectKey? = nil, version: VersionName? = nil) {

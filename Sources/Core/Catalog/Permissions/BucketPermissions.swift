@@ -40,6 +40,14 @@ public final class BucketPermissions: Sendable {
         self.policy?.keys.isDisjoint(with: ConditionKey.ofClient) == false
     }
 
+    /// Whether any statement allows everyone to delete something.
+    public var mayLetStrangersDelete: Bool {
+        self.policy?.statements.contains {
+            $0.isAllow && $0.isForEveryone
+                && !$0.actions.isDisjoint(with: [.deleteObject, .deleteObjectVersion])
+        } == true
+    }
+
     private var isRestricted: Bool {
         self.bucket.settings.publicAccessBlock?.restrictsPolicy == true
             && self.policy?.isPublic == true

@@ -17,6 +17,9 @@ public struct BucketPolicy: Sendable {
     /// Whether it allows anything to strangers.
     public let isPublic: Bool
 
+    /// Whether each statement allows something to everyone, under whatever conditions.
+    public var allowsEveryone: [Bool] { self.statements.map { $0.isAllow && $0.isForEveryone } }
+
     /// Parses a policy.
     ///
     /// - Throws: `PolicyError` for any element, action, operator or key that isn't understood.
@@ -67,7 +70,12 @@ struct PolicyStatement: Sendable {
     func applies(to request: AccessRequest, on resource: [UInt8], _ matcher: inout WildcardMatcher)
         -> Bool
     {
-        guard self.actions.contains(request.effectiveAction),
+        // A version ID must not get around a Deny if anyone can guess it, or an ACL accepts it.
+        let isPlain =
+            !self.isAllow && (request.version == .null || request.existing?.isPublic == true)
+        guard matcher.spend(20 * (1 + request.teams.count / 8)),
+            self.actions.contains(request.effectiveAction)
+                || isPlain && self.actions.contains(request.action),
             (self.isForEveryone || self.names(request)) != self.principals.isNegated,
             self.resources.patterns.contains(where: { matcher.matches($0[...], resource) })
                 != self.resources.isNegated
@@ -124,7 +132,9 @@ struct PolicyStatement: Sendable {
                 var name = text[...]
                 if text.hasPrefix("arn:aws:iam::"), fields.count == 6 {
                     if fields[5] == "root" { name = fields[4] }
-                    if fields[5].hasPrefix("user/") { name = fields[5].dropFirst("user/".count) }
+                    if fields[5].hasBytePrefix("user/") {
+                        name = fields[5].dropFirst("user/".count)
+                    }
                 }
                 guard
                     text == "*"

@@ -11,13 +11,25 @@ import Wire
         case write = 2
         /// Both, and deleting, tagging and extending retention.
         case readWrite = 3
+
+        /// The name in the files API and on the command line.
+        public var name: String { self == .readWrite ? "read-write" : "\(self)" }
+
+        public static func named(_ name: String) -> Access? {
+            Self.allCases.first { $0.name == name }
+        }
     }
+
+    public static let lifetimeSeconds: ClosedRange<Int64> = 1...(3_650 * 86_400)
 
     public let bucket: BucketName
     /// The bytes with which all keys must begin.
     @Limit(CatalogLimits.objectKeyBytes.upperBound) public let prefix: String
     public let access: Access
     public var expires: Timestamp?
+
+    /// The limits in words, without the expiry.
+    public var summary: String { "\(self.access.name) access to \(self.bucket)/\(self.prefix)*" }
 
     public func hasExpired(at time: Timestamp) -> Bool { self.expires.map { $0 <= time } ?? false }
 

@@ -50,6 +50,8 @@ struct PolicyCondition: Sendable {
     /// Whether all of the request's values must match, which they do if there are none.
     private let needsAll: Bool
     private let isOptional: Bool
+    /// What testing a value costs, besides its length, in steps of a `WildcardMatcher`.
+    private let steps: Int
 
     private static let comparisons: [String: @Sendable (Int64, Int64) -> Bool] = [
         "Equals": { $0 == $1 }, "LessThan": { $0 < $1 }, "LessThanEquals": { $0 <= $1 },
@@ -71,6 +73,7 @@ struct PolicyCondition: Sendable {
         self.isOptional = operation.hasSuffix("IfExists")
         let base = String(
             operation.dropFirst(set?.count ?? 0).dropLast(self.isOptional ? "IfExists".count : 0))
+        self.steps = operands.reduce(300) { $0 + 4 + $1.utf8.count / 8 }
         self.isNegated = Self.negations[base] != nil
         self.needsAll = set == nil ? self.isNegated : set == "ForAllValues:"
         self.test = try Self.test(Self.negations[base] ?? base, of: key, operands)
@@ -124,7 +127,11 @@ struct PolicyCondition: Sendable {
     }
 
     func holds(for request: AccessRequest, _ matcher: inout WildcardMatcher) -> Bool {
+        guard matcher.spend(self.steps) else { return false }
         let values = self.values(of: request)
+        guard values.allSatisfy({ matcher.spend(self.steps + 4 * $0.utf8.count) }) else {
+            return false
+        }
         if case .isAbsent(let flags) = self.test { return flags.contains(values.isEmpty) }
         if values.isEmpty, self.isOptional { return true }
         let count = values.count { self.matches($0, &matcher) != self.isNegated }
@@ -134,8 +141,6 @@ struct PolicyCondition: Sendable {
     private func matches(_ value: String, _ matcher: inout WildcardMatcher) -> Bool {
         switch self.test {
         case .equals(let texts, let ignoresCase):
-            // Folding shortens a text to a third at most, and a long header is slow to fold.
-            guard texts.contains(where: { 3 * $0.count >= value.utf8.count }) else { return false }
             return texts.contains(Array((ignoresCase ? value.lowercased() : value).utf8))
         case .like(let patterns):
             let text = Array(value.utf8)

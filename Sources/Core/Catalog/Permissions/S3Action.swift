@@ -63,6 +63,7 @@ public enum S3Action: String, CaseIterable, Sendable {
         .getObjectAcl: .getObjectVersionAcl, .putObjectAcl: .putObjectVersionAcl,
         .getObjectTagging: .getObjectVersionTagging, .putObjectTagging: .putObjectVersionTagging,
         .deleteObjectTagging: .deleteObjectVersionTagging,
+        .getObjectAttributes: .getObjectVersionAttributes,
     ]
 
     public var kind: Kind { Self.kinds[self] ?? .administer }

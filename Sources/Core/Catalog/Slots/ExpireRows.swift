@@ -59,11 +59,13 @@ extension ExpireRows {
         var expired: [(rank: Int, end: Timestamp, row: SlotRowName)] = []
         for section in SlotSection.allCases where section.isIndexed {
             let first = try view.queuedRows(of: section, through: clock.time)
+            let weight =
+                section == Tables.lifecycleScans.section ? CatalogLimits.expiredRowsPerCommand : 1
             for (rank, row) in first.enumerated() {
                 guard let value = try view.value(of: row), let span = try row.lifespan(value) else {
                     continue
                 }
-                if clock.hasEnded(span) { expired.append((rank, span.end, row)) }
+                if clock.hasEnded(span) { expired.append((rank * weight, span.end, row)) }
             }
             // Queries refuse by log time what has expired, even if it isn't old enough to delete.
             if needsEntry || first.isEmpty { continue }

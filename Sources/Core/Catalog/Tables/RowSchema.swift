@@ -18,7 +18,7 @@ public enum RowSchema {
         // Objects.
         Tables.buckets.kind, Tables.bucketsByOwner.kind, Tables.settings.kind, Tables.usages.kind,
         Tables.charges.kind, Tables.revokedURLs.kind, Tables.lifecycleScans.kind,
-        Tables.objectExpiries.kind, Tables.heads.kind,
+        Tables.objectExpiries.kind, Tables.eventQueues.kind, Tables.events.kind, Tables.heads.kind,
         Tables.versions.kind, Tables.nullVersions.kind, Tables.manifests.kind, Tables.parts.kind,
         Tables.manifestReferences.kind, Tables.unreferenced.kind, Tables.unreferencedByAge.kind,
         Tables.uploads.kind, Tables.uploadProgress.kind, Tables.uploadsByAge.kind,

@@ -21,6 +21,13 @@ extension Tables {
         expire: LifecycleScan.advance)
     static let objectExpiries: Table<Key2<InBucket, TrailingBytes>, ObjectExpiry> = Table(
         0x5e, section: 59, lifespan: { $0.lifespan }, expire: ObjectExpiry.expire)
+    static let eventQueues: Table<Key3<InBucket, VersionID, Trailing<EventTarget>>, EventQueue> =
+        Table(
+            0xe0, section: 60, isRestored: false, matches: { $0 == $1.id.fields },
+            lifespan: { $0.lifespan }, expire: EventQueue.trim)
+    /// The events of each `EventQueue`, oldest first.
+    static let events = Table<EventKey, BucketEvent>(0xe1, section: 61, isRestored: false)
+    typealias EventKey = Key3<InBucket, Key2<VersionID, Escaped<EventTarget>>, VersionID>
 
     // MARK: Objects
 

@@ -25,6 +25,8 @@ import Wire
     @Limit(CatalogLimits.checksumsPerObject)
     public private(set) var checksums: [ObjectChecksum] = []
     public private(set) var precondition: ObjectPrecondition = .none
+    /// The event if the upload is implicit.
+    public private(set) var event: BucketEvent.Kind = .put
 
     @Wire public enum Outcome: CommandOutcome, ConditionalOutcome {
         @Tag(22) case stored(VersionID, at: Timestamp)
@@ -81,6 +83,8 @@ import Wire
             attributes: upload.attributes)
         if !upload.isImplicit { try entry.uploads.recordCompletion(head, of: upload, in: name) }
         try entry.objects.makeCurrent(head, of: self.key, in: bucket)
+        try entry.objects.announce(
+            upload.isImplicit ? self.event : .multipartUpload, head, of: self.key, in: bucket)
         return .stored(head.version, at: head.modified)
     }
 

@@ -24,7 +24,7 @@ extension Accounts {
     ///
     /// - Throws: `.tooManyKeys` if the owner already has 100.
     package func createAccessKey(
-        for owner: OwnerID
+        for owner: OwnerID, scope: KeyScope? = nil
     ) async throws -> (id: AccessKeyID, secret: String) {
         let (user, keys) = try await self.storedKeys(of: owner)
         // Deleting revoked keys here bounds the rows of one owner.
@@ -42,11 +42,14 @@ extension Accounts {
             let made = try await self.cluster.generate(.accessKey(id), deadline: self.deadline)
             let key = AccessKey(
                 id: id, owner: owner, state: .active, wrappedSecret: made.wrapped,
-                epoch: user?.keyEpoch ?? 0)
+                epoch: user?.keyEpoch ?? 0, scope: scope)
             switch try await self.submit(CreateAccessKey(key)) {
             case .accessKeyCreated:
                 let drives = self.user.map { [$0.drive] } ?? []
-                try await self.audit(.accessKeyCreated, name: name, in: drives)
+                let expires = scope?.expires.map { "\($0.milliseconds)" }
+                try await self.audit(
+                    .accessKeyCreated, name: name, [.scope: scope?.summary, .expires: expires],
+                    in: drives)
                 return (id, String(decoding: made.revealed, as: UTF8.self))
             case .wrongMasterKey: continue
             case .accessKeyTaken, .limitReached: throw AccountError.masterKeyRotating

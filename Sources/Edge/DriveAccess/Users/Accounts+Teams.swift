@@ -151,7 +151,7 @@ extension Accounts {
 
     /// Permanently removes a team.
     ///
-    /// - Parameter newOwner: Who receives its drives, or `nil` to delete them with their contents.
+    /// - Parameter newOwner: Who receives its drives and buckets, or `nil` to delete them.
     /// - Throws: `.noSuchTeam` if the team or the new owner doesn't exist.
     package func removeTeam(_ name: UserName, newOwner: UserName?) async throws {
         if let newOwner {
@@ -172,6 +172,7 @@ extension Accounts {
             let handOver = TransferDrive(drive, from: name, to: newOwner)
             _ = try await self.submit(handOver)
         }
+        _ = try await self.transferBuckets(of: name, to: newOwner)
         guard
             try await self.submit(RemoveTeam(name))
                 == .teamRemoved

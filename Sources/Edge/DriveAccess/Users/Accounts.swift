@@ -228,10 +228,14 @@ package struct Accounts: Sendable {
 
     /// Permanently removes a user.
     ///
-    /// - Parameter newOwner: Who receives their drives, or `nil` to delete them with their
-    ///   contents.
+    /// - Parameter newOwner: Who receives their drives and buckets, or `nil` to delete them with
+    ///   their contents.
+    /// - Returns: The buckets that were transferred, and to whom. See `transferBuckets`.
     /// - Throws: `.noSuchUser` if the user or the new owner doesn't exist, or `.lastAdministrator`.
-    package func remove(_ name: UserName, newOwner: UserName?) async throws {
+    @discardableResult
+    package func remove(_ name: UserName, newOwner: UserName?) async throws
+        -> [(BucketName, UserName)]
+    {
         if let newOwner {
             guard newOwner != name else { throw AccountError.newOwnerIsSame(name) }
             guard try await self.isKnown(newOwner) else {
@@ -252,11 +256,41 @@ package struct Accounts: Sendable {
             let handOver = TransferDrive(drive, from: name, to: newOwner)
             _ = try await self.submit(handOver)
         }
+        let transferred = try await self.transferBuckets(of: name, to: newOwner)
         let remove = RemoveUser(name, newOwner: newOwner)
         guard try await self.submit(remove) == .userRemoved else {
             throw AccountError.noSuchUser(name)
         }
         await self.revokeClaims(of: name)
+        // The user may have created another one meanwhile.
+        return try await transferred + self.transferBuckets(of: name, to: newOwner)
+    }
+
+    /// Transfers an owner's buckets, or deletes them if `newOwner` is `nil`. Those that may have
+    /// locked versions then go to the acting administrator, or to `root` for the operator.
+    func transferBuckets(of name: UserName, to newOwner: UserName?) async throws
+        -> [(BucketName, UserName)]
+    {
+        guard let recipient = newOwner ?? self.user ?? UserName("root") else {
+            brokenInvariant("root is a valid user name")
+        }
+        let logs = Set([name, recipient, self.user ?? name].map(\.drive)).sorted()
+        let buckets = try await self.cluster.buckets(of: name.owner, deadline: self.deadline)
+        var transferred: [(BucketName, UserName)] = []
+        for bucket in buckets.filter({ !$0.isDrive }).map(\.name) {
+            if newOwner == nil,
+                try await self.submit(TransferBucket(bucket, from: name, to: nil))
+                    != .bucketNotEmpty
+            {
+                try await self.audit(.bucketDeleted, name: bucket.text, in: logs)
+                continue
+            }
+            try await self.audit(
+                .bucketTransferred, name: bucket.text, [.user: recipient.text], in: logs)
+            _ = try await self.submit(TransferBucket(bucket, from: name, to: recipient))
+            transferred.append((bucket, recipient))
+        }
+        return transferred
     }
 
     /// Throws if the user is the only enabled local administrator. The others depend on the

@@ -73,7 +73,7 @@ struct AuditDescription {
         case .passwordRecovered: "Reset the password with a link from an email"
         case .emailChanged: "Changed the email address of \(name)"
         case .linkMailed: "Emailed a link to \(name)" + self[.user, " to "]
-        case .accessKeyCreated: "Created the access key \(name)"
+        case .accessKeyCreated: "Created the access key \(name)" + self.keyLimits
         case .accessKeyDeleted: "Deleted the access key \(name)"
         case .webhookCreated: "Created a webhook to \(name)"
         case .webhookDeleted: "Deleted a webhook to \(name)"
@@ -81,6 +81,8 @@ struct AuditDescription {
         case .memberRemoved: "Removed the team member \(name)"
         case .driveTransferred: "Transferred the drive to \(name)"
         case .bucketChanged: "Changed the bucket \(name)" + self[.changed, ": "]
+        case .bucketTransferred: "Transferred the bucket \(name)" + self[.user, " to "]
+        case .bucketDeleted: "Deleted the bucket \(name) with its owner"
         case .objectChanged: "Changed the object \(name)" + self[.changed, ": "]
         case .configChanged: "Changed the \(name) settings" + self[.changed, ": "]
         }
@@ -90,6 +92,8 @@ struct AuditDescription {
     private subscript(key: AuditDetails.Key, before: String, after: String = "") -> String {
         self.details[key].map { before + $0 + after } ?? ""
     }
+
+    private var keyLimits: String { self[.scope, " with "] + self[.expires, " until "] }
 
     private var linkSettings: String {
         let settings: [String] = [

@@ -1,25 +1,60 @@
 import APIDocuments
 import Catalog
 import DriveAccess
+import Formats
 import Gateway
 import HTTPSyntax
+import IORuntime
+import ObjectAccess
+import Primitives
 
 /// S3 access keys that users create for themselves.
 enum AccessKeyOperations {
     static func list(_ request: FilesRequest) async throws {
         let user = try request.user
         let keys = try await request.accounts.accessKeys(of: user.owner)
-        let documents = keys.map { AccessKeyDocument(id: $0.id.text, active: $0.state == .active) }
+        let now = request.drives.environment.wallClock
+        let documents = keys.map { key in
+            AccessKeyDocument(
+                id: key.id.text, active: key.state == .active, bucket: key.scope?.bucket.text,
+                prefix: key.scope?.prefix, access: key.scope?.access.name,
+                expiresAt: key.scope?.expires.map { ISOTime.text($0) },
+                expired: key.scope?.hasExpired(at: now) ?? false)
+        }
         await request.respond(.ok, DocumentList(documents))
     }
 
     static func create(_ request: FilesRequest) async throws {
         let user = try request.user
+        var scope: KeyScope?
         if request.exchange.head.framing != .none, request.exchange.head.contentLength != 0 {
-            try await request.document().allow(only: [])
+            scope = try await self.scope(in: request.document(), request)
         }
-        let key = try await request.accounts.createAccessKey(for: user.owner)
+        let key = try await request.accounts.createAccessKey(for: user.owner, scope: scope)
         await request.respond(.created, NewAccessKeyDocument(id: key.id.text, secret: key.secret))
+    }
+
+    private static func scope(in document: JSONBody, _ request: FilesRequest) async throws
+        -> KeyScope?
+    {
+        let members = ["bucket", "prefix", "access", "lifetime_seconds"]
+        try document.allow(only: members)
+        guard members.contains(where: document.has) else { return nil }
+        guard let access = KeyScope.Access.named(try document.text("access") ?? "read-write") else {
+            throw Refusal.invalid("access", "access must be read, write or read-write")
+        }
+        var scope = KeyScope(
+            bucket: try document.bucket("bucket"), prefix: try document.keyPrefix(), access: access)
+        if let seconds = try document.number("lifetime_seconds").map({ Int64(clamping: $0) }) {
+            guard KeyScope.lifetimeSeconds.contains(seconds) else {
+                throw Refusal.invalid("lifetime_seconds", "A key can last 1 second to 10 years")
+            }
+            scope.expires = request.drives.environment.wallClock + .seconds(seconds)
+        }
+        // The key couldn't create its bucket.
+        _ = try await request.drives.objects.buckets.bucket(
+            scope.bucket, deadline: request.deadline)
+        return scope
     }
 
     static func delete(_ request: FilesRequest) async throws {

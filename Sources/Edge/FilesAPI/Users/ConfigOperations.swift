@@ -60,9 +60,11 @@ enum ConfigOperations {
                 case .choice(let words): ("choice", nil, words)
                 case .text, .url, .flag, .lines, .secret: ("\(field.kind)", nil, [])
                 }
+            let redacted = field.redacted.map { values.lines(field.name).compactMap($0) }
             return ConfigSectionDocument.Field(
                 name: field.name, kind: kind, label: field.label, help: field.help,
-                value: values[field.name], defaultValue: field.defaultValue,
+                value: redacted?.joined(separator: "\n") ?? values[field.name],
+                defaultValue: field.defaultValue,
                 isSet: values.isSet(field), erasesSecret: field.erasesSecret, choices: choices,
                 min: range?.lowerBound, max: range?.upperBound)
         }

@@ -180,9 +180,7 @@ package final class UserAuthenticator: Sendable {
         guard signedIn.session.mayManageAccount else {
             throw Refusal(.forbidden, "A scoped session can't be used with this API")
         }
-        var principal = Principal(
-            signedIn.user.name.owner, teams: signedIn.user.teams, label: signedIn.session.label)
-        principal.session = signedIn.session.token
+        let principal = Principal(of: signedIn)
         return Requester(principal: principal, payload: .unsigned, chain: nil, isPresigned: false)
     }
 

@@ -113,6 +113,7 @@ extension ObjectStore {
         put.attributes = options.attributes ?? reader.head.attributes
         put.attributes.controls = options.controls
         put.precondition = options.precondition
+        put.event = .copy
         put.declared.sizeBytes = reader.head.size
         put.declared.sha256 = reader.head.sha256
         let stored = try await self.put(

@@ -11,6 +11,7 @@ package struct PutOptions: Sendable {
     /// The client's division of the body into chunks, with their hashes, or empty if it declared
     /// none. Chunks that the bucket already has are not stored again.
     package var declaredChunks: [DeclaredChunk] = []
+    package var event = BucketEvent.Kind.put
 
     package init() {}
 }
@@ -67,14 +68,14 @@ extension ObjectAccess {
                     bucket: name, key: key, size: body.sizeBytes, etag: body.etag,
                     sha256: body.sha256, checksums: body.checksums,
                     attributes: options.attributes, content: content,
-                    precondition: options.precondition)
+                    precondition: options.precondition, event: options.event)
             }
             return try self.version(storedBy: outcome, in: bucket)
         case .upload(let upload):
             let complete = CompleteUpload(
                 upload: upload.name, key: key, revision: upload.revision, parts: upload.parts,
                 etag: body.etag, sha256: body.sha256, checksums: body.checksums,
-                precondition: options.precondition)
+                precondition: options.precondition, event: options.event)
             return try await self.bodies.submit(
                 complete, referencing: upload, on: loop, deadline: body.commitDeadline
             ) { outcome in try self.version(storedBy: outcome, in: name) }

@@ -95,12 +95,6 @@ extension FixedSetting {
             actions: (.getReplicationConfiguration, .putReplicationConfiguration),
             value: .none(.noSuchReplicationConfiguration)),
         FixedSetting(
-            parameter: "notification", name: "BucketNotificationConfiguration",
-            actions: (.getBucketNotification, .putBucketNotification),
-            value: Self.document("NotificationConfiguration") { _ in },
-            accepts: { $0.name == "NotificationConfiguration" && $0.children.isEmpty },
-            mayBeDeleted: false),
-        FixedSetting(
             parameter: "logging", name: "BucketLogging",
             actions: (.getBucketLogging, .putBucketLogging),
             value: Self.document("BucketLoggingStatus") { _ in },

@@ -126,7 +126,7 @@ package enum LifecycleDocument {
         }
         // Some clients send the year 1 for a date that isn't set.
         guard date.seconds > 0, date.seconds % Self.day == 0 else {
-            throw S3Refusal(.invalidArgument, "Date must be at midnight UTC")
+            throw S3Refusal(.invalidArgument, "Date must be at midnight UTC, from 1971 to 2261")
         }
         return .date(date)
     }

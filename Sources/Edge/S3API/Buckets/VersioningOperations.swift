@@ -14,8 +14,16 @@ enum VersioningOperations {
 
     static func put(_ name: BucketName, _ request: S3Request) async throws {
         let body = try await request.collectBody(limitBytes: self.documentLimitBytes)
-        try await request.configure(
-            .versioning(isEnabled: VersioningDocument.read(body) == .enabled))
+        do {
+            try await request.configure(
+                .versioning(isEnabled: VersioningDocument.read(body) == .enabled))
+        } catch BucketRefusal.lockNeedsVersioning {
+            // Terraform destroys a locked bucket only if it finds Amazon's words.
+            throw S3Refusal(
+                .invalidBucketState,
+                "An Object Lock configuration is present on this bucket, so the versioning state "
+                    + "cannot be changed.")
+        }
     }
 }
 

@@ -10,13 +10,13 @@ enum DeleteObjectsOperation {
     /// The maximum number of concurrent deletions per request.
     private static let deletesInFlight = 16
     /// The `AccessRequest.maxSteps` of all keys together.
-    private static let maxSteps = 10_000_000
+    private static let maxSteps = 20_000_000
 
     static func delete(_ bucket: BucketName, _ request: S3Request) async throws {
         // A stranger's document isn't worth parsing unless a policy could allow it.
         if request.principal == nil,
-            try await request.access.buckets.cachedBucket(bucket, deadline: request.deadline)
-                .settings.policy == nil
+            try await !request.access.buckets.open(bucket, deadline: request.deadline).permissions
+                .mayLetStrangersDelete
         {
             throw AccessError.forbidden
         }
@@ -61,7 +61,12 @@ enum DeleteObjectsOperation {
         let results = await DriveAccess.concurrently(
             Array(items.indices), limit: self.deletesInFlight
         ) {
-            guard all[$0].isGranted else { throw AccessError.forbidden }
+            // A condition on the ETag tells about the content.
+            let (permission, isConditional) = (all[$0], items[$0].precondition != .none)
+            guard permission.isGranted,
+                !isConditional
+                    || permission.permissions.decide(permission.request.with(.getObject)) != .denied
+            else { throw AccessError.forbidden }
             return try await self.delete(
                 items[$0], bypasses: bypasses[$0], in: bucket, of: stores, by: deadline)
         }

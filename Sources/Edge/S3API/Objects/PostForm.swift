@@ -42,6 +42,10 @@ package struct PostForm: Equatable, Sendable {
         guard let pattern = self["key"], !pattern.isEmpty else {
             throw S3Refusal(.invalidArgument, "Bucket POST must contain a field named 'key'.")
         }
+        let maxBytes = CatalogLimits.objectKeyBytes.upperBound
+        guard pattern.ranges(of: "${filename}").count * self.fileName.utf8.count <= maxBytes else {
+            throw S3Refusal(.keyTooLong)
+        }
         let name = pattern.replacing("${filename}", with: self.fileName)
         guard CatalogLimits.objectKeyBytes.contains(name.utf8.count) else {
             throw S3Refusal(.keyTooLong)

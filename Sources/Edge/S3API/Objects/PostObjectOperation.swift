@@ -65,6 +65,7 @@ package enum PostObjectOperation {
         } catch AccessError.noSuchBucket where signer == nil { throw AccessError.forbidden }
         var put = try PutRequest(head, payload: .unsigned)
         put.options.attributes.controls = controls
+        put.options.event = .post
         let (object, body) = (
             ObjectName(bucket: bucket, key: key), S3RequestBody(file, put.form, chain: nil)
         )

@@ -84,6 +84,11 @@ package struct PutRequest: Sendable {
         self.form.checksum = .init(algorithm: algorithm, expected: nil)
     }
 
+    var hasChecksum: Bool {
+        self.form.checksum != nil || !self.form.verifiedElsewhere.isEmpty
+            || self.options.declared.crc32 != nil || self.options.declared.crc32c != nil
+    }
+
     private static let checksumPrefix = "x-amz-checksum-"
     /// The `x-amz-checksum-` headers that don't contain a checksum.
     private static let notChecksums = ["algorithm", "mode", "type"]

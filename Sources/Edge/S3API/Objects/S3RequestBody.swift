@@ -15,6 +15,7 @@ package final class S3RequestBody: BodySource {
     /// The digest of the current chunk, if chunks are signed.
     private var chunkDigest = SHA256Digest()
     private var checksum: BodyChecksum?
+    private var undeclared: ChecksumAlgorithm?
     private var input: [UInt8] = []
     private var position = 0
     /// The range of `input` that is decoded but not yet returned.
@@ -42,6 +43,11 @@ package final class S3RequestBody: BodySource {
             invariant(!isSigned || chain != nil, "signed chunks require a chunk signature chain")
             self.chain = isSigned ? chain : nil
         }
+    }
+
+    /// Gives a checksum to a body that declares none. Call it before reading.
+    func compute(_ algorithm: ChecksumAlgorithm) {
+        (self.undeclared, self.checksum) = (algorithm, BodyChecksum(algorithm))
     }
 
     package func next(upTo limit: Int) async throws -> [UInt8] {
@@ -116,6 +122,9 @@ package final class S3RequestBody: BodySource {
     /// Verifies the content against the checksum from the headers or the trailer.
     private func finish(trailer: [AWSChunkedDecoder.TrailerLine]) throws {
         try self.checkSignature(of: trailer)
+        if let algorithm = self.undeclared.take(), let value = self.checksum?.finish() {
+            self.verifiedChecksums.append(ObjectChecksum(algorithm: algorithm, value: value))
+        }
         guard let wanted = self.form.checksum, let checksum = self.checksum else { return }
         let expected: [UInt8]
         if let declared = wanted.expected {

@@ -70,7 +70,7 @@ package struct ChosenParts: Equatable, Sendable {
         return refusal
     }
 
-    /// Returns the object's checksum, or `nil` if a part has none, as with presigned uploads.
+    /// Returns the object's checksum, or `nil` if a part has none, as with a copied range.
     private static func compose(
         _ wanted: UploadChecksum, of parts: [ListedPart]
     ) -> ObjectChecksum? {

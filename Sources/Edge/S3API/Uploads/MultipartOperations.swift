@@ -49,6 +49,14 @@ enum MultipartOperations {
         }
         let put = try request.put()
         let body = request.body(put.form)
+        // A presigned part has no checksum, but the object's is composed of those of its parts.
+        if !put.hasChecksum,
+            case .open(let opened, _) = try await request.access.upload(
+                upload, of: object.key, in: object.bucket, deadline: request.deadline),
+            let checksum = opened.checksum
+        {
+            body.compute(checksum.algorithm)
+        }
         let stored: StoredPart
         do {
             stored = try await request.store(of: object.bucket).putPart(

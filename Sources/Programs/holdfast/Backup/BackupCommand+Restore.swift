@@ -58,7 +58,7 @@ extension BackupCommand {
     private static func check(omitted count: Int) throws {
         guard count > 0 else { return }
         throw CommandError(
-            "left out \(count) file(s) or version(s) that the backup lacks",
+            "could not restore \(count) file(s) or version(s) that the backup lacks",
             status: ExitStatus.partialFailure)
     }
 

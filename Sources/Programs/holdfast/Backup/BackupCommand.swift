@@ -31,7 +31,7 @@ enum BackupCommand {
         Verb(
             "create", "[--to PLACE] [--repair] [--adopt]", also: "[--master-keys FILE]",
             help: "back up the running cluster; --repair checks all of PLACE first, "
-                + "and --adopt allows pruning a clone's backups", run: Self.create),
+                + "and --adopt accepts a clone's backups or a weaker lock", run: Self.create),
         Verb(
             "list", "[--from PLACE]", also: "[--master-keys FILE] [--as-of TIME]",
             help: "list the backups, oldest first", run: Self.list),

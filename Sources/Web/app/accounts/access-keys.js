@@ -1,11 +1,17 @@
-// The account card for S3 access keys.
+// S3 access keys: the account card, and the rows and dialogs that the buckets view shares.
 
 import {accessKeys, createAccessKey, deleteAccessKey} from "../api/accounts.js";
 import {currentEdge} from "../api/edges.js";
 import {copyField} from "../components/copy-field.js";
-import {showConfirmDialog, openDialog} from "../components/dialog.js";
+import {showConfirmDialog, showFormDialog, openDialog} from "../components/dialog.js";
+import {field, labelled, select} from "../components/form.js";
 import {toast, showError} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
+import * as format from "../core/format.js";
+
+const modes = [
+    {key: "read-write", title: "Read and write"}, {key: "read", title: "Read only"}, {key: "write", title: "Upload only"},
+];
 
 export class AccessKeyCard {
     element = element("section");
@@ -22,46 +28,75 @@ export class AccessKeyCard {
                 button("Create key", () => this.#create(), {icon: "key"})),
             element("p", {class: "hint"}, "S3 clients use access keys to reach your files. "
                 + `Use the bucket “${this.#drive.name}” and the endpoint ${currentEdge().origin}.`),
-            element("ul", {class: "plain-list"}, keys.map(key => this.#createRow(key))));
-    }
-
-    #createRow(key) {
-        return element("li", {}, icon("key"),
-            element("div", {}, element("strong", {}, key.id),
-                key.active ? null : element("small", {}, "Disabled by an administrator")),
-            button("Delete", () => this.#delete(key), {"aria-label": `Delete the key ${key.id}`}));
+            element("ul", {class: "plain-list"}, keys.map(key => keyRow(key, () => this.load()))));
     }
 
     async #create() {
         try {
-            const {id, secret} = await createAccessKey();
+            showSecret(await createAccessKey());
             await this.load();
-            const opened = openDialog({
-                title: "Your new access key",
-                content: element("div", {class: "result"},
-                    copyField("Access key ID", id), copyField("Secret key", secret),
-                    element("p", {class: "hint"}, "Copy the secret key now. It won’t be shown again.")),
-                buttons: [button("Done", () => opened.close(null), {kind: "primary"})],
-                isPersistent: true,
-            });
         } catch (error) {
             showError(error, "Couldn’t create an access key");
         }
     }
+}
 
-    async #delete(key) {
-        const choice = await showConfirmDialog("Delete this access key?",
-            element("p", {}, `Apps that use ${key.id} will lose access to your files.`), [
-                {text: "Cancel", outcome: null},
-                {text: "Delete key", outcome: "delete", kind: "primary danger"},
-            ]);
-        if (choice !== "delete") return;
-        try {
-            await deleteAccessKey(key);
-            toast("Access key deleted");
-            await this.load();
-        } catch (error) {
-            showError(error, "Couldn’t delete the access key");
-        }
+/** A key's list item. `reload()` is called after its deletion. */
+export function keyRow(key, reload) {
+    const details = [
+        key.bucket ? `${modes.find(mode => mode.key === key.access).title}: ${key.bucket}/${key.prefix}*`
+            : "All your files and buckets",
+        key.expires_at && `${key.expired ? "Expired" : "Expires"} ${format.fullDate(key.expires_at)}`,
+        !key.active && "Disabled by an administrator",
+    ];
+    return element("li", {}, icon(key.expired ? "block" : "key"),
+        element("div", {}, element("strong", {}, key.id), element("small", {}, details.filter(Boolean).join(" · "))),
+        button("Delete", () => deleteKey(key, reload), {"aria-label": `Delete the key ${key.id}`}));
+}
+
+/** Asks for the limits of a key for one bucket, creates it and shows its secret. */
+export async function createScopedKey(bucket) {
+    const key = await showFormDialog({
+        title: `New key for “${bucket}”`, action: "Create",
+        content: [
+            labelled("Access", select(modes, "read-write", {name: "access"})),
+            prefixField(),
+            field("Days until it expires", "days", {type: "number", min: 1, max: 3650, placeholder: "Never"}),
+        ],
+        save: ({access, prefix, days}) =>
+            createAccessKey({bucket, access, prefix, lifetime_seconds: days === "" ? null : days * 86400}),
+    });
+    if (key) showSecret(key);
+}
+
+export function prefixField() {
+    return field("Prefix", "prefix", {maxlength: 1024, placeholder: "All objects", autocapitalize: "none",
+        hint: "Only objects whose names start with this, such as logs/"});
+}
+
+function showSecret({id, secret}) {
+    const opened = openDialog({
+        title: "Your new access key",
+        content: element("div", {class: "result"},
+            copyField("Access key ID", id), copyField("Secret key", secret),
+            element("p", {class: "hint"}, "Copy the secret key now. It won’t be shown again.")),
+        buttons: [button("Done", () => opened.close(null), {kind: "primary"})],
+        isPersistent: true,
+    });
+}
+
+async function deleteKey(key, reload) {
+    const choice = await showConfirmDialog("Delete this access key?",
+        element("p", {}, `Apps that use ${key.id} will lose access to your files.`), [
+            {text: "Cancel", outcome: null},
+            {text: "Delete key", outcome: "delete", kind: "primary danger"},
+        ]);
+    if (choice !== "delete") return;
+    try {
+        await deleteAccessKey(key);
+        toast("Access key deleted");
+        await reload();
+    } catch (error) {
+        showError(error, "Couldn’t delete the access key");
     }
 }

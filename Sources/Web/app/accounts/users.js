@@ -182,6 +182,8 @@ export async function remove(user, others) {
         title: `Permanently delete ${fullName(user.username)}?`, action: "Delete", kind: "primary danger",
         content: [
             element("p", {}, "The username can’t be reused. This can’t be undone."),
+            element("p", {class: "hint"}, "Buckets are transferred or deleted with the files. "
+                + "If object lock prevents deleting one, you become its owner."),
             newOwnerField("Transfer files to", others.map(({username}) => username)),
         ],
         save: async ({newOwner}) => {

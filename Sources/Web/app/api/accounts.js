@@ -59,8 +59,8 @@ export function accessKeys() {
     return send("GET", "access-keys").then(response => response.access_keys);
 }
 
-export function createAccessKey() {
-    return send("POST", "access-keys");
+export function createAccessKey(scope = {}) {
+    return send("POST", "access-keys", {body: scope});
 }
 
 export function deleteAccessKey({id}) {

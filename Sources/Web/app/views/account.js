@@ -48,7 +48,11 @@ export class AccountView {
             element("div", {class: "cards"},
                 this.#profile, this.#storage, this.#uploads, this.#mail.element, this.#signOn.element,
                 this.#twoFactor.element, this.#sessions, this.#webhooks.element,
-                element("details", {class: "card"}, element("summary", {}, "Advanced"), this.#keys.element)));
+                element("details", {class: "card"}, element("summary", {}, "Advanced"),
+                    element("section", {},
+                        element("h3", {}, element("a", {href: linkTo("buckets")}, "Buckets")),
+                        element("p", {class: "hint"}, "S3 storage for your apps and backups.")),
+                    this.#keys.element)));
         this.#showUser();
         this.showUsage(user.drive);
     }

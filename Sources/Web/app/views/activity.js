@@ -22,6 +22,7 @@ const icons = {
     memberRemoved: "user", passwordChanged: "key", passwordReset: "key", twoFactorChanged: "key",
     accessKeyCreated: "key", accessKeyDeleted: "key", driveTransferred: "move", configChanged: "settings",
     linksListed: "link",
+    bucketChanged: "settings", objectChanged: "lock", bucketTransferred: "move", bucketDeleted: "trash",
     webhookCreated: "link", webhookDeleted: "link",
     emailChanged: "user", passwordRecovered: "key", linkMailed: "link",
 };

@@ -59,6 +59,7 @@ const views = [
     {name: "cluster", title: "Status", isForAdministrators: true, View: "ClusterView"},
     {name: "setup", title: "Setup", isForAdministrators: true, View: "SetupView"},
     {name: "account", title: "Settings", View: "AccountView"},
+    {name: "buckets", title: "Buckets", View: "BucketsView"},
 ];
 
 const usageDelayMilliseconds = 3_000;

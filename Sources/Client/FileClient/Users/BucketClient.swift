@@ -1,0 +1,57 @@
+import APIDocuments
+import Formats
+import HTTPSyntax
+
+/// Manages the signed-in user's buckets and access keys.
+package struct BucketClient {
+    private let api: DriveClient
+
+    package init(_ api: DriveClient) { self.api = api }
+
+    package func buckets() async throws(FileClientError) -> [BucketDocument] {
+        var (buckets, cursor) = ([BucketDocument](), String?.some(""))
+        while let last = cursor {
+            let page: BucketPageDocument = try await self.api.send(
+                .get, ["buckets"], query: [("cursor", last)], about: "list of buckets"
+            ).decode()
+            buckets += page.buckets
+            cursor = page.cursor
+        }
+        return buckets
+    }
+
+    package func create(_ name: String) async throws(FileClientError) {
+        _ = try await self.api.send(.post, ["buckets"], ["name": .text(name)], about: name)
+    }
+
+    package func setPublic(_ isPublic: Bool, _ name: String) async throws(FileClientError) {
+        _ = try await self.api.send(
+            .put, ["buckets", name, "access"], ["public": .bool(isPublic)], about: name)
+    }
+
+    /// Sets the expiry for a prefix, or removes it if `days` is `nil`.
+    package func setExpiry(days: Int?, prefix: String, in name: String)
+        async throws(FileClientError)
+    {
+        let document: JSONValue = ["days": days.json, "prefix": .text(prefix)]
+        _ = try await self.api.send(.put, ["buckets", name, "expiry"], document, about: name)
+    }
+
+    package func keys() async throws(FileClientError) -> [AccessKeyDocument] {
+        try await self.api.list(["access-keys"], about: "list of access keys")
+    }
+
+    package func createKey(bucket: String, prefix: String, access: String, lifetimeSeconds: Int?)
+        async throws(FileClientError) -> NewAccessKeyDocument
+    {
+        let document: JSONValue = [
+            "bucket": .text(bucket), "prefix": .text(prefix), "access": .text(access),
+            "lifetime_seconds": lifetimeSeconds.json,
+        ]
+        return try await self.api.send(.post, ["access-keys"], document, about: bucket).decode()
+    }
+
+    package func deleteKey(_ id: String) async throws(FileClientError) {
+        _ = try await self.api.send(.delete, ["access-keys", id], about: "access key \(id)")
+    }
+}

@@ -1,0 +1,107 @@
+import OrderedStorage
+import Primitives
+import Wire
+
+/// Transfers a bucket to another owner, or deletes it with all its contents in the background.
+///
+/// All access that the former owner has granted ends. Locks and lifecycle rules stay.
+@Wire public struct TransferBucket: Command {
+    public static let rules = CommandRules(
+        tag: 246, scope: .dataGroups, proposer: .operator, isIdempotent: true)
+
+    @Label("_") public let bucket: BucketName
+    @Label("from") public let owner: UserName
+    /// The new owner, or `nil` to delete the bucket.
+    @Label("to") public let newOwner: UserName?
+
+    public enum Outcome: UInt8, CommandOutcome {
+        case bucketTransferred = 246
+        /// The bucket wasn't deleted, because it has object lock and versions.
+        case bucketNotEmpty = 20
+        /// The bucket doesn't exist or has a different owner.
+        case noSuchBucket = 21
+    }
+
+    public var slot: Slot? { self.bucket.slot }
+
+    public func isAllowed(to proof: VerifiedCredential) -> Bool { proof.isAdministrator }
+
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        let (name, newOwner) = (self.bucket, (self.newOwner ?? .system).owner)
+        guard let old = try entry.bucket(name) else { return .noSuchBucket }
+        if old.owner == newOwner { return .bucketTransferred }
+        guard old.owner == self.owner.owner else { return .noSuchBucket }
+
+        var bucket = old.with(owner: newOwner)
+        bucket.settings = BucketSettings(publicAccessBlock: .all, ownership: old.settings.ownership)
+        if self.newOwner != nil {
+            bucket.settings.lifecycle = old.settings.lifecycle
+            bucket.settings.objectLock = old.settings.objectLock
+        } else if old.settings.objectLock != nil, try entry.view.hasObjects(name) {
+            return .bucketNotEmpty
+        } else {
+            let scan = LifecycleScan(queued: entry.now, purged: old.version)
+            try entry.set(Tables.lifecycleScans[name], to: scan)
+        }
+        entry.setBucket(name, bucket)
+        entry.delete(Tables.bucketsByOwner[old.owner, name])
+        entry.put(Tables.bucketsByOwner[newOwner, name])
+        entry.invalidate(.bucket(name))
+        _ = try RaiseURLEpoch(of: name).apply(to: entry)
+
+        let before = try entry.view.usage(of: name, ownedBy: old.owner)
+        var usage = BucketUsage(bucket: name, owner: newOwner)
+        (usage.balance, usage.items) = (before.balance, before.items)
+        entry.quotas.set(usage)
+        try entry.quotas.releaseUsage(of: old)
+        return .bucketTransferred
+    }
+}
+
+extension LifecycleScan {
+    private static let versionsPerStep = 64
+
+    /// Deletes the next keys of a bucket that is being deleted, and at last the bucket itself.
+    ///
+    /// - Returns: The scan's next state, or `nil` if it is finished.
+    func purge(_ keys: [ObjectKey], in bucket: BucketName, _ entry: OpenEntry) throws(StoreError)
+        -> LifecycleScan?
+    {
+        var scan = LifecycleScan(queued: entry.now, purged: self.purged)
+        guard !keys.isEmpty else {
+            // A write that was under way may have arrived behind the scan.
+            return try DeleteBucket(bucket).apply(to: entry) == .bucketNotEmpty ? scan : nil
+        }
+        scan.last = self.last
+        for key in keys {
+            guard try Self.purge(key, in: bucket, entry) else { break }
+            scan.last = key
+            guard entry.hasSpareRows else { break }
+        }
+        return scan
+    }
+
+    /// Deletes some of a key's versions and uploads, and returns whether that was all.
+    private static func purge(_ key: ObjectKey, in bucket: BucketName, _ entry: OpenEntry)
+        throws(StoreError) -> Bool
+    {
+        let rows = Tables.versions.prefix(bucket, key.utf8)
+        let versions = try entry.view.values(rows, limit: Self.versionsPerStep)
+        for version in versions {
+            try entry.objects.delete(version, of: key, in: bucket)
+            guard entry.hasSpareRows else { return false }
+        }
+        guard versions.count < Self.versionsPerStep else { return false }
+        if let head = try entry.view.head(key, in: bucket) {
+            try entry.objects.release(head, of: key, in: bucket)
+            entry.delete(Tables.heads[bucket, key.utf8])
+            entry.invalidate(.object(bucket, key))
+        }
+        try entry.set(Tables.objectExpiries[bucket, key.utf8], to: nil)
+        let uploads = try entry.view.values(Tables.listedUploads.prefix(bucket, key.utf8), limit: 2)
+        if let first = uploads.first {
+            try entry.uploads.abort(UploadName(bucket: bucket, id: first.id))
+        }
+        return uploads.count < 2
+    }
+}

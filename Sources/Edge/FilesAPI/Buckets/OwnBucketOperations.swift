@@ -1,0 +1,117 @@
+import APIDocuments
+import Catalog
+import DriveAccess
+import Formats
+import Gateway
+import HTTPSyntax
+import ObjectAccess
+import Primitives
+
+/// The common settings of a user's own buckets. The S3 API has all others.
+enum OwnBucketOperations {
+    private static let bucketsPerPage = 50
+
+    static func list(_ request: FilesRequest) async throws {
+        let (owner, access) = (try request.user.owner, request.drives.objects)
+        let (last, deadline) = (request.parameter("cursor") ?? "", request.deadline)
+        let names = try await access.buckets.listBuckets(of: owner, deadline: deadline)
+            .filter { !$0.isDrive && $0.name.text > last }.map(\.name)
+        let page = names.prefix(Self.bucketsPerPage)
+        var documents: [BucketDocument] = []
+        for name in page {
+            // Listings omit policies and rules.
+            let bucket = try await access.metadata.query(BucketQuery(name), deadline: deadline)
+            let usage = try await access.metadata.query(BucketUsageQuery(name), deadline: deadline)
+            guard let bucket = bucket.found, let usage = usage.found, bucket.owner == owner else {
+                continue
+            }
+            documents.append(self.describe(bucket, usage))
+        }
+        let cursor = page.count < names.count ? page.last?.text : nil
+        await request.respond(.ok, BucketPageDocument(buckets: documents, cursor: cursor))
+    }
+
+    private static func describe(_ bucket: Bucket, _ usage: BucketUsage) -> BucketDocument {
+        let (access, rules) = (PublicAccess(bucket), bucket.settings.lifecycle?.rules ?? [])
+        let expiry = rules.compactMap(ExpiryRules.expiry)
+        return BucketDocument(
+            name: bucket.name.text, size: usage.sizeBytes, access: access.status,
+            customPolicy: access.hasCustomPolicy,
+            objectLock: bucket.settings.objectLock.map {
+                ConfigureBucket.Change.objectLock($0).summary
+            },
+            expiry: expiry, otherRules: rules.count - expiry.count,
+            expiredCount: usage.expiredCount,
+            lastExpiredAt: usage.lastExpired.map { ISOTime.text($0) })
+    }
+
+    static func create(_ request: FilesRequest) async throws {
+        let document = try await request.document()
+        try document.allow(only: ["name"])
+        let (name, principal) = (try document.bucket("name"), try self.principal(request))
+        let (authority, deadline) = (Authority(request.drives.objects), request.deadline)
+        try await authority.authorizeCreation(of: name, by: principal, deadline: deadline)
+        let drive = try await authority.drive(
+            charging: name, ownedBy: principal.owner, deadline: deadline)
+        let creation = try await request.drives.objects.buckets.createBucket(
+            name, owner: principal.owner, chargedTo: drive,
+            settings: BucketSettings(publicAccessBlock: .all), deadline: deadline)
+        guard creation == .created else {
+            throw Refusal(
+                .conflict, code: "name-taken", "You already have this bucket", field: "name")
+        }
+        await request.respond(.noContent)
+    }
+
+    static func setAccess(_ request: FilesRequest) async throws {
+        let document = try await request.document()
+        try document.allow(only: ["public"])
+        guard let isPublic = try document.choice("public") else {
+            throw Refusal.invalid("public", "public is missing")
+        }
+        // No policy can deny the owner PutBucketPolicy.
+        try await self.change(request, .putBucketPublicAccessBlock) {
+            try isPublic ? PublicAccess($0).changesToPublic() : PublicAccess($0).changesToPrivate()
+        }
+    }
+
+    static func setExpiry(_ request: FilesRequest) async throws {
+        let document = try await request.document()
+        try document.allow(only: ["prefix", "days"])
+        let prefix = Array(try document.keyPrefix().utf8)
+        let days = try document.number("days").map { Int(clamping: $0) }
+        guard document.has("days"), (1...LifecycleRule.maxDays).contains(days ?? 1) else {
+            throw Refusal.invalid("days", "Enter 1 to \(LifecycleRule.maxDays) days")
+        }
+        try await self.change(request, .putLifecycleConfiguration) {
+            let rules = $0.settings.lifecycle?.rules ?? []
+            return [.lifecycle(try ExpiryRules.setting(days, for: prefix, in: rules))]
+        }
+    }
+
+    /// Applies changes to the user's bucket in the path, if all of them are allowed.
+    private static func change(
+        _ request: FilesRequest, _ action: S3Action,
+        _ plan: (Bucket) throws -> [ConfigureBucket.Change]
+    ) async throws {
+        let (principal, access) = (try self.principal(request), request.drives.objects)
+        let unknown = Refusal(.noSuchBucket)
+        guard let name = BucketName(request.captures[0]) else { throw unknown }
+        let bucket = try await access.buckets.currentBucket(name, deadline: request.deadline)
+        guard bucket.owner == principal.owner, !bucket.isDrive else { throw unknown }
+        let changes = BucketChanges(
+            authority: Authority(access), directory: request.users.directory, principal: principal,
+            exchange: request.exchange)
+        try await changes.authority.authorize(
+            principal, AccessRequest(action), in: name, for: request.exchange)
+        let steps = try plan(bucket)
+        for step in steps { try await changes.check(step, from: bucket.settings) }
+        for step in steps { try await changes.apply(step, to: bucket) }
+        await request.respond(.noContent)
+    }
+
+    private static func principal(_ request: FilesRequest) throws -> Principal {
+        guard let signedIn = request.signedIn else { throw Refusal.notSignedIn }
+        return Principal(of: signedIn)
+    }
+}

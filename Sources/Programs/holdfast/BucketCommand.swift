@@ -1,0 +1,112 @@
+import APIDocuments
+import Catalog
+import FileClient
+import IORuntime
+import Primitives
+import Settings
+
+/// `holdfast bucket`: manages the signed-in user's buckets and their access keys.
+enum BucketCommand {
+    /// The summary of `key` and `bucket`, which share a row in the command list.
+    static let summary = "manage keys and S3 buckets"
+
+    static let subcommand = Subcommand(
+        name: "bucket", summary: Self.summary,
+        help: """
+            \(Self.verbs.usage(of: "bucket"))
+
+            Manage your S3 buckets and their access keys. Requires holdfast login.
+
+            \(Self.verbs.summaries)
+
+              --prefix PREFIX  only objects whose names start with PREFIX, such as logs/
+              --access MODE    for a key: read, write (only upload) or read-write (default)
+              --expires WHEN   for a key: a duration such as 90d, or a date
+
+            Connection options: holdfast help connection
+
+            """,
+        verbs: Self.verbs, shared: ClientSettings.optionNames)
+
+    private static let verbs: [Verb] = [
+        Verb("list", "[--json]") { call in
+            let buckets = try await BucketClient(call.drives()).buckets()
+            try ExitStatus.check(
+                ListedRows.write(buckets, call.options, json: \.self, cells: Self.bucketCells))
+        },
+        Verb("create", "BUCKET") { call in
+            try await BucketClient(call.drives()).create(call.operands[0])
+            try OutputLine.report("created the private bucket \(call.operands[0])")
+        },
+        Verb("public", "BUCKET", help: "let anyone download its objects, but not list them") {
+            call in
+            try await BucketClient(call.drives()).setPublic(true, call.operands[0])
+            try OutputLine.report("anyone can now download the objects in \(call.operands[0])")
+        },
+        Verb("private", "BUCKET", help: "end and block all public access, by policy or by ACL") {
+            call in
+            try await BucketClient(call.drives()).setPublic(false, call.operands[0])
+            try OutputLine.report("\(call.operands[0]) is now private")
+        },
+        Verb(
+            "expire", "BUCKET DAYS|never [OPTIONS]", also: "[--prefix PREFIX]…",
+            help: "permanently delete objects DAYS after their upload, including existing ones, "
+                + "and old versions DAYS after they were replaced",
+            run: Self.expire),
+        Verb("key create", "BUCKET [OPTIONS] [--json]", also: KeyCommand.scopeOptions) { call in
+            let now = call.environment.wallClock
+            let scope = try KeyCommand.scope(in: call.operands[0], call.options, from: now)
+            let key = try await BucketClient(call.drives()).createKey(
+                bucket: scope.bucket.text, prefix: scope.prefix, access: scope.access.name,
+                lifetimeSeconds: scope.expires.map { Int($0.seconds - now.seconds) })
+            KeyCommand.report((key.id, key.secret), nil, isJSON: call.options.flag("json"))
+        },
+        Verb("key list", "[--json]") { call in
+            let keys = try await BucketClient(call.drives()).keys()
+            try ExitStatus.check(
+                ListedRows.write(keys, call.options, json: \.self, cells: Self.keyCells))
+        },
+        Verb("key delete", "ID") { call in
+            try await BucketClient(call.drives()).deleteKey(call.operands[0])
+            try OutputLine.report("deleted access key \(call.operands[0])")
+        },
+    ]
+
+    private static func expire(_ call: Invocation) async throws {
+        let (name, days) = (call.operands[0], Int(call.operands[1]))
+        guard days != nil || call.operands[1] == "never" else {
+            throw CommandError.usage(
+                "expected a number of days or never, not '\(call.operands[1])'")
+        }
+        let prefix = try KeyCommand.prefix(call.options)
+        try await BucketClient(call.drives()).setExpiry(days: days, prefix: prefix, in: name)
+        try OutputLine.report(
+            days.map { Self.expiry(of: "\(name)/\(prefix)", days: $0) }
+                ?? "removed the expiry of \(name)/\(prefix)*")
+    }
+
+    private static func expiry(of prefix: String, days: Int) -> String {
+        "\(prefix)* expires after \(TransferText.counted(days, "day"))"
+    }
+
+    private static func bucketCells(_ bucket: BucketDocument) -> [String] {
+        var notes = bucket.expiry.map { Self.expiry(of: $0.prefix, days: $0.days) }
+        if bucket.otherRules > 0 {
+            notes.append(TransferText.counted(bucket.otherRules, "custom lifecycle rule"))
+        }
+        if let time = bucket.lastExpiredAt {
+            notes.append("\(bucket.expiredCount) expired, last on \(ListTime.text(time))")
+        }
+        if bucket.customPolicy { notes.append("custom policy") }
+        if let lock = bucket.objectLock { notes.append(lock) }
+        let access = bucket.access == "per-object" ? "objects can be public" : bucket.access
+        return [bucket.name, TransferText.size(bucket.size), access, notes.joined(separator: "; ")]
+    }
+
+    private static func keyCells(_ key: AccessKeyDocument) -> [String] {
+        let objects = key.bucket.map { "\($0)/\(key.prefix ?? "")*" } ?? "*"
+        let state = key.expired ? "expired" : key.active ? "active" : "disabled"
+        let end = key.expiresAt.map { "until \(ListTime.text($0))" } ?? ""
+        return [key.id, objects, key.access ?? "full", state, end]
+    }
+}
