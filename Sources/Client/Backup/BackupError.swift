@@ -29,6 +29,8 @@ package enum BackupError: Error, Equatable, Sendable {
     case full(String)
     /// The repository has this backup, which the cluster doesn't remember making.
     case foreignBackup(name: String)
+    /// The bucket's default retention is gone, shorter or in a weaker mode than at the last backup.
+    case lockWeakened(from: BucketLock)
     case cancelled
 
     /// Whether something in the repository is lost, so that a retry can't help.
@@ -77,6 +79,9 @@ extension BackupError: CustomStringConvertible {
         case .busy:
             "another backup or prune is running; if it was killed, try again in a minute"
         case .holdLost: "another backup or prune began while this one was stalled; try again"
+        case .lockWeakened(let old):
+            "the destination no longer has a default retention of \(old.days) days in \(old.mode) "
+                + "mode; set it again, or confirm with 'holdfast backup create --adopt'"
         case .cancelled: "cancelled"
         case .full(let reason): "\(reason); enlarge the destination, or keep fewer backups"
         case .foreignBackup(let name):

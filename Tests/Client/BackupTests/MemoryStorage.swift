@@ -19,6 +19,7 @@ final class MemoryStorage: RepositoryStorage {
         var late: String?
         var capacityBytes = Int.max
         var lockedUntil: Timestamp?
+        var lock: BucketLock?
         var extended: [String] = []
     }
 
@@ -57,8 +58,10 @@ final class MemoryStorage: RepositoryStorage {
     }
 
     var lockedUntil: Timestamp? { self.state.withLock { $0.lockedUntil } }
-    func extendLock(of path: String) async throws(BackupError) {
+    var lock: BucketLock? { self.state.withLock { $0.lock } }
+    func extendLock(of path: String) async throws(BackupError) -> Bool {
         self.state.withLock { $0.extended.append(path) }
+        return true
     }
 
     func read(_ path: String, _ range: Range<Int>) throws(BackupError) -> [UInt8] {

@@ -161,6 +161,39 @@ import Testing
         }
     }
 
+    @Test func `a hidden backup in a locked bucket is damage, but an interrupted prune is not`()
+        throws
+    {
+        try BackupWorld.run { world in
+            world.storage.state.withLock { $0.lock = BucketLock(days: 8, isCompliance: true) }
+            for _ in 0..<3 { try await world.create() }
+            for changes in 0..<4 {
+                world.storage.fail(after: changes)
+                await #expect(throws: BackupError.storage("the disk failed")) {
+                    try await world.prune(keeping: 1)
+                }
+                world.storage.fail(after: .max)
+                #expect(try await world.create().damage == [])
+            }
+            world.storage.files = world.storage.files.filter { !$0.key.contains("/000000006-") }
+            await #expect(throws: BackupError.self) { try await world.prune(keeping: 1) }
+            #expect(try await world.create().damage.count == 1)
+            #expect(try await world.status().heads[0].damaged != nil)
+            #expect(try await world.create().damage == [])
+        }
+    }
+
+    @Test func `hiding every backup doesn't hide that the lock was weakened`() throws {
+        try BackupWorld.run { world in
+            let lock = BucketLock(days: 8, isCompliance: true)
+            world.storage.state.withLock { $0.lock = lock }
+            try await world.create()
+            world.storage.state.withLock { $0.lock = nil }
+            world.storage.files = world.storage.files.filter { !$0.key.contains("/backups/") }
+            await #expect(throws: BackupError.lockWeakened(from: lock)) { try await world.create() }
+        }
+    }
+
     @Test func `retention keeps the last backup of each period, and the newest whatever its date`()
         throws
     {

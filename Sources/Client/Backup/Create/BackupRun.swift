@@ -25,7 +25,8 @@ package struct BackupRun: Sendable {
     package var indexPlace: IndexPlace?
     /// The share of the repository that a backup verifies and repairs first, from 0 to 1.
     package var verifiedShare = 1.0 / 30
-    /// Whether the operator confirms that the repository's backups are this cluster's to prune.
+    /// Whether the operator confirms that the repository's backups are this cluster's to prune,
+    /// and that its lock may be weaker than before.
     package var adoptsForeign = false
 
     package init(
@@ -115,13 +116,14 @@ package struct BackupRun: Sendable {
         let repository = try await Repository.open(
             try await self.storage.forWriting(), of: self.id, masterKeys: self.masterKeys,
             environment: self.environment)
-        let history = try await BackupHistory(of: repository, self)
+        var history = try await BackupHistory(of: repository, self)
+        try history.requireLock(of: repository)
         if let name = history.head.foreign { throw .foreignBackup(name: name) }
         if let loss = history.loss { throw .damaged("\(loss); create another one first") }
         var prune = RepositoryPrune(
             BlobIndex(repository: repository, store: store), under: hold,
             ProgressReporter(self.environment, to: self.report))
-        return try await prune.run(history.names, keeping: retention, freesSpace: freesSpace)
+        return try await prune.run(&history, keeping: retention, freesSpace: freesSpace)
     }
 
     func create(
@@ -136,8 +138,9 @@ package struct BackupRun: Sendable {
         var views = isNew ? try await self.openViews(under: hold) : []
         let repository = try await Repository.openOrCreate(
             storage, of: self.id, masterKeys: self.masterKeys, environment: self.environment)
-        let names = try await repository.backupNames()
-        let (scrub, previous) = try await self.prepare(repository, store, under: hold)
+        let before = try await BackupHistory(of: repository, self)
+        if !self.adoptsForeign { try before.requireLock(of: repository) }
+        let (scrub, previous) = try await self.prepare(repository, before.lock, store, under: hold)
 
         var packs = PackWriter(repository)
         var rows = RowCopy(from: self.cluster, to: scrub.blobs, after: previous)
@@ -156,7 +159,9 @@ package struct BackupRun: Sendable {
 
         var history = try await BackupHistory(of: repository, self)
         // A prune by a clone or another holder may have deleted blobs that this backup relies on.
-        if history.names != names { try await scrub.blobs.confirmPacks(and: packs.firstPack) }
+        if history.names != before.names {
+            try await scrub.blobs.confirmPacks(and: packs.firstPack)
+        }
         try await hold.confirm()
         let backup = BackupRecord(
             time: time, sequence: BackupRecord.sequence(of: history.newest) + 1,
@@ -179,9 +184,10 @@ package struct BackupRun: Sendable {
 
     /// Indexes, verifies and locks what the repository has. Also returns its newest backup.
     private func prepare(
-        _ repository: Repository, _ store: IndexStore, under hold: ActiveHold
+        _ repository: Repository, _ oldLock: BucketLock, _ store: IndexStore, under hold: ActiveHold
     ) async throws(BackupError) -> (RepositoryScrub, BackupRecord?) {
         var previous: BackupRecord?
+        var corrupt = try await repository.removeForgedBackups(under: hold)
         do throws(BackupError) { previous = try await repository.backup() } catch {
             if error != .noBackup(name: nil) { try await repository.tolerate(error) }
         }
@@ -189,13 +195,15 @@ package struct BackupRun: Sendable {
             blobs: BlobIndex(repository: repository, store: store), hold: hold,
             progress: ProgressReporter(self.environment, to: self.report),
             position: previous?.scrubPosition ?? "")
-        if let until = repository.storage.lockedUntil {
-            if until != previous?.lockedUntil { try await repository.extendLocks(&scrub.progress) }
-        } else if previous?.lockedUntil != nil {
-            scrub.damage.append("the bucket no longer has a default retention")
-        }
-        scrub.damage += try await repository.checkKeys(repairs: true).map { "\($0) is corrupt" }
         try await scrub.blobs.refresh()
+        if let until = repository.storage.lockedUntil,
+            until != previous?.lockedUntil || repository.storage.lock ?? .unlocked != oldLock
+        {
+            let weak = try await repository.extendLocks(of: scrub.blobs, &scrub.progress)
+            scrub.weaklyLocked = weak
+        }
+        corrupt += try await repository.checkKeys(repairs: true)
+        scrub.damage += corrupt.map { "\($0) is corrupt" }
         try await scrub.run(share: self.verifiedShare)
         return (scrub, previous)
     }

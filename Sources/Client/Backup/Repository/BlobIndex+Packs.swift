@@ -52,7 +52,7 @@ extension BlobIndex {
 
     private struct ListedPack: Sendable {
         let path: String
-        /// The size of each copy.
+        /// The size of each copy, and a zero for each that was overwritten.
         var sizes: [UInt64] = []
 
         var row: [UInt8] { Array("\(self.sizes)".utf8) }
@@ -66,6 +66,11 @@ extension BlobIndex {
             if path.hasByteSuffix(".new") { self.survey.leftovers.append(path) }
             guard Self.headerBytes(of: path) != nil else { continue }
             listed[path, default: ListedPack(path: path)].sizes.append(entry.sizeBytes)
+        }
+        // Otherwise an attacker's version would be locked, and the real one would expire.
+        for (name, count) in try await self.repository.versionCounts(in: directory) where count > 1
+        {
+            listed["\(directory)/\(RepositoryFormat.original(of: name))"]?.sizes.append(0)
         }
         self.survey.packCount += listed.count
         let known = try await self.store.use { store in

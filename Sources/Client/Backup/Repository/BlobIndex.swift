@@ -19,7 +19,7 @@ package struct BlobIndex: Sendable {
         var packCount = 0
         /// The packs whose headers can't be read.
         var unreadable: [String] = []
-        /// The packs that have the wrong size, or lack their second copy.
+        /// The packs that have the wrong size, lack their second copy, or were overwritten.
         var irregular: [String] = []
         /// What interrupted writes have left.
         var leftovers: [String] = []

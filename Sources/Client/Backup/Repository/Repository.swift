@@ -16,7 +16,7 @@ package struct Repository: Sendable {
     let environment: any Environment
     let key: SymmetricKey
     /// The repository's directory in the storage, with a trailing slash unless it is the root.
-    private let root: String
+    let root: String
     private let masterKeys: MasterKeyRing
     /// Where readers keep their index.
     package var indexPlace: IndexPlace?
@@ -33,7 +33,7 @@ package struct Repository: Sendable {
     ) async throws(BackupError) -> Repository {
         let clusters = try await storage.list("").filter { ClusterID($0) != nil }
         var (opened, needed): ([Repository], [String]) = ([], [])
-        for root in clusters.isEmpty ? [""] : clusters.map({ $0 + "/" }) {
+        for root in clusters.map({ $0 + "/" }) + [""] where !root.isEmpty || opened.isEmpty {
             do throws(BackupError) {
                 guard let key = try await Self.key(in: storage, at: root, masterKeys) else {
                     continue
@@ -81,6 +81,10 @@ package struct Repository: Sendable {
         let root = "\(cluster)/"
         var key = try await Self.key(in: storage, at: root, masterKeys)
         if key == nil {
+            // A new history would hide that the locks of the old one are running out.
+            guard try await storage.versionCounts(in: root + RepositoryFormat.keys).isEmpty else {
+                throw .damaged("its keys were deleted; read it with --as-of, and use a new prefix")
+            }
             guard try await storage.list(root + RepositoryFormat.packs).isEmpty else {
                 throw .damaged("\(root)\(RepositoryFormat.keys) is empty")
             }
@@ -100,9 +104,13 @@ package struct Repository: Sendable {
             let file =
                 [RepositoryFormat.version]
                 + master.wrap(self.key.bytes, context: Self.keyContext, nonce: nonce)
-            corrupt += try await self.checkCopies(
-                of: "\(RepositoryFormat.keys)/\(master.id)", repairs: repairs, original: file
-            ) { Self.unwrap($0, with: master) == self.key.bytes }
+            let path = "\(RepositoryFormat.keys)/\(master.id)"
+            corrupt += try await self.checkCopies(of: path, repairs: repairs, original: file) {
+                Self.unwrap($0, with: master) == self.key.bytes
+            }
+            // An intact version may be an attacker's copy, with a short lock.
+            guard repairs, self.storage.lock != nil else { continue }
+            for copy in RepositoryFormat.copies(of: path) { try await self.write(copy, file) }
         }
         return corrupt
     }
@@ -251,19 +259,8 @@ package struct Repository: Sendable {
         else { throw error }
     }
 
-    /// Extends the retention of every file to the storage's `lockedUntil`.
-    func extendLocks(_ progress: inout ProgressReporter) async throws(BackupError) {
-        let packs = try await self.list(RepositoryFormat.packs)
-            .map { "\(RepositoryFormat.packs)/\($0)" }
-        for directory in [RepositoryFormat.keys, RepositoryFormat.backups] + packs {
-            progress.report("extending the retention of \(directory)")
-            for batch in try await self.list(directory).batches(of: Self.concurrentRequests) {
-                let results = await batch.concurrentResults { name throws(BackupError) in
-                    try await self.storage.extendLock(of: "\(self.root)\(directory)/\(name)")
-                }
-                for result in results { try result.get() }
-            }
-        }
+    func versionCounts(in directory: String) async throws(BackupError) -> [String: Int] {
+        try await self.storage.versionCounts(in: self.root + directory)
     }
 
     func read(_ path: String, _ range: Range<Int>) async throws(BackupError) -> [UInt8] {

@@ -34,8 +34,9 @@ package struct RepositoryPrune {
     /// - Parameter freesSpace: Whether to delete blobs too, which takes reading every backup. It
     ///   may be `false` only just after a backup, because the newest isn't checked then.
     mutating func run(
-        _ names: [String], keeping retention: BackupRetention, freesSpace: Bool
+        _ history: inout BackupHistory, keeping retention: BackupRetention, freesSpace: Bool
     ) async throws(BackupError) -> Summary {
+        let names = history.names
         let kept = retention.kept(of: names).union(try await self.lastBeforeLosses(in: names))
         var isWhole = true
         if freesSpace {
@@ -52,6 +53,7 @@ package struct RepositoryPrune {
                 isWhole = isWhole && missing == 0
             }
         }
+        try await history.keep(names.count { kept.contains($0) })
         for name in names where !kept.contains(name) {
             let files = RepositoryFormat.copies(of: "\(RepositoryFormat.backups)/\(name)")
             try await self.repository.remove(files, under: self.hold)

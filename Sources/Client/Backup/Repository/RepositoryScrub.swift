@@ -15,6 +15,8 @@ struct RepositoryScrub {
     var position: String
     /// A line for each damaged file.
     var damage: [String] = []
+    /// Packs to replace, because the mode of a lock can't be changed.
+    var weaklyLocked: [String] = []
 
     mutating func run(share: Double) async throws(BackupError) {
         func count(of total: Int) -> Int {
@@ -27,7 +29,7 @@ struct RepositoryScrub {
             self.damage += try await repository.checkBackup(name, repairs: true)
                 .map { "\($0) is corrupt" }
         }
-        var (suspects, failed) = (blobs.survey.irregular, [String]())
+        var (suspects, failed) = (blobs.survey.irregular + self.weaklyLocked, [String]())
         try await blobs.forEachPack(after: self.position, limit: count(of: blobs.survey.packCount))
         { pack throws(BackupError) in
             self.position = pack

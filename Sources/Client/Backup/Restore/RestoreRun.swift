@@ -116,7 +116,7 @@ package struct RestoreRun: Sendable {
         }
         try await self.target.requireSpace(for: sizeBytes, resumes: resumes)
         guard missing > 0 else { return }
-        self.report("the backup lacks \(missing) chunk(s); their files will be left out")
+        self.report("the backup lacks \(missing) chunk(s); their files can't be restored")
     }
 
     /// Deletes the files that were imported without a chunk, by the commands that keep sums and
@@ -131,8 +131,13 @@ package struct RestoreRun: Sendable {
         } visit: { file throws(BackupError) in
             guard plan.isRestored(file.head.manifest) else { return }
             count += 1
-            self.report("left out \(file)")
-            do { try await self.target.remove(file) } catch {
+            let controls = file.head.attributes.controls
+            let mayStay = controls.retention != nil || controls.hasLegalHold == true
+            // A run that stops just after the removal must have named the file.
+            self.report("\(mayStay ? "cannot restore" : "left out") \(file)")
+            do { try await self.target.remove(file) } catch BucketRefusal.versionLocked {
+                self.report("cannot delete \(file.path), which stays unreadable: it is locked")
+            } catch {
                 guard error is DriveRefusal else { throw .cluster(.unavailable("\(error)")) }
                 self.report("cannot delete \(file.path), which stays unreadable: \(error)")
             }

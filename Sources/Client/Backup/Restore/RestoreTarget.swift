@@ -54,9 +54,10 @@ struct RestoreTarget: Sendable {
         switch file.entry {
         case .object(let key):
             let name = VersionName(of: version)
-            _ = try await self.drives.submit(
+            let outcome = try await self.drives.submit(
                 DeleteVersion(bucket: file.bucket.name, key: key, version: name),
                 deadline: self.deadline)
+            if case .bucketRefused(let refusal) = outcome { throw refusal }
         case .item(let number):
             let (drive, path) = (self.drive(file.bucket), ItemPath(from: number))
             if file.state != .oldVersion, let previous = try await drive.versions(of: path).first {

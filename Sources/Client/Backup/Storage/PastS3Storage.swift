@@ -2,6 +2,9 @@ import Formats
 import Primitives
 
 /// Reads a versioned bucket as it was at some time, ignoring later versions and delete markers.
+///
+/// A pack is written once, under a random name. So its oldest version is read, even if it was
+/// deleted by then: an attack may have begun before the backup finished.
 struct PastS3Storage: RepositoryStorage {
     private struct Version {
         let entry: RepositoryEntry
@@ -36,7 +39,7 @@ struct PastS3Storage: RepositoryStorage {
         throw .storage("\(self.location) is read-only")
     }
 
-    /// Returns the version that was current, of each name that continues `start`.
+    /// Returns the version to read of each name that continues `start`.
     private func versions(from start: String) async throws(BackupError) -> [String: Version] {
         var current: [String: Version] = [:]
         try await self.storage.list(start, versions: true) { entry, element in
@@ -44,11 +47,12 @@ struct PastS3Storage: RepositoryStorage {
             let time =
                 element.first("LastModified").flatMap { BackupRecord.parseTime($0.text) }
                 ?? Timestamp(milliseconds: 0)
-            // Of versions with the same time, the newer is listed first.
-            guard time <= self.time, current[entry.name].map({ $0.time < time }) ?? true else {
-                return
-            }
             let id = element.name == "DeleteMarker" ? nil : element.first("VersionId")?.text ?? ""
+            let isPack =
+                BlobIndex.headerBytes(of: RepositoryFormat.original(of: start + entry.name)) != nil
+            // Newer versions are listed first.
+            let isNewer = current[entry.name].map { $0.time < time } ?? true
+            guard time <= self.time, isPack ? id != nil : isNewer else { return }
             current[entry.name] = Version(entry: entry, time: time, id: id)
         }
         return current

@@ -29,11 +29,19 @@ package protocol RepositoryStorage: Sendable {
     /// Returns this storage, having found out whether it locks its files.
     func forWriting() async throws(BackupError) -> any RepositoryStorage
 
+    /// The bucket's Object Lock, once `forWriting` has found one.
+    var lock: BucketLock? { get }
+
+    /// Counts the versions of a directory's files, also of deleted ones. Empty without a `lock`.
+    func versionCounts(in directory: String) async throws(BackupError) -> [String: Int]
+
     /// Until when a file that is written now can't be destroyed. It advances in large steps.
     var lockedUntil: Timestamp? { get }
 
     /// Locks an existing file at least until `lockedUntil`.
-    func extendLock(of path: String) async throws(BackupError)
+    ///
+    /// - Returns: `false` if it can't, because the file is locked in a weaker mode than `lock`.
+    func extendLock(of path: String) async throws(BackupError) -> Bool
 }
 
 /// A file or directory in a listing.
@@ -49,8 +57,10 @@ package struct RepositoryEntry: Sendable {
 extension RepositoryStorage {
     package func freeBytes() async throws(BackupError) -> UInt64? { nil }
     package func forWriting() async throws(BackupError) -> any RepositoryStorage { self }
+    package var lock: BucketLock? { nil }
+    package func versionCounts(in _: String) async throws(BackupError) -> [String: Int] { [:] }
     package var lockedUntil: Timestamp? { nil }
-    package func extendLock(of path: String) async throws(BackupError) {}
+    package func extendLock(of path: String) async throws(BackupError) -> Bool { true }
 
     package func list(_ directory: String) async throws(BackupError) -> [String] {
         try await self.entries(in: directory).map(\.name)

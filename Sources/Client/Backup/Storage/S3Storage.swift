@@ -32,8 +32,7 @@ struct S3Storage: RepositoryStorage {
     private let bucket: Bucket
     private let environment: any Environment
     private let http: HTTPClient
-    /// The default retention of the bucket's Object Lock, once `forWriting` has found one.
-    private var lock: (mode: String, days: Int64)?
+    private(set) var lock: BucketLock?
 
     init(
         _ bucket: Bucket, location: String, security: (any ChannelSecurity)?,
@@ -60,28 +59,37 @@ struct S3Storage: RepositoryStorage {
             versions
             ? [("key-marker", "NextKeyMarker"), ("version-id-marker", "NextVersionIdMarker")]
             : [("continuation-token", "NextContinuationToken")]
+        // Anywhere else, a planted directory would pass for a file, and has no date.
+        let hasDirectories = start.isEmpty || start.hasByteSuffix(RepositoryFormat.packs + "/")
         var next: [(String, String)] = []
         for _ in 0..<Self.maxListPages {
             var request = self.request(.get, key: nil)
             request.append(versions ? "versions" : "list-type", versions ? "" : "2")
             request.append("delimiter", "/")
+            // One planted name that XML can't express would make the whole listing unreadable.
+            request.append("encoding-type", "url")
             request.append("prefix", prefix)
             for (name, value) in next { request.append(name, value) }
             let reply = try await self.send(.get, request)
             guard reply.status == .ok, let page = reply.document,
                 page.name == (versions ? "ListVersionsResult" : "ListBucketResult")
             else { throw self.failure("list", start, reply) }
-            for element in page.children {
+            let isEncoded = page.first("EncodingType")?.text == "url"
+            for element in page.children where hasDirectories || element.name != "CommonPrefixes" {
                 guard let key = element.first("Key") ?? element.first("Prefix") else { continue }
-                let name = key.text.utf8.dropFirst(prefix.utf8.count)
-                    .prefix { $0 != UInt8(ascii: "/") }
+                let name = (ListingPage.decode(key, isEncoded) ?? "").utf8.dropFirst(
+                    prefix.utf8.count
+                )
+                .prefix { $0 != UInt8(ascii: "/") }
                 let entry = RepositoryEntry(
                     name: String(decoding: name, as: UTF8.self),
                     sizeBytes: element.first("Size").flatMap { UInt64($0.text) } ?? 0)
                 found(entry, element)
             }
             guard page.first("IsTruncated")?.text == "true" else { return }
-            next = markers.map { ($0, page.first($1)?.text ?? "") }.filter { !$1.isEmpty }
+            next = markers.map {
+                ($0, ListingPage.decode(page.first($1), isEncoded && $0 == "key-marker") ?? "")
+            }.filter { !$1.isEmpty }
             if next.isEmpty { break }
         }
         throw .storage("cannot list \(self.location): the listing doesn't end")
@@ -135,43 +143,61 @@ struct S3Storage: RepositoryStorage {
         guard !Self.transientStatuses.contains(Int(reply.status.rawValue)) else {
             throw self.failure("read the Object Lock of", "", reply)
         }
-        guard let rule = reply.document?.first("Rule")?.first("DefaultRetention") else {
-            return self
-        }
-        func number(_ name: String) -> Int64 { Int64(UInt16(rule.first(name)?.text ?? "") ?? 0) }
+        guard reply.document?.first("ObjectLockEnabled")?.text == "Enabled" else { return self }
+        let rule = reply.document?.first("Rule")?.first("DefaultRetention")
+        func number(_ name: String) -> UInt32 { UInt32(UInt16(rule?.first(name)?.text ?? "") ?? 0) }
         var storage = self
-        storage.lock = (
-            rule.first("Mode")?.text == "COMPLIANCE" ? "COMPLIANCE" : "GOVERNANCE",
-            max(1, number("Days") + 365 * number("Years"))
-        )
+        storage.lock = BucketLock(
+            days: number("Days") + 365 * number("Years"),
+            isCompliance: rule?.first("Mode")?.text == "COMPLIANCE")
         return storage
     }
 
-    /// One to two default retentions from now. All writers compute the same steps, and the service
-    /// refuses the signatures of one whose clock is wrong.
-    var lockedUntil: Timestamp? {
-        guard let step = self.lock.map({ $0.days * 86_400_000 }) else { return nil }
-        return Timestamp(milliseconds: (self.environment.wallClock.milliseconds / step + 2) * step)
+    func versionCounts(in directory: String) async throws(BackupError) -> [String: Int] {
+        guard self.lock != nil else { return [:] }
+        var counts: [String: Int] = [:]
+        try await self.list(directory + "/", versions: true) { entry, element in
+            if element.name == "Version" { counts[entry.name, default: 0] += 1 }
+        }
+        return counts
     }
 
-    func extendLock(of path: String) async throws(BackupError) {
-        guard let lock, let until = self.lockedUntil else { return }
+    /// All writers compute the same steps, and the service refuses the signatures of one whose
+    /// clock is wrong.
+    var lockedUntil: Timestamp? { self.lock?.end(from: self.environment.wallClock) }
+
+    func extendLock(of path: String) async throws(BackupError) -> Bool {
+        guard let lock, let until = self.lockedUntil else { return true }
         var (put, get) = (self.request(.put, key: path), self.request(.get, key: path))
         put.append("retention", "")
         get.append("retention", "")
+        if BlobIndex.headerBytes(of: RepositoryFormat.original(of: path)) != nil {
+            // A pack is written once, so any later version is an attacker's.
+            var oldest: String?
+            try await self.list(path, versions: true) { entry, element in
+                guard entry.name.isEmpty, element.name == "Version" else { return }
+                oldest = element.first("VersionId")?.text
+            }
+            guard let oldest else { throw .notFound(path: "\(self.location)/\(path)") }
+            put.append("versionId", oldest)
+            get.append("versionId", oldest)
+        }
         func extend(_ mode: String) async throws(BackupError) -> Reply {
             let body =
                 "<Retention xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\"><Mode>\(mode)</Mode>"
                 + "<RetainUntilDate>\(ISOTime.textInSeconds(until))</RetainUntilDate></Retention>"
             return try await self.send(.put, put, body: Array(body.utf8))
         }
-        if try await extend(lock.mode).status.isSuccess { return }
+        if try await extend(lock.mode).status.isSuccess { return true }
         // An earlier rule may have locked it for longer, or in a mode that can't be changed.
         let current = try await self.send(.get, get).document
         let end = current?.first("RetainUntilDate").flatMap { BackupRecord.parseTime($0.text) }
-        if let end, end >= until { return }
-        let reply = try await extend(current?.first("Mode")?.text ?? lock.mode)
+        let mode = current?.first("Mode")?.text ?? lock.mode
+        if lock.isCompliance, mode != lock.mode { return false }
+        if let end, end >= until { return true }
+        let reply = try await extend(mode)
         guard reply.status.isSuccess else { throw self.failure("lock", path, reply) }
+        return true
     }
 
     // MARK: Requests
