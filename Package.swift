@@ -418,7 +418,7 @@ let all: [Target] = [
         """),
     tests(
         "Tests/Edge/GatewayTests",
-        "Catalog Cryptography Gateway HTTPSyntax IORuntime ObjectAccess Primitives Signing"),
+        "Catalog Cryptography Gateway HTTPSyntax IORuntime Primitives Signing"),
     tests(
         "Tests/Edge/NextcloudAPITests",
         """
@@ -435,9 +435,9 @@ let all: [Target] = [
     tests(
         "Tests/Edge/S3APITests",
         """
-        Catalog ClusterClient Cryptography EdgeNode Formats Gateway HTTPSyntax HTTPTransport
-        IORuntime ObjectAccess Primitives S3API Signing SimulatedAPI SimulatedRuntime Simulation
-        TestSupport Wire
+        Catalog ClusterClient Cryptography EdgeNode Formats Gateway HTTPSyntax HTTPTransport Health
+        IORuntime Node ObjectAccess Primitives S3API Signing SimulatedAPI SimulatedRuntime
+        Simulation TestSupport Wire
         """),
     tests(
         "Tests/Edge/SignedURLsTests",

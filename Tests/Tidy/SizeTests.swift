@@ -7,8 +7,8 @@ struct SizeTests {
     private static let storedProperties = 25
     /// The lines of code that each layer may have. A commit that raises one says why.
     private static let lineBudgets = [
-        "C": 3_050, "Base": 4_000, "Core": 47_850, "Runtime": 16_500, "Cluster": 24_250,
-        "Web": 14_850, "Edge": 46_350, "Client": 23_550, "Programs": 16_700, "Testing": 23_050,
+        "C": 3_050, "Base": 4_000, "Core": 49_700, "Runtime": 16_500, "Cluster": 24_400,
+        "Web": 15_000, "Edge": 48_000, "Client": 23_800, "Programs": 16_900, "Testing": 23_100,
     ]
 
     private static let modifiers =

@@ -21,6 +21,7 @@ import Testing
         "post /v1/invitations": NewSessionDocument.self,
         "get /v1/access-keys": DocumentList<AccessKeyDocument>.self,
         "post /v1/access-keys": NewAccessKeyDocument.self,
+        "get /v1/buckets": BucketPageDocument.self,
         "get /v1/webhooks": DocumentList<WebhookDocument>.self,
         "post /v1/webhooks": NewWebhookDocument.self,
         "post /v1/webhooks/{id}/test": WebhookDeliveryDocument.self,

@@ -7,21 +7,20 @@ import Testing
     @Test func `a bucket setting has its own row and is deleted with the bucket`() throws {
         let group = try CatalogGroup.withBucket()
         let bucket = try group.view.bucket(photos)
-        func set(_ value: [UInt8]?, _ setting: BucketSetting = .policy) throws -> CommandResult? {
-            try group.send(SetBucketSetting(bucket: photos, setting: setting, value: value))
+        func set(_ value: [UInt8]?) throws -> CommandResult? {
+            try group.send(SetBucketSetting(bucket: photos, setting: .tags, value: value))
         }
         let done = CommandResult(SetBucketSetting.Outcome.bucketSettingSet)
         #expect(try set([1, 2]) == done)
         #expect(try set([3]) == done)
-        #expect(try set([4], .tags) == done)
-        #expect(try group.view.setting(.policy, of: photos) == [3])
-        let query = BucketSettingQuery(.policy, of: photos)
+        #expect(try group.view.setting(.tags, of: photos) == [3])
+        let query = BucketSettingQuery(.tags, of: photos)
         let answer = try group.view.answer(AnyQuery(query))
         #expect(answer.result(of: BucketSettingQuery.self) == .found([3]))
         #expect(try set(nil) == done)
         #expect(try group.view.answer(AnyQuery(query)) == .absent)
-        #expect(try group.view.setting(.policy, of: photos) == nil)
-        #expect(try group.view.setting(.tags, of: photos) == [4])
+        #expect(try group.view.setting(.tags, of: photos) == nil)
+        #expect(try set([4]) == done)
         #expect(try group.view.bucket(photos) == bucket)
         #expect(try group.send(DeleteBucket(photos)) == .bucketDeleted)
         #expect(try group.view.setting(.tags, of: photos) == nil)

@@ -13,8 +13,7 @@ import Wire
             work.advance, work.report,
             OpenCommandStream(client),
             create(photos), DeleteBucket(photos), RaiseURLEpoch(of: photos),
-            SetCrossOrigin(bucket: photos, rules: [CrossOriginTests.rule]),
-            SetBucketSetting(bucket: photos, setting: .policy, value: [1, 2]),
+            SetBucketSetting(bucket: photos, setting: .tags, value: [1, 2]),
             SetBucketSetting(bucket: photos, setting: .tags, value: nil),
             RevokeSignedURL(bucket: photos, url: RevokedURL(expirySeconds: 5, number: 4)),
             put("a", if: .matches(tag("x"))),
@@ -69,7 +68,7 @@ import Wire
             SetACMEState(ACMEState(revision: 1, isEnabled: true, orderURL: "https://ca/1")),
         ]
         return commands.map(AnyCommand.init) + BackupTests.operations + EnrollmentTests.operations
-            + OutboxTests.samples.map(AnyCommand.init)
+            + (OutboxTests.samples + EventQueueTests.samples).map(AnyCommand.init)
             + WebhookTests.samples.map(AnyCommand.init) + DeletionFormatTests.operations
             + RepairTests.operations + RestoreTests.operations
             + SlotMoveFormatTests.operations + VersionSamples.operations + DriveSamples.operations
@@ -84,7 +83,6 @@ import Wire
             CommandResult(ReleaseSlots.Outcome.slotsReleased(Epoch(2), versionFloor: 7)),
             CommandResult(AdoptSlots.Outcome.staleEpoch(Epoch(4))),
             CommandResult(CreateBucket.Outcome.bucketCreated),
-            CommandResult(SetCrossOrigin.Outcome.crossOriginSet),
             CommandResult(CreateBucket.Outcome.bucketAlreadyOwned),
             CommandResult(CreateBucket.Outcome.bucketTaken),
             CommandResult(DeleteBucket.Outcome.bucketDeleted),
@@ -169,8 +167,8 @@ import Wire
         UploadPartsQuery(UploadTests.upload, after: .max, limit: 7),
         UploadPartsQuery(UploadTests.upload, after: nil, limit: 1_000),
         DeduplicatedChunksQuery(RandomOperations.fingerprints.suffix(2), in: photos),
-        BucketSettingQuery(.policy, of: photos),
-        MasterKeysQuery(), ConfigurationQuery(),
+        BucketSettingQuery(.tags, of: photos),
+        BucketUsageQuery(photos), MasterKeysQuery(), ConfigurationQuery(),
         ClusterQuery(),
         TablesQuery(known: TableVersions(layout: LayoutVersion(3), groupTable: 4, nodes: 5)),
         EnrollmentQuery(NodeID(9)), ACMEStateQuery(),
@@ -237,12 +235,7 @@ import Wire
             .found(
                 AnyAnswer(
                     BucketPage(Page([bucket]), of: SlotTally(photosSlots)), to: BucketsQuery.self)),
-            .found(
-                AnyAnswer(bucket.with(crossOrigin: [CrossOriginTests.rule]), to: BucketQuery.self)),
-            .found(
-                AnyAnswer(
-                    bucket.with(.enabled).with(versionLifetime: .seconds(86_400)),
-                    to: BucketQuery.self)),
+            .found(AnyAnswer(VersionSamples.configured(bucket), to: BucketQuery.self)),
             .found(
                 AnyAnswer(
                     ObjectPage([.entry(listed), .commonPrefix([1])], next: .after([2])),

@@ -9,7 +9,7 @@ struct CatalogModel {
         let owner: OwnerID
         let version: VersionID
         var versioning = Versioning.never
-        var versionLifetime: Duration?
+        var rule: LifecycleRule?
     }
 
     struct Object: Equatable {
@@ -98,24 +98,25 @@ struct CatalogModel {
             self.buckets[name] = nil
             self.uploads = self.uploads.filter { $0.key.bucket != name }
             return CommandResult(DeleteBucket.Outcome.bucketDeleted)
-        case let set as SetCrossOrigin:
-            return self.buckets[set.bucket] == nil
-                ? CommandResult(SetCrossOrigin.Outcome.noSuchBucket)
-                : CommandResult(SetCrossOrigin.Outcome.crossOriginSet)
-        case let set as SetVersioning:
+        case let set as ConfigureBucket:
             guard self.buckets[set.bucket] != nil else {
-                return CommandResult(SetVersioning.Outcome.noSuchBucket)
+                return CommandResult(ConfigureBucket.Outcome.noSuchBucket)
             }
-            self.buckets[set.bucket]?.versioning = set.versioning
-            return CommandResult(SetVersioning.Outcome.versioningSet)
-        case let set as SetVersionExpiry:
-            guard self.buckets[set.bucket] != nil else {
-                return CommandResult(SetVersionExpiry.Outcome.noSuchBucket)
+            if case .versioning(let isEnabled) = set.change {
+                self.buckets[set.bucket]?.versioning = isEnabled ? .enabled : .suspended
             }
-            self.buckets[set.bucket]?.versionLifetime = set.lifetime
-            return CommandResult(SetVersionExpiry.Outcome.versioningSet)
+            if case .lifecycle(let rules) = set.change {
+                self.buckets[set.bucket]?.rule = rules.first
+            }
+            return CommandResult(ConfigureBucket.Outcome.bucketConfigured)
+        case let change as ChangeObject:
+            guard self.buckets[change.bucket] != nil else {
+                return CommandResult(ChangeObject.Outcome.noSuchBucket)
+            }
+            let exists = self.versions(of: change.key, in: change.bucket).map(\.version).contains(
+                change.version)
+            return CommandResult(exists ? ChangeObject.Outcome.objectChanged : .noSuchKey)
         case let delete as DeleteVersion: return self.delete(delete)
-        case let expire as ExpireVersions: return self.expire(expire, at: time)
         case let revoke as RevokeSignedURL:
             return self.buckets[revoke.bucket] == nil
                 ? CommandResult(RevokeSignedURL.Outcome.noSuchBucket)
@@ -240,29 +241,23 @@ struct CatalogModel {
         return CommandResult(DeleteVersion.Outcome.versionDeleted(wasMarker: wasMarker))
     }
 
-    private mutating func expire(
-        _ expire: ExpireVersions, at time: Timestamp
-    ) -> CommandResult {
-        guard let lifetime = self.buckets[expire.bucket]?.versionLifetime else {
-            return CommandResult(ExpireVersions.Outcome.versionsExpired(isDone: true))
+    /// Deletes all of a key's versions that are due, and returns their number.
+    mutating func expire(_ key: ObjectKey, in bucket: BucketName, at time: Timestamp) -> Int {
+        guard let rule = self.buckets[bucket]?.rule, key.utf8.starts(with: rule.filter.prefix ?? [])
+        else { return 0 }
+        let (current, older) = (self.objects[bucket]?[key], self.older[bucket]?[key] ?? [])
+        if case .age(let age) = rule.expiration, let current, current.made + age <= time {
+            self.objects[bucket]?[key] = nil
+            return 1
         }
-        let current = self.objects[expire.bucket]?[expire.key]
-        let older = self.older[expire.bucket]?[expire.key] ?? []
-        var follower = current?.made
-        var expired: [VersionName] = []
-        for version in older {
-            if let follower, follower + lifetime <= time { expired.append(version.name) }
-            follower = version.made
+        let all = (current.map { [Older.object($0)] } ?? []) + older
+        let age = unwrap(rule.noncurrentAge)
+        var kept = all.indices.filter {
+            $0 <= Int(rule.keptVersions) || all[$0 - 1].made + age > time
         }
-        // A delete marker expires once it hides nothing and is old enough itself.
-        if current == nil, let marker = older.first, marker.made + lifetime <= time {
-            expired.append(marker.name)
-        }
-        let gone = expired.prefix(CatalogLimits.versionsPerExpiry)
-        self.older[expire.bucket]?[expire.key]?.removeAll { gone.contains($0.name) }
-        return CommandResult(
-            ExpireVersions.Outcome.versionsExpired(
-                isDone: gone.count < CatalogLimits.versionsPerExpiry))
+        if current == nil, kept == [0], rule.expiration == .deleteMarkers(true) { kept = [] }
+        self.older[bucket]?[key] = kept.dropFirst(current == nil ? 0 : 1).map { all[$0] }
+        return all.count - kept.count
     }
 
     private mutating func copy(

@@ -21,6 +21,7 @@ import Wire
         try group.own(self.names.map(\.slot))
         try group.open(client)
         var sent: [(command: CatalogCommand, result: CommandResult)] = []
+        var expiredCount = 0
         for round in 0..<800 {
             group.pass(.milliseconds(source.number(-5...50)))
             var commands: [CatalogCommand] = []
@@ -49,10 +50,26 @@ import Wire
                     at: applied.position.time)
                 #expect(result == expected, "\(command.operation)")
             }
+            if round % 5 == 0 { expiredCount += try self.expire(group, &model) }
             if round % 20 == 0 { try self.compare(group, with: model) }
         }
         try self.compare(group, with: model)
         self.expectAllMet(sent.map(\.result))
+        #expect(expiredCount > 10)
+    }
+
+    /// Empties the group's expiry queue, while the model examines every key.
+    private func expire(_ group: CatalogGroup, _ model: inout CatalogModel) throws -> Int {
+        while let due = try ExpireRows.due(at: group.reading, in: group.view), !due.rows.isEmpty {
+            try group.apply(operation: due)
+            try #require(group.index.rawValue < 10_000, "the queue never empties")
+        }
+        var count = 0
+        let time = try group.view.clock().time
+        for bucket in self.names {
+            for key in self.keys { count += model.expire(key, in: bucket, at: time) }
+        }
+        return count
     }
 
     /// Checks that the run covered the rare outcomes.

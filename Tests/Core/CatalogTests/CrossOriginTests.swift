@@ -9,17 +9,17 @@ import Wire
         id: "page", origins: ["https://app.example", "https://*.example"], methods: ["GET", "PUT"],
         requestHeaders: ["*"], exposedHeaders: ["ETag"], maxAgeSeconds: 600)
 
-    private static func set(_ rules: [CrossOriginRule]) -> SetCrossOrigin {
-        SetCrossOrigin(bucket: photos, rules: rules)
+    private static func set(_ rules: [CrossOriginRule]) -> ConfigureBucket {
+        ConfigureBucket(photos, .crossOrigin(rules))
     }
 
     @Test func `CORS rules replace earlier ones and are deleted with the bucket`() throws {
         let group = try CatalogGroup.withBucket()
         #expect(try group.view.bucket(photos)?.crossOrigin == [])
-        #expect(try group.send(Self.set([Self.rule])) == .crossOriginSet)
+        #expect(try group.send(Self.set([Self.rule])) == .bucketConfigured)
         #expect(try group.view.bucket(photos)?.crossOrigin == [Self.rule])
         let other = CrossOriginRule(origins: ["*"], methods: ["GET"])
-        #expect(try group.send(Self.set([other])) == .crossOriginSet)
+        #expect(try group.send(Self.set([other])) == .bucketConfigured)
         #expect(try group.view.bucket(photos)?.crossOrigin == [other])
 
         try group.send(DeleteBucket(photos))
@@ -38,17 +38,16 @@ import Wire
         #expect(try group.view.bucket(photos)?.revocations == revocations)
     }
 
-    @Test func `oversized rules are rejected when decoded`() throws {
+    @Test func `oversized rules are refused`() throws {
         let wide = CrossOriginRule(
             origins: [String(repeating: "a", count: CatalogLimits.crossOriginBytes)],
             methods: ["GET"])
         let many = Array(repeating: Self.rule, count: CatalogLimits.crossOriginRules + 1)
-        for rules in [[wide], many] {
-            #expect(!CrossOriginRule.areWithinLimits(rules))
-            #expect(throws: FormatError.self) {
-                try SetCrossOrigin(decoding: Self.set(rules).encoded)
-            }
-        }
+        for rules in [[wide], many] { #expect(!CrossOriginRule.areWithinLimits(rules)) }
+        #expect(throws: FormatError.self) { try ConfigureBucket(decoding: Self.set(many).encoded) }
+        let group = try CatalogGroup.withBucket()
+        #expect(try group.send(Self.set([wide])) == .bucketRefused(.settingsTooLarge))
+        #expect(try group.view.bucket(photos)?.crossOrigin == [])
         #expect(CrossOriginRule.areWithinLimits([Self.rule]))
     }
 

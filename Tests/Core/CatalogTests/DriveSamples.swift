@@ -138,6 +138,7 @@ enum DriveSamples {
                 CreateDrive(user("plans").drive, of: team, wrappedKey: [1], quotaBytes: nil)),
             AnyCommand(TransferDrive(user("plans").drive, from: team, to: ada)),
             AnyCommand(TransferDrive(user("plans").drive, from: team, to: nil)),
+            AnyCommand(TransferBucket(photos, from: team, to: ada)),
             AnyCommand(RemoveTeam(team)),
             AnyCommand(RecordJob(self.job(of: ada, 5), known: Timestamp(milliseconds: 0))),
             AnyCommand(

@@ -9,7 +9,7 @@ import Wire
 @Suite struct FormatManifestTests {
     /// The formats that each version after the first introduced.
     private static let added: [UInt16: [String]] = [
-        ClusterVersion.publicAccessBlock.rawValue: ["bucket-setting 4"]
+        ClusterVersion.bucketTags.rawValue: ["bucket-setting 2"]
     ]
 
     private static func format(_ kind: String, _ sample: [UInt8]) -> String {

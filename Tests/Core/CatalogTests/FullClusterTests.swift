@@ -12,7 +12,7 @@ import Testing
         "AcceptInvitation", "SetTwoFactor", "SetAccessKeyState", "RaiseURLEpoch",
         "TransferDrive", "ApproveLogin", "ClaimUserSession", "SetEdgePorts", "SetNodeAddress",
         "RecordNotification", "ConfirmNotification", "MarkNotificationsRead",
-        "FenceWriter", "RequestPasswordReset", "IssueMailToken",
+        "TransferBucket", "FenceWriter", "RequestPasswordReset", "IssueMailToken",
         "ClaimIdentity", "CreateIdentitySession", "ReviewIdentity", "UnlinkIdentity",
     ]
     private static let removingVerbs = [

@@ -183,7 +183,7 @@ private final class LargestAnswers {
     /// The queries that list nothing. They look up a fixed number of rows.
     private static let lookups = """
         AccessKey AccountPolicy Applied Branding Bucket BucketSetting Cluster Configuration
-        DriveRules Retention
+        BucketUsage DriveRules Retention
         DeduplicatedChunks Drive ShareLink EmailClaim Enrollment Favorites FileUpload GroupTable
         Inbox Item LoginApproval Manifest MasterKeys Mounts Object RepairLedger Restore
         Session Slot Team Thumbnail TwoFactor Upload UploadPreflight UploadReceipt User UserSession

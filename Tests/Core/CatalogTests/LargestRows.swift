@@ -188,7 +188,11 @@ struct LargestRows {
 
     private mutating func addObjects() throws {
         let longKey = key(Self.text(CatalogLimits.objectKeyBytes.upperBound))
-        let attributes = Self.attributes(typeBytes: CatalogLimits.contentTypeBytes)
+        var attributes = Self.attributes(typeBytes: CatalogLimits.contentTypeBytes)
+        attributes.controls.tags = Array(
+            repeating: ObjectTag(
+                Self.text(4 * ObjectTag.keyCharacters.upperBound),
+                Self.text(4 * ObjectTag.valueCharacters.upperBound)), count: ObjectControls.maxTags)
         let holders = (1...UInt32(CatalogLimits.holdersPerReference)).map { NodeID($0) }
         let chunks = (1...UInt64(CatalogLimits.chunksPerRow)).map {
             chunk($0, length: 1, holders: holders)
@@ -227,10 +231,12 @@ struct LargestRows {
             RevokeSignedURL(bucket: photos, url: RevokedURL(expirySeconds: 1 << 30, number: 1)))
         let rule = CrossOriginRule(
             origins: [Self.text(200), Self.text(200), Self.text(200)], methods: ["GET"])
-        try self.world.send(
-            SetCrossOrigin(
-                bucket: photos, rules: Array(repeating: rule, count: CatalogLimits.crossOriginRules)
-            ))
+        let rules = Array(repeating: rule, count: CatalogLimits.crossOriginRules)
+        let policy = Self.text(BucketPolicy.maxBytes)
+        for change in [ConfigureBucket.Change.crossOrigin(rules), .policy(policy, isPublic: false)]
+        {
+            #expect(try self.world.send(ConfigureBucket(photos, change)) == .bucketConfigured)
+        }
     }
 
     private func addSystemRows() throws {

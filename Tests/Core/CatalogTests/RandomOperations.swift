@@ -70,16 +70,11 @@ struct RandomOperations {
             let rules = (0..<self.number(0...2)).map {
                 CrossOriginRule(id: "\($0)", origins: ["*"], methods: ["GET"])
             }
-            return AnyCommand(SetCrossOrigin(bucket: bucket, rules: rules))
+            return AnyCommand(ConfigureBucket(bucket, .crossOrigin(rules)))
         case 28 where self.once(in: 4):
             // One bucket stays unversioned, so that it is sometimes empty.
             let bucket = self.one(of: Array(self.buckets.dropFirst()))
-            return self.once(in: 3)
-                ? AnyCommand(
-                    SetVersionExpiry(
-                        bucket: bucket, lifetime: self.one(of: [nil, .seconds(1), .seconds(4)])))
-                : AnyCommand(
-                    SetVersioning(bucket: bucket, versioning: self.one(of: [.enabled, .suspended])))
+            return AnyCommand(ConfigureBucket(bucket, .versioning(isEnabled: !self.once(in: 3))))
         case 28...30:
             let names =
                 model.versions(of: key, in: bucket).map { VersionName(of: $0.version) }
@@ -88,9 +83,29 @@ struct RandomOperations {
                 DeleteVersion(
                     bucket: bucket, key: key,
                     version: names.isEmpty || self.once(in: 10) ? .null : self.one(of: names)))
-        case 31: return AnyCommand(ExpireVersions(bucket: bucket, key: key))
+        case 31: return self.changeExpiry(of: key, in: bucket, model)
         default: return AnyCommand(AbortUpload(upload: self.upload(model)))
         }
+    }
+
+    /// Changes a version, which queues its key again, or the bucket's lifecycle rules.
+    private mutating func changeExpiry(
+        of key: ObjectKey, in bucket: BucketName, _ model: CatalogModel
+    ) -> AnyCommand {
+        let versions = model.versions(of: key, in: bucket).map(\.version)
+        if !versions.isEmpty, !self.once(in: 4) {
+            return AnyCommand(
+                ChangeObject(
+                    bucket: bucket, key: key, version: self.one(of: versions),
+                    .tags([ObjectTag("k", "v")])))
+        }
+        let age = Duration.milliseconds(self.number(100...2_000))
+        // The model can't predict the ID of a marker, so only unversioned objects expire.
+        let rule = LifecycleRule(
+            id: "old", filter: .init(prefix: self.once(in: 3) ? key.utf8 : nil),
+            expiration: bucket == self.buckets[0] ? .age(age) : .deleteMarkers(self.once(in: 2)),
+            noncurrentAge: age, keptVersions: self.one(of: [0, 0, 1, 2]))
+        return AnyCommand(ConfigureBucket(bucket, .lifecycle(self.once(in: 4) ? [] : [rule])))
     }
 
     private mutating func anyTag() -> ObjectETag { self.one(of: Self.tags) }

@@ -111,6 +111,16 @@ import Wire
         return target
     }
 
+    @Test func `a restore keeps a bucket's event rules, and sends no event again`() throws {
+        let old = try CatalogGroup.withBucket()
+        try old.send(EventQueueTests.watch(photos))
+        try old.send(put("before"))
+        let new = try self.restored(old)
+        try new.send(put("after"))
+        let queue = try #require(try EventQueue.all(after: nil, limit: 1, in: new.view).first)
+        #expect(try EventQueue.nextBatch(of: queue.id, in: new.view).map(\.key) == [key("after")])
+    }
+
     @Test func `the trash is as old after a restore as it was in the backup`() throws {
         let old = try DriveWorld()
         try old.trashFile()

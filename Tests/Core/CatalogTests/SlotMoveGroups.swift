@@ -168,7 +168,10 @@ struct SlotMoveGroups {
         for name in Self.names {
             let set = SetBucketSetting(bucket: name, setting: .tags, value: [1])
             try self.source.send(set)
-            try self.source.send(SetVersionExpiry(bucket: name, lifetime: .seconds(1_000_000)))
+            try self.source.send(EventQueueTests.watch(name))
+            // This queues a scan, and each later write queues its key.
+            let rule = LifecycleRule(id: "old", expiration: .age(.seconds(1_000_000)))
+            try self.source.send(ConfigureBucket(name, .lifecycle([rule])))
         }
         try self.leaveFiles(in: "files-\(number)")
     }

@@ -9,7 +9,8 @@ import Testing
     private static func keeping() throws -> CatalogGroup {
         let group = try CatalogGroup.withBucket()
         #expect(
-            try group.send(SetVersioning(bucket: photos, versioning: .enabled)) == .versioningSet)
+            try group.send(ConfigureBucket(photos, .versioning(isEnabled: true)))
+                == .bucketConfigured)
         return group
     }
 
@@ -24,10 +25,6 @@ import Testing
 
     private static func remove(_ text: String, _ version: VersionName) -> DeleteVersion {
         DeleteVersion(bucket: photos, key: key(text), version: version)
-    }
-
-    private static func expire(_ text: String) -> ExpireVersions {
-        ExpireVersions(bucket: photos, key: key(text))
     }
 
     /// Lists versions by key and newest first. Delete markers have no ETag.
@@ -49,15 +46,12 @@ import Testing
         #expect(try Self.listed(group).map(\.tag) == [tag("t2")])
         #expect(try group.send(delete("a")) == .objectDeleted(existed: true))
         #expect(try Self.listed(group).isEmpty)
-        #expect(
-            try group.send(SetVersioning(bucket: photos, versioning: .never))
-                == .refused(.malformed))
     }
 
     @Test func `an object from before versioning is kept as the null version`() throws {
         let group = try CatalogGroup.withBucket()
         try group.send(put("a", tag: "t1"))
-        try group.send(SetVersioning(bucket: photos, versioning: .enabled))
+        try group.send(ConfigureBucket(photos, .versioning(isEnabled: true)))
         let second = try Self.name(group.send(put("a", tag: "t2")))
         #expect(second != .null)
         #expect(try Self.listed(group).map(\.name) == [second, .null])
@@ -69,7 +63,7 @@ import Testing
     {
         let group = try Self.keeping()
         let first = try Self.name(group.send(put("a", tag: "t1")))
-        try group.send(SetVersioning(bucket: photos, versioning: .suspended))
+        try group.send(ConfigureBucket(photos, .versioning(isEnabled: false)))
         for name in ["t2", "t3"] { try group.send(put("a", tag: name)) }
         #expect(try Self.listed(group).map(\.tag) == [tag("t3"), tag("t1")])
         // The delete marker is the null version now.
@@ -115,7 +109,7 @@ import Testing
         let group = try CatalogGroup.withBucket()
         try group.send(put("a"))
         let id = unwrap(try group.view.head(key("a"), in: photos)).version
-        try group.send(SetVersioning(bucket: photos, versioning: .enabled))
+        try group.send(ConfigureBucket(photos, .versioning(isEnabled: true)))
         try group.send(put("a"))
         #expect(
             try group.view.version(.number(id.numbered), of: key("a"), in: photos) == nil)
@@ -129,7 +123,7 @@ import Testing
         for limit in 1...4 {
             let group = try CatalogGroup.withBucket()
             for name in ["a", "b"] { try group.send(put(name)) }
-            try group.send(SetVersioning(bucket: photos, versioning: .enabled))
+            try group.send(ConfigureBucket(photos, .versioning(isEnabled: true)))
             for _ in 0..<3 {
                 for name in ["a", "b", "c"] { try group.send(put(name)) }
                 try group.send(delete("b"))
@@ -152,98 +146,5 @@ import Testing
             #expect(try Self.listed(group).isEmpty)
             #expect(try group.send(DeleteBucket(photos)) == .bucketDeleted)
         }
-    }
-
-    // Expiry.
-
-    @Test func `a version expires once it has been noncurrent for the lifetime`() throws {
-        let group = try Self.keeping()
-        try group.send(SetVersionExpiry(bucket: photos, lifetime: .seconds(10)))
-        try group.send(put("a", chunks: [chunk(1)], tag: "t1"))
-        group.pass(.seconds(60))
-        // The lifetime counts from when it was replaced, not from its creation.
-        try group.send(put("a", tag: "t2"))
-        group.pass(.seconds(9))
-        #expect(try group.send(Self.expire("a")) == .versionsExpired(isDone: true))
-        #expect(try Self.listed(group).count == 2)
-        group.pass(.seconds(1))
-        #expect(try group.send(Self.expire("a")) == .versionsExpired(isDone: true))
-        #expect(try Self.listed(group).map(\.tag) == [tag("t2")])
-        #expect(try group.view.chunk(chunk(1).name, in: photos.slot)?.references == 0)
-        // The current version never expires.
-        group.pass(.seconds(1_000))
-        try group.send(Self.expire("a"))
-        #expect(try Self.listed(group).map(\.tag) == [tag("t2")])
-    }
-
-    @Test func `a delete marker expires with the last version that it hides`() throws {
-        let group = try Self.keeping()
-        try group.send(SetVersionExpiry(bucket: photos, lifetime: .seconds(10)))
-        try group.send(put("a"))
-        try group.send(delete("a"))
-        group.pass(.seconds(9))
-        try group.send(Self.expire("a"))
-        #expect(try Self.listed(group).count == 2)
-        group.pass(.seconds(1))
-        try group.send(Self.expire("a"))
-        #expect(try Self.listed(group).isEmpty)
-        #expect(try group.send(DeleteBucket(photos)) == .bucketDeleted)
-    }
-
-    @Test func `one command expires a bounded number of versions and reports the rest`()
-        throws
-    {
-        let group = try Self.keeping()
-        try group.send(SetVersionExpiry(bucket: photos, lifetime: .seconds(10)))
-        let count = CatalogLimits.versionsPerExpiry + 3
-        try group.apply((0...count).map { _ in group.command(put("a")) })
-        group.pass(.seconds(10))
-        #expect(try group.send(Self.expire("a")) == .versionsExpired(isDone: false))
-        #expect(try Self.listed(group).count == 4)
-        #expect(try group.send(Self.expire("a")) == .versionsExpired(isDone: true))
-        #expect(try Self.listed(group).count == 1)
-    }
-
-    @Test func `expired versions are found past any number of newer ones`() throws {
-        let group = try Self.keeping()
-        try group.send(SetVersionExpiry(bucket: photos, lifetime: .seconds(1_000)))
-        for round in 0..<400 {
-            try group.apply((0...(round % 3)).map { _ in group.command(put("a")) })
-            group.pass(.seconds(1))
-        }
-        let view = group.view
-        let all = try view.versions(ListVersions(bucket: photos)).entries.map(\.id)
-        let made = try all.map { id in
-            unwrap(try view.version(.number(id), of: key("a"), in: photos)).created
-        }
-        for seconds in stride(from: -5, through: 405, by: 9) {
-            let end = Timestamp(milliseconds: 1_000_000) + .seconds(seconds)
-            let expired = try view.expiredVersions(of: key("a"), in: photos, by: end, limit: 1_000)
-            let followed = zip(all.dropFirst(), made).filter { $0.1 <= end }.map(\.0)
-            #expect(expired.map(\.id) == followed)
-        }
-    }
-
-    @Test func `the expiry scan finds only keys with expired versions`() throws {
-        let group = try Self.keeping()
-        for name in ["a", "b", "c", "d"] { try group.send(put(name)) }
-        for name in ["a", "c"] { try group.send(put(name)) }
-        group.pass(.seconds(10))
-        for name in ["b", "c"] { try group.send(put(name)) }
-        func due(after last: ObjectKey?, limit: Int) throws -> (keys: [ObjectKey], next: ObjectKey?)
-        {
-            let found = try group.view.keysToExpire(
-                in: unwrap(group.view.bucket(photos)), after: last, at: group.reading, limit: limit)
-            return (found.due.map(\.key), found.next)
-        }
-        #expect(try due(after: nil, limit: 10).keys.isEmpty, "versions are kept indefinitely")
-        try group.send(SetVersionExpiry(bucket: photos, lifetime: .seconds(10)))
-        #expect(try due(after: nil, limit: 10).keys == [key("a"), key("c")])
-        let first = try due(after: nil, limit: 2)
-        #expect(first.keys == [key("a")])
-        #expect(first.next == key("b"))
-        let second = try due(after: first.next, limit: 2)
-        #expect(second.keys == [key("c")])
-        #expect(second.next == nil)
     }
 }

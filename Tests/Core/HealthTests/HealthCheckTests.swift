@@ -68,6 +68,9 @@ struct HealthCheckTests {
             cluster.reports[2]?.groups[1].outbox = .init(
                 length: 2, oldestSeconds: 180, lastError: "Refused")
             return "node 2 has 2 mails waiting in group 1, the oldest for 3 minutes: Refused"
+        case .eventsFailing:
+            cluster.reports[2]?.groups[1].events = .init(dropped: 1, lastError: "Full")
+            return "node 2 has 0 events waiting in group 1, and gave up on 1: Full"
         case .signOnFailing:
             cluster.reports[2]?.signOnProblem = "id.example.com:443 didn't respond in time"
             return "id.example.com:443 didn't respond in time"

@@ -22,6 +22,10 @@ import Testing
             expectEqual(moved.headers.text("location"), "\(cluster)/ui/?a=b")
             let refused = try await branch.ben.through(branch.cache).expect(403, "GET me")
             #expect(refused.string("detail").hasSuffix(cluster))
+            for target in ["/photos/private", "/photos?list-type=2", "/root/a"] {
+                let unsigned = try await branch.visitor.expect(307, "GET \(target)")
+                expectEqual(unsigned.headers.text("location"), cluster + target)
+            }
             expectEqual(branch.requests("relayed"), 0)
         }
     }

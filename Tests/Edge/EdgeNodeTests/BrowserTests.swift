@@ -4,7 +4,7 @@ import Testing
 
 @Suite struct BrowserTests {
     @Test func `an unknown URL gives browsers a page, and other clients S3's error`() throws {
-        try APIClient.run { ada, _ in
+        try APIClient.run(withSlotsFor: ["login"]) { ada, _ in
             let (visitor, html) = (ada.anonymous, "text/html,*/*")
             for target in ["/login", "/ada/a.txt?utm_source=x"] {
                 let page = try await visitor.expect(404, "GET \(target)", headers: ["Accept": html])

@@ -40,7 +40,10 @@ import Testing
             expectEqual(section.problem(with: defaults), nil)
             expectEqual(section.check?(ClusterConfig()[section]), nil)
             expectTrue(fields.count { $0.kind == .secret } <= 1, name)
-            expectTrue(section.secretField == nil || fields.contains { $0.erasesSecret }, name)
+            // Otherwise an administrator could have the secret sent to another server.
+            expectTrue(
+                section.secretField == nil || section.isOperatorOnly
+                    || fields.contains { $0.erasesSecret }, name)
             let lines = fields.count { $0.kind == .lines } * ConfigField.maxLinesBytes
             expectTrue(lines + fields.count * 1_100 < CatalogLimits.rowValueBytes, name)
         }

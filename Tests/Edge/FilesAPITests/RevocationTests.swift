@@ -21,6 +21,8 @@ import Testing
         case revokeShare, leaveTeam
         /// The user hasn't signed in at the identity provider for too long.
         case suspendUser
+        /// The policy of the user's bucket denies everything.
+        case denyByPolicy
 
         /// Whether the request must stop. All others must still be served.
         func stops(_ probe: RevocationProbe) -> Bool {
@@ -31,6 +33,7 @@ import Testing
             case .enableTwoFactor: probe.credential == .password
             case .revokeCredentials: probe.credential != .password
             case .revokeShare, .leaveTeam: probe.needsPermission
+            case .denyByPolicy: probe.line.contains("-files/")
             }
         }
     }
@@ -185,6 +188,11 @@ import Testing
     ) async throws {
         let (ben, password) = (account.ben, JSONValue.text(APIClient.password))
         switch revocation {
+        case .denyByPolicy:
+            let deny: JSONValue = [
+                "Effect": "Deny", "Principal": "*", "Action": "*", "Resource": "arn:aws:s3:::*",
+            ]
+            try await ben.expect(204, "PUT /\(account.bucket)?policy", ["Statement": deny])
         case .suspendUser: try await ForgingProvider.suspend(account.ben)
         case .disableUser: try await ada.call("PATCH", "/v1/users/\(ben.name)", ["disabled": true])
         case .deleteUser: try await ada.call("DELETE", "/v1/users/\(ben.name)?new_owner=ada")

@@ -111,6 +111,11 @@ final class RoleFixture: Sendable {
             let id = try await manager.expect(201, "POST access-keys").string("id")
             expectTrue(try await manager.get("access-keys").rows("access_keys", "id").contains(id))
             return id
+        case "bucket":
+            try await self[.administrator].expect(
+                204, "PATCH users/\(manager.name)", ["may_create_buckets": true])
+            try await manager.expect(200, "PUT /\(drive)-bucket")
+            return "\(drive)-bucket"
         case "webhook":
             let known = try await manager.get("webhooks").rows("webhooks", "id").first
             if let known { return known }

@@ -104,6 +104,10 @@ enum RoleTable {
         Row("POST access-keys", unscoped, 201),
         Row("DELETE access-keys/<HF00>", unscoped, 404),
         Row("DELETE access-keys/<key>", unscopedCreators, 204),
+        Row("GET buckets", unscoped),
+        Row("POST buckets", "{}", unscoped, 400),
+        Row("PUT buckets/<bucket>/access", #"{"public": true}"#, unscopedCreators, 204),
+        Row("PUT buckets/<bucket>/expiry", #"{"days": 1}"#, unscopedCreators, 204),
         Row("GET webhooks", unscoped),
         Row(
             "POST webhooks", #"{"folder_id": "<root>", "url": "https://a.example"}"#,

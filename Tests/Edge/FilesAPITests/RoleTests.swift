@@ -117,7 +117,7 @@ import Testing
             ("HEAD", "", 200, readers), ("GET", "", 200, readers), ("GET", "/file", 200, readers),
             ("GET", "/file?versionId=null", 404, readers), ("GET", "?uploads", 200, writers),
             ("PUT", "/by-s3", 200, writers), ("POST", "/parts?uploads", 200, writers),
-            ("DELETE", "/by-s3", 204, writers), ("PUT", "?versioning", 404, [.owner]),
+            ("DELETE", "/by-s3", 204, writers), ("PUT", "?versioning", 501, [.owner]),
             ("DELETE", "", 404, [.owner]),
         ]
         let versioning =

@@ -1,28 +1,37 @@
 import Catalog
-import Gateway
-import ObjectAccess
+import Primitives
 import Testing
 
 @Suite struct AuthorityTests {
-    @Test(arguments: ["GetObject", "PutObject", "DeleteBucket", "MakeLink"])
-    func `a bucket and everything in it belong to its owner alone`(action: String) throws {
-        let owner = try #require(OwnerID("ada"))
-        let other = try #require(OwnerID("bob"))
-        let bucket = try #require(BucketName("photos"))
-        let object = ObjectName(bucket: bucket, key: try #require(ObjectKey("a")))
-        for resource in [Authority.Resource.bucket(bucket), .object(object)] {
-            #expect(resource.bucket == bucket)
-            #expect(Authority.allows(Principal(owner), to: action, resource, ownedBy: owner))
-            #expect(!Authority.allows(Principal(other), to: action, resource, ownedBy: owner))
+    private static func decide(_ action: S3Action, by user: String?, isDrive: Bool) throws
+        -> BucketPermissions.Decision
+    {
+        let bucket = Bucket(
+            name: try #require(BucketName("photos")), version: VersionID(position: 1),
+            owner: try #require(OwnerID("ada")), created: Timestamp(milliseconds: 0),
+            wrappedKey: [],
+            isDrive: isDrive)
+        var request = AccessRequest(action, ObjectKey("a"))
+        request.user = user.flatMap { OwnerID($0) }
+        return BucketPermissions(bucket).decide(request)
+    }
+
+    @Test func `a new bucket and everything in it belong to its owner alone`() throws {
+        for action in S3Action.allCases {
+            let decisions = try ["ada", "bob", nil].map {
+                try Self.decide(action, by: $0, isDrive: false)
+            }
+            #expect(decisions == [.allowed, .denied, .denied], "\(action)")
         }
     }
 
     @Test func `other users need a role for S3 operations on a drive, and can never administer it`()
+        throws
     {
-        #expect(Authority.roleInDrives(for: "GetObject") == .viewer)
-        #expect(Authority.roleInDrives(for: "PutObject") == .editor)
-        #expect(Authority.roleInDrives(for: "DeleteBucket") == nil)
-        #expect(Authority.roleInDrives(for: "PutBucketVersioning") == nil)
-        #expect(Authority.roleInDrives(for: "MakeLink") == nil)
+        #expect(try Self.decide(.getObject, by: "bob", isDrive: true) == .needsRole(.viewer))
+        #expect(try Self.decide(.putObject, by: "bob", isDrive: true) == .needsRole(.editor))
+        for action in [S3Action.deleteBucket, .putBucketVersioning, .manageSignedURLs] {
+            #expect(try Self.decide(action, by: "bob", isDrive: true) == .denied)
+        }
     }
 }

@@ -21,14 +21,14 @@ struct CrossOriginTests {
             let bucket = try AccessWorld.bucket
             #expect(await world.access.buckets.crossOriginRules(of: bucket) == [])
             try await BucketHandle(bucket, of: world.access, deadline: world.loop.now + .seconds(5))
-                .setCrossOrigin(Self.rules)
+                .configure(.crossOrigin(Self.rules))
             #expect(await world.access.buckets.crossOriginRules(of: bucket) == Self.rules)
 
             let asked = Self.bucketQueries(world)
-            let none = SetCrossOrigin(bucket: bucket, rules: [])
+            let none = ConfigureBucket(bucket, .crossOrigin([]))
             #expect(
                 try world.cluster.group.send(AnyCommand(none))
-                    == CommandResult(SetCrossOrigin.Outcome.crossOriginSet))
+                    == CommandResult(ConfigureBucket.Outcome.bucketConfigured))
             #expect(await world.access.buckets.crossOriginRules(of: bucket) == Self.rules)
             #expect(Self.bucketQueries(world) == asked, "recent rules come from the cache")
             try await world.loop.sleep(for: .seconds(1))
@@ -43,7 +43,7 @@ struct CrossOriginTests {
         world.run {
             let bucket = try AccessWorld.bucket
             try await BucketHandle(bucket, of: world.access, deadline: world.loop.now + .seconds(5))
-                .setCrossOrigin(Self.rules)
+                .configure(.crossOrigin(Self.rules))
             #expect(await world.access.buckets.crossOriginRules(of: bucket) == Self.rules)
             world.cluster.isMetadataSilent = true
             try await world.loop.sleep(for: .seconds(60))

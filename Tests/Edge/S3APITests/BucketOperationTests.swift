@@ -69,26 +69,30 @@ import Testing
         }
     }
 
-    @Test(arguments: [ClusterVersion.first, .publicAccessBlock])
-    func `public access options can be turned off from cluster version 2`(
-        version: ClusterVersion
-    ) throws {
+    @Test func `bucket tags need cluster version 2`() throws {
         var settings = SimulatedClusterSettings()
-        settings.release = version
+        settings.release = .first
         try S3Client.run(settings) { s3, other in
-            let (put, get) = ("PUT ?publicAccessBlock", "GET ?publicAccessBlock")
-            let document =
+            let tag = "<Tag><Key>k</Key><Value>v</Value></Tag>"
+            try await s3.expectError(
+                501, "NotImplemented", "PUT ?tagging", "<Tagging><TagSet>\(tag)</TagSet></Tagging>")
+            try await s3.expect(204, "DELETE ?tagging")
+            try await other.expectError(404, "NoSuchTagSet", "GET ?tagging")
+        }
+    }
+
+    @Test func `options that a public access block omits are off`() throws {
+        try S3Client.run { s3, other in
+            try await s3.expect(
+                200, "PUT ?publicAccessBlock",
                 "<PublicAccessBlockConfiguration><BlockPublicAcls>true</BlockPublicAcls>"
-                + "</PublicAccessBlockConfiguration>"
-            if version == .first {
-                try await s3.expectError(501, "NotImplemented", put, document)
-            } else {
-                try await s3.expect(200, put, document)
-                try await other.expect(200, get)
-                    .hasXML(["BlockPublicAcls": ["true"], "BlockPublicPolicy": ["false"]])
-            }
+                    + "</PublicAccessBlockConfiguration>")
+            let block = try await other.expect(200, "GET ?publicAccessBlock")
+                .hasXML(["BlockPublicAcls": ["true"], "BlockPublicPolicy": ["false"]])
+            try await s3.expect(200, "PUT ?publicAccessBlock", block.text)
             try await s3.expect(204, "DELETE ?publicAccessBlock")
-            try await other.expect(200, get).hasXML(["BlockPublicPolicy": ["true"]])
+            try await other.expectError(
+                404, "NoSuchPublicAccessBlockConfiguration", "GET ?publicAccessBlock")
         }
     }
 
@@ -100,6 +104,7 @@ import Testing
                 ("object-lock", "ObjectLockConfigurationNotFoundError"),
                 ("replication", "ReplicationConfigurationNotFoundError"),
                 ("website", "NoSuchWebsiteConfiguration"),
+                ("ownershipControls", "OwnershipControlsNotFoundError"),
             ] {
                 try await s3.expectError(404, code, "GET ?\(setting)")
             }
@@ -113,13 +118,20 @@ import Testing
 
     @Test func `a fixed setting accepts only its own value`() throws {
         try S3Client.run { s3, _ in
-            for setting in ["acl", "encryption", "ownershipControls", "publicAccessBlock"] {
+            for setting in ["acl", "encryption"] {
                 let document = try await s3.expect(200, "GET ?\(setting)").text
                 try await s3.expect(200, "PUT ?\(setting)", document)
             }
             try await s3.expectError(
                 400, "AccessControlListNotSupported", "PUT ?acl",
-                headers: [("x-amz-acl", "public-read")])
+                headers: [("x-amz-acl", "public-read-write")])
+            try await s3.expectError(
+                400, "AccessControlListNotSupported", "PUT ?acl",
+                """
+                <AccessControlPolicy><AccessControlList><Grant><Grantee><ID>bob</ID></Grantee>
+                <Permission>FULL_CONTROL</Permission></Grant></AccessControlList>
+                </AccessControlPolicy>
+                """)
             try await s3.expectError(
                 501, "NotImplemented", "PUT ?encryption",
                 """

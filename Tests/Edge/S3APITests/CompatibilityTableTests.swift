@@ -18,11 +18,16 @@ import Testing
 
     private static func rows() throws -> [Row] {
         let text = try Checkout.text("ops/reference/s3-compatibility.md")
-        return text.split(separator: "\n").filter { $0.hasPrefix("| `") }.map { line in
+        return text.split(separator: "\n").filter { $0.hasPrefix("| `") }.flatMap { line -> [Row] in
             let cells = line.split(separator: "|").map {
                 $0.trimmingCharacters(in: CharacterSet(charactersIn: " `"))
             }
-            return Row(operation: cells[0], request: cells[1], here: cells[2])
+            // The operations on one setting share a row, with a method for each.
+            let words = cells[1].split(separator: " ")
+            return zip(cells[0].components(separatedBy: "`, `"), words[0].split(separator: ",")).map
+            {
+                Row(operation: $0, request: "\($1) \(words[1])", here: cells[2])
+            }
         }
     }
 

@@ -16,22 +16,9 @@ import Testing
             + "</ServerSideEncryptionConfiguration>"
     }
 
-    private static func ownership(_ text: String) -> String {
-        "<OwnershipControls><Rule><ObjectOwnership>\(text)</ObjectOwnership></Rule></OwnershipControls>"
-    }
-
     @Test(arguments: [
-        ("PutBucketOwnershipControls", ownership("BucketOwnerEnforced"), nil),
-        ("PutBucketOwnershipControls", ownership("ObjectWriter"), "NotImplemented"),
         ("PutBucketEncryption", encryption("AES256"), nil),
         ("PutBucketEncryption", encryption("aws:kms"), "NotImplemented"),
-        ("PutObjectTagging", "<Tagging><TagSet/></Tagging>", nil),
-        (
-            "PutObjectTagging",
-            "<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>",
-            "NotImplemented"
-        ),
-        ("PutBucketNotificationConfiguration", "<NotificationConfiguration/>", nil),
         ("PutBucketLogging", "<BucketLoggingStatus/>", nil),
         ("PutBucketLogging", "no xml", "MalformedXML"),
     ])
@@ -44,20 +31,17 @@ import Testing
     private static func check(_ grants: String) -> String? {
         let text =
             "<AccessControlPolicy><AccessControlList>\(grants)</AccessControlList></AccessControlPolicy>"
-        return code {
-            guard let owner = OwnerID("ada") else { throw S3Refusal(.internalError) }
-            try ACLOperations.check(Array(text.utf8), owner: owner)
-        }
+        return code { try ACLOperations.read(Array(text.utf8)) }
     }
 
     private static func grant(_ id: String, _ permission: String) -> String {
         "<Grant><Grantee><ID>\(id)</ID></Grantee><Permission>\(permission)</Permission></Grant>"
     }
 
-    @Test func `an ACL is accepted only if it grants full control to the owner alone`() {
+    @Test func `an ACL is accepted only if it grants full control to one user alone`() {
         #expect(Self.check(Self.grant("ada", "FULL_CONTROL")) == nil)
         for other in [
-            "", Self.grant("ada", "READ"), Self.grant("bob", "FULL_CONTROL"),
+            "", Self.grant("ada", "READ"),
             Self.grant("ada", "FULL_CONTROL") + Self.grant("bob", "READ"),
             Self.grant("ada", "FULL_CONTROL")
                 + "<Grant><Grantee><URI>all</URI></Grantee><Permission>READ</Permission></Grant>",
@@ -66,9 +50,11 @@ import Testing
         }
     }
 
-    @Test func `the reported ACL is accepted`() throws {
+    @Test(arguments: [false, true])
+    func `the reported ACL is accepted`(isPublic: Bool) throws {
         let owner = try #require(OwnerID("ada"))
-        let document = ACLOperations.document(of: owner)
-        try ACLOperations.check(document.bytes, owner: owner)
+        let acl = try ACLOperations.read(
+            ACLOperations.document(of: owner, isPublic: isPublic).bytes)
+        #expect(acl.owner == "ada" && acl.isPublic == isPublic)
     }
 }

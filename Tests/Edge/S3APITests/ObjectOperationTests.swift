@@ -83,11 +83,21 @@ import Testing
         }
     }
 
-    @Test func `an object has no tags and a private ACL`() throws {
+    @Test func `an object has no tags and a private ACL by default`() throws {
         try S3Client.run { s3, _ in
-            try await s3.expect(200, "PUT a", "1", headers: [("x-amz-tagging", "")])
-            try await s3.expectError(
-                501, "NotImplemented", "PUT a", "1", headers: [("x-amz-tagging", "a=b")])
+            try await s3.expect(
+                200, "PUT a", "1",
+                headers: [
+                    ("x-amz-tagging", ""), ("x-amz-acl", ""), ("x-amz-grant-read", ""),
+                    ("x-amz-object-lock-legal-hold", "OFF"),
+                ])
+            for (name, value, code) in [
+                ("x-amz-acl", "public-read-write", "AccessControlListNotSupported"),
+                ("x-amz-grant-read", "id=1", "AccessControlListNotSupported"),
+                ("x-amz-object-lock-legal-hold", "ON", "InvalidRequest"),
+            ] {
+                try await s3.expectError(400, code, "PUT a", "1", headers: [(name, value)])
+            }
             try await s3.expect(200, "GET a?tagging").hasXML(["TagSet": [""], "TagSet.Tag": []])
             try await s3.expectError(404, "NoSuchKey", "GET missing?tagging")
             try await s3.expect(204, "DELETE a?tagging")

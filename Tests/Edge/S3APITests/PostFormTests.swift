@@ -156,10 +156,7 @@ import Testing
         let put = try PutRequest(form.putHead(), payload: .unsigned)
         #expect(put.options.attributes.contentType == "image/x")
         #expect(put.options.attributes.metadata == [ObjectHeader(name: "colour", value: "green")])
-        #expect(
-            code {
-                try PutRequest(Self.form([("acl", "public-read")]).putHead(), payload: .unsigned)
-            } == "AccessControlListNotSupported")
+        #expect(try form.putHead().headers.text("x-amz-acl") == "private")
         #expect(
             code {
                 try Self.form([("Content-Type", "a\r\nx-amz-acl: b")]).putHead()

@@ -34,6 +34,7 @@ import Testing
         ("PUT", "/photos?cors", "PutBucketCors photos"),
         ("DELETE", "/photos?cors", "DeleteBucketCors photos"),
         ("GET", "/photos?policy", "GetBucketPolicy photos"),
+        ("PUT", "/photos?policy", "PutBucketPolicy photos"),
         ("GET", "/photos?acl", "GetBucketAcl photos"),
         ("PUT", "/photos?acl", "PutBucketAcl photos"),
         ("PUT", "/photos/a?acl&versionId=null", "PutObjectAcl photos a"),
@@ -83,7 +84,6 @@ import Testing
         ("GET", "/photos?uploads&acl", "NotImplemented"),
         ("GET", "/photos?policy&tagging", "NotImplemented"),
         ("HEAD", "/photos/a?acl", "NotImplemented"),
-        ("PUT", "/photos?policy", "NotImplemented"),
         ("PUT", "/photos?replication", "NotImplemented"),
         // Unsigned parameters never count as headers.
         ("PUT", "/photos/a?x-amz-acl=private", "NotImplemented"),

@@ -80,7 +80,7 @@ import Testing
             try VersioningDocument.read(VersioningDocument.text(versioning).bytes) == versioning)
     }
 
-    private static func lifetime(_ rules: String) throws -> Duration {
+    private static func lifecycle(_ rules: String) throws -> [LifecycleRule] {
         let text = "<LifecycleConfiguration>\(rules)</LifecycleConfiguration>"
         return try LifecycleDocument.read(Array(text.utf8))
     }
@@ -93,47 +93,29 @@ import Testing
         "<Rule><Status>Enabled</Status>\(thirtyDays)</Rule>",
         "<Rule><ID>a</ID><Prefix/><Status>Enabled</Status>\(thirtyDays)</Rule>",
         "<Rule><Filter><Prefix></Prefix></Filter><Status>Enabled</Status>\(thirtyDays)</Rule>",
+        "<Rule><Prefix>a/</Prefix><Status>Disabled</Status>\(thirtyDays)</Rule>",
     ])
     func `a lifecycle configuration sets the lifetime of old versions`(rule: String) throws {
-        let month = Duration.seconds(30 * 86_400)
-        #expect(try Self.lifetime(rule) == month)
-        #expect(try LifecycleDocument.read(LifecycleDocument.text(month).bytes) == month)
+        let rules = try Self.lifecycle(rule)
+        #expect(rules.map(\.noncurrentAge) == [.seconds(30 * 86_400)])
+        #expect(try LifecycleDocument.read(LifecycleDocument.text(rules).bytes) == rules)
     }
 
     /// Clients must not rely on a rule that isn't enforced.
     @Test(arguments: [
         ("", "MalformedXML"),
-        ("<Rule><Status>Disabled</Status>\(thirtyDays)</Rule>", "NotImplemented"),
         (
-            "<Rule><Status>Enabled</Status><Expiration><Days>3</Days></Expiration></Rule>",
-            "NotImplemented"
-        ),
-        (
-            "<Rule><Prefix>a/</Prefix><Status>Enabled</Status>\(thirtyDays)</Rule>",
-            "NotImplemented"
-        ),
-        (
-            "<Rule><Filter><Tag><Key>a</Key><Value>b</Value></Tag></Filter>"
-                + "<Status>Enabled</Status>\(thirtyDays)</Rule>", "NotImplemented"
-        ),
-        (
-            "<Rule><Status>Enabled</Status>\(thirtyDays)</Rule>"
-                + "<Rule><Status>Enabled</Status>\(thirtyDays)</Rule>", "NotImplemented"
-        ),
-        (
-            "<Rule><Status>Enabled</Status><NoncurrentVersionExpiration>"
-                + "<NewerNoncurrentVersions>3</NewerNoncurrentVersions>"
-                + "<NoncurrentDays>3</NoncurrentDays></NoncurrentVersionExpiration></Rule>",
-            "NotImplemented"
+            "<Rule><Filter><Suffix/></Filter><Status>Enabled</Status>\(thirtyDays)</Rule>",
+            "MalformedXML"
         ),
         (
             "<Rule><Status>Enabled</Status><NoncurrentVersionExpiration>"
                 + "<NoncurrentDays>0</NoncurrentDays></NoncurrentVersionExpiration></Rule>",
-            "MalformedXML"
+            "InvalidArgument"
         ),
     ])
-    func `an unimplemented lifecycle rule is refused`(rules: String, expected: String) {
-        #expect(code { try Self.lifetime(rules) } == expected)
+    func `an invalid lifecycle rule is refused`(rules: String, expected: String) {
+        #expect(code { try Self.lifecycle(rules) } == expected)
     }
 
     @Test(arguments: [

@@ -101,7 +101,7 @@ import Testing
         }
     }
 
-    @Test func `a lifecycle rule may expire only noncurrent versions`() throws {
+    @Test func `lifecycle rules are visible at every edge, and survive a refused change`() throws {
         try S3Client.run { s3, other in
             func rule(_ action: String) -> String {
                 """
@@ -114,8 +114,8 @@ import Testing
             try await s3.setVersioning("Enabled")
             try await s3.expect(200, "PUT ?lifecycle", rule(""))
             try await s3.expectError(
-                501, "NotImplemented", "PUT ?lifecycle",
-                rule("<Expiration><Days>1</Days></Expiration>"))
+                400, "InvalidStorageClass", "PUT ?lifecycle",
+                rule("<Transition><Days>1</Days></Transition>"))
             try await other.expect(200, "GET ?lifecycle")
                 .hasXML(["Rule.NoncurrentVersionExpiration.NoncurrentDays": ["30"]])
             try await s3.expect(204, "DELETE ?lifecycle")

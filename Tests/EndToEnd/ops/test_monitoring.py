@@ -12,6 +12,8 @@ import urllib.request
 import pytest
 import yaml
 
+from support.clock import shifted_clock
+from s3.client import connect
 from support.cluster import PROGRAM, ROOT, Cluster, find_chunk, flip_chunk, free_base_port, wait_for
 from support.glewlwyd import Glewlwyd
 from support.smtp import MailServer
@@ -97,17 +99,6 @@ def restart(cluster, *nodes):
     for node in nodes:
         cluster.kill(node)
     cluster.start(*nodes, wait=False)
-
-
-@contextlib.contextmanager
-def shifted_clock(directory, seconds):
-    """Moves the wall clock of the processes that are started in the block."""
-    library = directory / "shifted-clock.so"
-    subprocess.run(["clang", "-shared", "-fPIC", f"-DOFFSET={seconds}", "-o", library,
-                    ROOT / "Tests/EndToEnd/ops/shifted-clock.c"], check=True, timeout=60)
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("LD_PRELOAD", str(library))
-        yield
 
 
 def corrupt_chunk(cluster, *nodes):
@@ -262,6 +253,16 @@ class Outages:
         user = self.cluster.add_user()
         link = f"files/{user.name}:1/links/" + user.send("POST", f"files/{user.name}:1/links", {}, status=201)["id"]
         user.send("POST", f"{link}/mail", {"to": [f"unknown@{name}.example" for name in "abc"]}, status=204)
+
+    def events_failing(self):
+        self.cluster.configure("bucket_events", targets="app http://127.0.0.1:1", secret="A" * 32)
+        s3 = connect(self.cluster)
+        s3.create_bucket(Bucket="watched")
+        s3.put_bucket_notification_configuration(Bucket="watched", NotificationConfiguration={
+            "QueueConfigurations": [{"QueueArn": "arn:aws:sqs:::app", "Events": ["s3:ObjectCreated:*"]}]})
+        s3.put_object(Bucket="watched", Key="a")
+        logs = list(self.cluster.directory.glob("node-*/*log"))
+        wait_for("the check", lambda: any("events_failing" in log.read_text() for log in logs), seconds=180)
 
     def all_targets_down(self):
         for node in self.cluster.nodes:

@@ -1,9 +1,11 @@
 """Unmodified boto3 against real edges. `Tests/Edge/S3APITests` has the rules of each operation."""
 
+import base64
 import hashlib
 import http.client
 import os
 import socket
+import zlib
 
 import boto3
 import pytest
@@ -104,9 +106,6 @@ def test_acls_and_fixed_settings_can_be_read_and_written_back(s3, bucket):
         (grant,) = acl["Grants"]
         assert (grant["Permission"], grant["Grantee"]["Type"]) == ("FULL_CONTROL", "CanonicalUser")
         s3.put_bucket_acl(Bucket=bucket, AccessControlPolicy={"Grants": [grant], "Owner": acl["Owner"]})
-    block = s3.get_public_access_block(Bucket=bucket)["PublicAccessBlockConfiguration"]
-    assert list(block.values()) == [True] * 4
-    s3.put_public_access_block(Bucket=bucket, PublicAccessBlockConfiguration=block)
     assert s3.get_bucket_encryption(Bucket=bucket)["ServerSideEncryptionConfiguration"]["Rules"]
     s3.put_bucket_encryption(Bucket=bucket, ServerSideEncryptionConfiguration={
         "Rules": [{"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "AES256"}}]})
@@ -148,6 +147,8 @@ def test_a_presigned_url_allows_only_the_signed_request(signer, s3, bucket):
     for key in ("signed", "secret"):
         url = signer.generate_presigned_url("put_object", {"Bucket": bucket, "Key": key})
         assert fetch(url, "PUT", b"content", Content_Type="").status == 200
+        hold = b"<LegalHold><Status>OFF</Status></LegalHold>"
+        assert fetch(url + "&legal-hold", "PUT", hold, Content_Type="").status == 403
         assert read(s3, bucket, key) == b"content"
     url = signer.generate_presigned_url(
         "get_object", {"Bucket": bucket, "Key": "signed", "ResponseContentType": "text/x-chosen"})
@@ -205,6 +206,30 @@ def test_parts_are_uploaded_by_presigned_urls(s3, bucket):
     attributes = s3.get_object_attributes(**name, ObjectAttributes=["ETag", "ObjectSize", "ObjectParts"])
     assert (attributes["ETag"], attributes["ObjectSize"]) == (f"{digest}-3", 10 * MIB + 4)
     assert attributes["ObjectParts"]["TotalPartsCount"] == 3
+
+
+@pytest.mark.parametrize("kind, is_presigned", [("COMPOSITE", False), ("FULL_OBJECT", False), ("FULL_OBJECT", True)])
+def test_a_multipart_upload_reports_its_checksum_type(s3, bucket, kind, is_presigned):
+    def crc(content):
+        return zlib.crc32(content).to_bytes(4, "big")
+
+    name, is_whole = {"Bucket": bucket, "Key": "a"}, kind == "FULL_OBJECT"
+    opened = s3.create_multipart_upload(**name, ChecksumAlgorithm="CRC32", **{"ChecksumType": kind} if is_whole else {})
+    upload, part = name | {"UploadId": opened["UploadId"]}, {"PartNumber": 1}
+    if is_presigned:  # Such a part has no checksum.
+        assert fetch(s3.generate_presigned_url("upload_part", upload | part), "PUT", b"part").status == 200
+    else:
+        part["ChecksumCRC32"] = s3.upload_part(**upload, **part, Body=b"part")["ChecksumCRC32"]
+    reports = [opened, s3.list_parts(**upload), *s3.list_multipart_uploads(Bucket=bucket)["Uploads"]]
+    value = base64.b64encode(crc(b"part" if is_whole else crc(b"part"))).decode()
+    completed = s3.complete_multipart_upload(
+        **upload, MultipartUpload={"Parts": [part | {"ETag": etag(b"part")}]}, ChecksumCRC32=value)
+    head = s3.head_object(**name, ChecksumMode="ENABLED")
+    assert completed["ChecksumCRC32"] == head["ChecksumCRC32"] == value + ("" if is_whole else "-1")
+    reports += [completed, head, *s3.list_objects_v2(Bucket=bucket)["Contents"]]
+    assert [report["ChecksumType"] for report in reports] == [kind] * 6
+    attributes = s3.get_object_attributes(**name, ObjectAttributes=["Checksum"])
+    assert attributes["Checksum"] == {"ChecksumCRC32": value, "ChecksumType": kind}
 
 
 def test_an_upload_is_aborted_only_with_the_start_time_from_its_listing(s3, bucket):

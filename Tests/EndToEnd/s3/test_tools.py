@@ -4,12 +4,12 @@ import filecmp
 import json
 import os
 import pathlib
-import subprocess
 import sys
 
 import pytest
 
-from support.cluster import unique
+from s3.client import connect, error_code, fetch, new_key, public_policy
+from support.cluster import unique, wait_for
 from support.sync_client import contents
 
 SIZES = {"a": 1, "b/c d+é.bin": 70_001, "b/e/f.txt": 140_001, "b/empty": 0, "g'h&i": 280_001}
@@ -26,17 +26,16 @@ def https(cluster):
 
 
 @pytest.fixture
-def run(cluster, tmp_path):
-    """Runs a program in `tmp_path` with the cluster's variables, and returns its output."""
-    def run_program(*command, **variables):
-        # Each tool is given the cluster's CA in its own way, and rclone fails if it also finds this variable.
-        env = {name: value for name, value in cluster.env.items() if name != "AWS_CA_BUNDLE"}
-        result = subprocess.run(command, env=env | {"HOME": str(tmp_path)} | variables, cwd=tmp_path,
-                                capture_output=True, text=True, timeout=300)
-        assert result.returncode == 0, (command, result.stdout, result.stderr)
-        return result.stdout
-
-    return run_program
+def scoped(cluster, user):
+    """A user's bucket, and the variables of a key for its prefix `in/`."""
+    bucket = unique("scoped")
+    owner = connect(cluster, **new_key(user))
+    cluster.admin("user", "allow-buckets", user.name)
+    wait_for("the bucket", lambda: error_code(owner.create_bucket, Bucket=bucket) is None)
+    owner.put_object(Bucket=bucket, Key="out/secret", Body=b"1")
+    key = new_key(user, bucket=bucket, prefix="in/", access="read-write", lifetime_seconds=3_600)
+    yield bucket, {name.upper(): value for name, value in key.items()}
+    assert [entry["Key"] for entry in owner.list_objects_v2(Bucket=bucket, Prefix="out")["Contents"]] == ["out/secret"]
 
 
 @pytest.fixture
@@ -75,6 +74,39 @@ def test_aws_cli_syncs_a_folder_and_copies_a_large_file(cluster, run, http, http
     aws(http, "rb", "--force", bucket)
 
 
+def test_aws_cli_publishes_tags_locks_and_expires_an_object(s3, run, http, locked_bucket, tree):
+    def aws(operation, *arguments, **options):
+        return run(pathlib.Path(sys.executable).with_name("aws"), "--endpoint-url", http, "s3api", operation,
+                   "--bucket", locked_bucket, *arguments, AWS_EC2_METADATA_DISABLED="true", **options)
+
+    url = f"{http}/{locked_bucket}/a"
+    aws("put-bucket-policy", "--policy", public_policy(locked_bucket))
+    version = json.loads(aws("put-object", "--key", "a", "--body", tree / "a", "--tagging", "kind=old log",
+                             "--object-lock-legal-hold-status", "ON"))["VersionId"]
+    wait_for("it is public", lambda: fetch(url).body == (tree / "a").read_bytes())
+    aws("put-bucket-lifecycle-configuration", "--lifecycle-configuration",
+        "Rules=[{Status=Enabled,Filter={Tag={Key=kind,Value=old log}},Expiration={Date=2020-01-01T00:00:00Z}}]")
+    assert "AccessDenied" in aws("delete-object", "--key", "a", "--version-id", version, fails=True)
+    wait_for("it has expired", lambda: s3.list_objects_v2(Bucket=locked_bucket)["KeyCount"] == 0)
+    assert s3.get_object(Bucket=locked_bucket, Key="a", VersionId=version)["TagCount"] == 1
+
+
+def test_rclone_stays_within_the_prefix_of_its_key(run, http, scoped, tree):
+    def rclone(*arguments, fails=False):
+        return run("rclone", "--config", os.devnull, "--retries", "1", "--s3-provider", "Other", "--s3-env-auth",
+                   "--s3-endpoint", http, "--s3-upload-cutoff", "200k", *arguments, fails=fails, **scoped[1])
+
+    bucket = f":s3:{scoped[0]}"
+    rclone("sync", tree, f"{bucket}/in")
+    rclone("check", "--download", tree, f"{bucket}/in")
+    rclone("copyto", tree / "a", f"{bucket}/in/single")
+    rclone("moveto", f"{bucket}/in/single", f"{bucket}/in/moved")
+    assert "403" in rclone("lsf", bucket, fails=True)
+    assert "403" in rclone("copyto", f"{bucket}/in/a", f"{bucket}/out/a", "--no-check-dest", fails=True)
+    rclone("purge", f"{bucket}/in")
+    assert rclone("lsf", f"{bucket}/in") == ""
+
+
 def test_rclone_syncs_a_folder_and_copies_a_large_file(cluster, run, http, https, tree, large, tmp_path):
     def rclone(endpoint, *arguments):
         return run("rclone", "--ca-cert", cluster.env["HOLDFAST_CA"], "--config", os.devnull, "--retries", "1",
@@ -96,12 +128,13 @@ def test_rclone_syncs_a_folder_and_copies_a_large_file(cluster, run, http, https
     rclone(http, "purge", bucket)
 
 
-def test_restic_backs_up_checks_prunes_and_restores(cluster, run, http, https, tree, large, tmp_path):
+def test_restic_backs_up_checks_prunes_and_restores_with_a_scoped_key(
+        cluster, run, http, https, scoped, tree, large, tmp_path):
     def restic(endpoint, *arguments):
-        return run("restic", "--repo", f"s3:{endpoint}/{bucket}/repository", "--cacert", cluster.env["HOLDFAST_CA"],
-                   "--cache-dir", "cache", *arguments, RESTIC_PASSWORD="secret")
+        return run("restic", "--repo", f"s3:{endpoint}/{bucket}/in", "--cacert", cluster.env["HOLDFAST_CA"],
+                   "--cache-dir", "cache", *arguments, RESTIC_PASSWORD="secret", **key)
 
-    bucket = unique("restic")
+    bucket, key = scoped
     restic(http, "init")
     restic(http, "backup", "tree", "large")
     (tree / "a").unlink()

@@ -73,7 +73,13 @@ struct GarbageScenarioTests {
             try await testbed.wait("all are back") { $0.cluster.running.count == 5 }
             try await testbed.expectOnlyLiveChunks(of: [changed, gone])
             try await testbed.expect([changed: bytes(300_000, 3)])
-            #expect(testbed.total { $0.meta?.dutyReports.sweep.keysExpired.value ?? 0 } >= 2)
+            let list = ListVersions(bucket: testbed.client.bucket)
+            let left = try await testbed.retry {
+                await $0.withAccess(on: testbed[0]) { access, _, deadline in
+                    try await access.list(list, deadline: deadline)
+                }
+            }
+            #expect(left.entries.map(\.key) == [changed])
         }
     }
 

@@ -109,7 +109,7 @@ extension Testbed {
             await $0.withAccess(on: machine) { access, _, deadline in
                 do {
                     try await BucketHandle(bucket, of: access, deadline: deadline)
-                        .setSetting(.publicAccessBlock, to: [0, 0, 0, 0])
+                        .setSetting(.tags, to: [1])
                     return true
                 } catch AccessError.upgradeRequired { return false }
             }

@@ -1,0 +1,221 @@
+import Catalog
+import Primitives
+import Testing
+
+@Suite struct PermissionTests {
+    private static func statement(
+        _ effect: String = "Allow", who: String = #""Principal":"*""#,
+        action: String = #""Action":"s3:GetObject""#,
+        resource: String = #""Resource":"arn:aws:s3:::photos*""#, if condition: String = ""
+    ) -> String {
+        #"{"Effect":"\#(effect)",\#(who),\#(action),\#(resource),"Condition":{\#(condition)}}"#
+    }
+
+    private static let everything = #""Action":"s3:*""#
+
+    private static func permissions(
+        _ statements: String..., settings: BucketSettings = BucketSettings()
+    ) throws -> BucketPermissions {
+        var settings = settings
+        if !statements.isEmpty {
+            let text = #"{"Statement":[\#(statements.joined(separator: ","))]}"#
+            _ = try BucketPolicy(text, of: photos)
+            settings.policy = text
+        }
+        return BucketPermissions(
+            Bucket(
+                name: photos, version: photosVersion, owner: alice,
+                created: Timestamp(milliseconds: 0), wrappedKey: [], settings: settings))
+    }
+
+    private static func request(
+        _ action: S3Action = .getObject, _ name: String? = "a/é.jpg", by user: OwnerID? = nil,
+        _ change: (inout AccessRequest) -> Void = { _ in }
+    ) -> AccessRequest {
+        var request = AccessRequest(action, name.map { key($0) })
+        (request.user, request.time) = (user, Timestamp(milliseconds: 1_800_000_000_000))
+        request.client = .init(
+            address: "::ffff:10.1.2.3", isSecure: false, referer: "https://a.example/x",
+            userAgent: nil)
+        request.existing = ObjectControls(tags: [ObjectTag("Shown", "yes")])
+        request.requested.tags = [ObjectTag("a", "1"), ObjectTag("b", "2")]
+        change(&request)
+        return request
+    }
+
+    @Test(arguments: [
+        (#""IpAddress":{"aws:SourceIp":["::1","10.0.0.0/8"]}"#, true),
+        (#""NotIpAddress":{"aws:SourceIp":["::1","10.0.0.0/8"]}"#, false),
+        (#""Bool":{"aws:SecureTransport":false}"#, true),
+        (#""Bool":{"AWS:securetransport":"true"}"#, false),
+        (#""StringLike":{"aws:Referer":"https://?.example/*"}"#, true),
+        (#""StringEquals":{"aws:Referer":"https://a.example/*"}"#, false),
+        (#""StringEqualsIgnoreCase":{"aws:Referer":"HTTPS://a.example/X"}"#, true),
+        (#""StringLike":{"aws:UserAgent":"*"}"#, false),
+        (#""StringNotLike":{"aws:UserAgent":"*"}"#, true),
+        (#""StringEqualsIfExists":{"aws:UserAgent":"x"}"#, true),
+        (#""Null":{"aws:UserAgent":"true","aws:Referer":"true"}"#, false),
+        (#""DateGreaterThan":{"aws:CurrentTime":"2027-01-15T08:59:59+01:00"}"#, true),
+        (#""DateLessThan":{"aws:CurrentTime":"2027-01-15"}"#, false),
+        (#""NumericLessThanEquals":{"aws:EpochTime":1800000000}"#, true),
+        (#""StringEquals":{"s3:ExistingObjectTag/Shown":"yes"}"#, true),
+        (#""StringEquals":{"s3:ExistingObjectTag/shown":"yes"}"#, false),
+        (#""ForAllValues:StringEquals":{"s3:RequestObjectTagKeys":["a","c"]}"#, false),
+        (#""ForAnyValue:StringEquals":{"s3:RequestObjectTagKeys":["a","c"]}"#, true),
+    ])
+    func `a condition holds as it does in IAM`(condition: String, holds: Bool) throws {
+        let permissions = try Self.permissions(Self.statement(if: condition))
+        #expect(permissions.decide(Self.request()) == (holds ? .allowedPublicly : .denied))
+    }
+
+    @Test(arguments: [
+        statement("allow"), statement(who: #""NotPrincipal":{"AWS":"bob"}"#),
+        statement(who: #""Principal":{"Service":"x"}"#), statement(who: #""Principal":{}"#),
+        statement(who: #""Principal":{"AWS":"arn:aws:iam:::user/*"}"#),
+        statement(who: #""Principal":"*","Conditions":{}"#),
+        statement(action: #""Action":"s3:GetObjects""#), statement(action: #""NotAction":[]"#),
+        statement(action: #""Action":"*","NotAction":"*""#),
+        statement(resource: #""Resource":"arn:aws:s3:::other/*""#),
+        statement(resource: #""Resource":"arn:aws:s3:::photos/${aws:username}/*""#),
+        statement(if: #""StringEquals":{"aws:SourceVpc":"x"}"#),
+        statement(if: #""ArnLike":{"aws:Referer":"x"}"#),
+        statement(if: #""IpAddress":{"aws:SourceIp":"10.0.0"}"#),
+        statement(if: #""DateLessThan":{"aws:CurrentTime":"soon"}"#),
+        statement(action: everything, if: #""Null":{"s3:ExistingObjectTag/a":true}"#),
+    ])
+    func `what can't be evaluated is refused`(statement: String) {
+        #expect(throws: PolicyError.self) { try Self.permissions(statement) }
+    }
+
+    @Test func `GetObject allows nothing else, not even listing or old versions`() throws {
+        let permissions = try Self.permissions(Self.statement())
+        #expect(
+            S3Action.allCases.filter { permissions.decide(Self.request($0)) != .denied } == [
+                .getObject
+            ])
+        #expect(permissions.decide(Self.request { $0.version = .null }) == .denied)
+    }
+
+    @Test func `a Deny wins, also against the owner, who can still delete the policy`() throws {
+        let permissions = try Self.permissions(
+            Self.statement(), Self.statement("Deny", action: Self.everything))
+        #expect(permissions.decide(Self.request(by: alice)) == .denied)
+        #expect(permissions.decide(Self.request(.deleteBucketPolicy, nil, by: alice)) == .allowed)
+    }
+
+    @Test func `the version null doesn't get around a Deny`() throws {
+        let request = Self.request(by: alice) { $0.version = .null }
+        #expect(try Self.permissions(Self.statement("Deny")).decide(request) == .denied)
+    }
+
+    @Test func `conditions without wildcards count against the budget too`() throws {
+        let tests = (0..<500).map { #""s3:RequestObjectTag/\#($0)":true"# }.joined(separator: ",")
+        let permissions = try Self.permissions(Self.statement(if: #""Null":{\#(tests)}"#))
+        #expect(permissions.decide(Self.request()) == .allowedPublicly)
+        #expect(permissions.decide(Self.request { $0.maxSteps = 20_000 }) == .denied)
+    }
+
+    @Test func `the Not forms exempt what they list`() throws {
+        let permissions = try Self.permissions(
+            Self.statement(action: Self.everything),
+            Self.statement(
+                "Deny", who: #""NotPrincipal":{"AWS":"arn:aws:iam:::user/bob"}"#,
+                action: #""NotAction":"s3:Get*""#,
+                resource: #""NotResource":"arn:aws:s3:::photos/in/?""#))
+        let requests = [
+            Self.request(.putObject), Self.request(.putObject, by: bob),
+            Self.request(.putObject, "in/é"), Self.request(),
+        ]
+        #expect(requests.map { permissions.decide($0) != .denied } == [false, true, true, true])
+    }
+
+    @Test func `a policy for everyone doesn't give the bucket away`() throws {
+        let permissions = try Self.permissions(Self.statement(action: Self.everything))
+        #expect(permissions.decide(Self.request(.putBucketPolicy, nil, by: bob)) == .denied)
+        for action in [S3Action.deleteBucket, .putObjectRetention, .bypassGovernanceRetention] {
+            #expect(permissions.decide(Self.request(action)) == .denied)
+        }
+    }
+
+    @Test(arguments: [
+        #""NotIpAddress":{"aws:SourceIp":"::1"}"#, #""Null":{"aws:Referer":true}"#,
+        #""BoolIfExists":{"aws:SecureTransport":true}"#, #""StringEquals":{"aws:Referer":"x"}"#,
+    ])
+    func `behind a cache node a condition on the client is decided against it`(condition: String)
+        throws
+    {
+        let request = Self.request { $0.client = nil }
+        #expect(try Self.permissions(Self.statement(if: condition)).decide(request) == .denied)
+        #expect(
+            try Self.permissions(Self.statement(), Self.statement("Deny", if: condition)).decide(
+                request) == .denied)
+    }
+
+    @Test func `a Deny that is too expensive to match applies`() throws {
+        let pattern = "*" + String(repeating: "a", count: 5_000) + "b"
+        let deny = Self.statement("Deny", if: #""StringLike":{"aws:Referer":"\#(pattern)"}"#)
+        let request = Self.request(by: alice) {
+            $0.client = .init(
+                address: "", isSecure: true, referer: String(repeating: "a", count: 60_000),
+                userAgent: nil)
+        }
+        #expect(try Self.permissions(deny).decide(request) == .denied)
+    }
+
+    @Test(arguments: [("10.0.0.0/8", false), ("0.0.0.0/1", true), ("::/0", true)])
+    func `only a narrow network makes a policy private`(network: String, isPublic: Bool) throws {
+        let statement = Self.statement(if: #""IpAddress":{"aws:SourceIp":"\#(network)"}"#)
+        #expect(try Self.permissions(statement).isPublic == isPublic)
+    }
+
+    @Test func `public-read allows GET on an object and listing on a bucket, unless it is blocked`()
+        throws
+    {
+        let requests = [
+            Self.request { $0.existing?.isPublic = true }, Self.request(.listBucket, nil),
+            Self.request(),
+        ]
+        var settings = BucketSettings(isListable: true)
+        #expect(
+            try requests.map(Self.permissions(settings: settings).decide) == [
+                .allowedPublicly, .allowedPublicly, .denied,
+            ])
+        settings.publicAccessBlock = PublicAccessBlock(
+            blocksACLs: false, ignoresACLs: true, blocksPolicy: false, restrictsPolicy: true)
+        #expect(
+            try requests.map(Self.permissions(Self.statement(), settings: settings).decide) == [
+                .denied, .denied, .denied,
+            ])
+    }
+
+    @Test(arguments: KeyScope.Access.allCases)
+    func `no policy widens a scoped key`(access: KeyScope.Access) throws {
+        let permissions = try Self.permissions(Self.statement(action: Self.everything))
+        func allows(
+            _ action: S3Action, _ name: String? = "a/b", prefix: String = "",
+            bucket: BucketName = photos, expires: Timestamp? = nil
+        ) -> Bool {
+            let request = Self.request(action, name, by: alice) {
+                $0.scope = KeyScope(bucket: bucket, prefix: "a/", access: access, expires: expires)
+                $0.values[.prefix] = prefix
+            }
+            return permissions.decide(request) != .denied
+        }
+        #expect(allows(.getObject) == (access != .write))
+        #expect(allows(.listBucket, nil, prefix: "a/x") == (access != .write))
+        #expect(allows(.putObject) == (access != .read))
+        #expect(allows(.deleteObject) == (access == .readWrite))
+        #expect(allows(.putObjectTagging) == (access == .readWrite))
+        #expect(!allows(.listBucket, nil, prefix: "a"))
+        for action in [S3Action.getObject, .putObject] {
+            #expect(
+                !allows(action, "ab", prefix: "a/") && !allows(action, bucket: bucketName("other")))
+            #expect(!allows(action, expires: Self.request().time))
+        }
+        let wider: [S3Action] = [
+            .putBucketPolicy, .putObjectAcl, .manageSignedURLs, .putLifecycleConfiguration,
+            .putBucketNotification, .bypassGovernanceRetention, .putObjectLegalHold,
+        ]
+        #expect(wider.filter { allows($0) } == [])
+    }
+}
