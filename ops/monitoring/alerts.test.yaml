@@ -32,6 +32,7 @@ tests:
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="backup_foreign"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="backup_too_old"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="mail_failing"}', values: 0 1x40}
+      - {series: 'holdfast_health_check{job="holdfast", instance="a", check="events_failing"}', values: 0 1x40}
     alert_rule_test:
       - {alertname: HoldfastNoQuorum, eval_time: 1m}
       - alertname: HoldfastNoQuorum
@@ -201,6 +202,14 @@ tests:
             exp_annotations:
               summary: Email isn't being sent
               runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#mail_failing
+      - {alertname: HoldfastEventsFailing, eval_time: 5m30s}
+      - alertname: HoldfastEventsFailing
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: warning}
+            exp_annotations:
+              summary: Bucket events aren't being delivered
+              runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#events_failing
       - {alertname: HoldfastBackupForeign, eval_time: 5m30s}
       - alertname: HoldfastBackupForeign
         eval_time: 6m

@@ -188,6 +188,14 @@ groups:
           summary: Email isn't being sent
           runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#mail_failing
 
+      - alert: HoldfastEventsFailing
+        expr: max by (job) (holdfast_health_check{check="events_failing"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Bucket events aren't being delivered
+          runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#events_failing
+
   # What the nodes can't report themselves.
   - name: holdfast-availability
     rules:

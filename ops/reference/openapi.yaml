@@ -460,13 +460,30 @@ paths:
                     type: array
                     items:
                       type: object
-                      required: [id, active]
+                      required: [id, active, bucket, prefix, access, expires_at, expired]
                       properties:
                         id: {type: string}
-                        active: {type: boolean}
+                        active: {type: boolean, description: False if the operator has disabled the key}
+                        bucket: {type: string, nullable: true, description: Null if the key isn't scoped}
+                        prefix: {type: string, nullable: true}
+                        access: {type: string, nullable: true}
+                        expires_at: {type: string, format: date-time, nullable: true}
+                        expired: {type: boolean}
         default: {$ref: "#/components/responses/Problem"}
     post:
       summary: Create an S3 access key for the user's drive and buckets. Sensitive
+      description: With `bucket`, the key is limited to the objects of that bucket or drive. The other members need it.
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                bucket: {type: string}
+                prefix: {type: string, maxLength: 1024, nullable: true}
+                access: {type: string, enum: [read, write, read-write], default: read-write}
+                lifetime_seconds: {type: integer, minimum: 1, maximum: 315360000, nullable: true}
       responses:
         "201":
           description: The key. Its secret can't be retrieved later
@@ -486,6 +503,110 @@ paths:
         - {name: id, in: path, required: true, schema: {type: string}}
       responses:
         "204": {description: The key is deleted}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/buckets:
+    get:
+      summary: List the user's buckets
+      parameters:
+        - {$ref: "#/components/parameters/cursor"}
+      responses:
+        "200":
+          description: At most 50 buckets, by name
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [buckets, cursor]
+                properties:
+                  cursor: {type: string, nullable: true}
+                  buckets:
+                    type: array
+                    items:
+                      type: object
+                      required:
+                        [name, size, access, custom_policy, object_lock, expiry, other_rules, expired_count,
+                         last_expired_at]
+                      properties:
+                        name: {type: string}
+                        size: {$ref: "#/components/schemas/Size"}
+                        access:
+                          type: string
+                          enum: [private, public, per-object]
+                          description: >
+                            `public` if the policy or the bucket's ACL allows anything to everyone, even under
+                            conditions. `per-object` if only an object's ACL can.
+                        custom_policy: {type: boolean}
+                        object_lock: {type: string, nullable: true, description: The lock configuration in words}
+                        expiry:
+                          type: array
+                          items:
+                            type: object
+                            required: [prefix, days]
+                            properties:
+                              prefix: {type: string}
+                              days: {type: integer}
+                        other_rules: {type: integer, description: The number of lifecycle rules from other tools}
+                        expired_count: {type: integer, description: Objects and versions that rules have deleted}
+                        last_expired_at: {type: string, format: date-time, nullable: true}
+        default: {$ref: "#/components/responses/Problem"}
+    post:
+      summary: Create a bucket, with all public access blocked
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [name]
+              properties:
+                name: {type: string, minLength: 3, maxLength: 63}
+      responses:
+        "204": {description: The bucket is created}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/buckets/{name}/access:
+    put:
+      summary: Make one of the user's buckets public or private
+      description: >
+        Public adds `s3:GetObject` for everyone to the policy, and lifts the block on public policies. Statements
+        for everyone that were blocked until then are removed. Private blocks all public access, also by ACLs, and
+        removes every Allow for everyone. Other statements stay.
+      parameters:
+        - {name: name, in: path, required: true, schema: {type: string}}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [public]
+              properties:
+                public: {type: boolean}
+      responses:
+        "204": {description: The access is changed}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/buckets/{name}/expiry:
+    put:
+      summary: Set or remove the expiry for a prefix in one of the user's buckets
+      description: >
+        Objects are deleted `days` after their upload, and old versions as long after they were superseded.
+        Lifecycle rules from other tools stay.
+      parameters:
+        - {name: name, in: path, required: true, schema: {type: string}}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [days]
+              properties:
+                days: {type: integer, minimum: 1, maximum: 36500, nullable: true, description: Null removes the expiry}
+                prefix: {type: string, maxLength: 1024, nullable: true}
+      responses:
+        "204": {description: The expiry is changed}
         default: {$ref: "#/components/responses/Problem"}
   /v1/webhooks:
     get:
@@ -699,7 +820,7 @@ paths:
           in: query
           required: true
           schema: {type: string}
-          description: The new owner of the user's drive, or `nobody` to delete it
+          description: The new owner of the user's drives and buckets, or `nobody` to delete them. The caller then gets locked buckets
       responses:
         "204": {description: The user is removed. The username can't be reused}
         default: {$ref: "#/components/responses/Problem"}
@@ -933,7 +1054,7 @@ paths:
           in: query
           required: true
           schema: {type: string}
-          description: The user or team that gets the drives, or `nobody` to delete them
+          description: The user or team that gets the drives and buckets, or `nobody` to delete them
       responses:
         "204": {description: The team is removed. Its name can't be reused}
         default: {$ref: "#/components/responses/Problem"}
@@ -2700,7 +2821,8 @@ paths:
                              linkDeleted, linkChanged, linkCopied, signedIn, passwordChanged, userChanged, userRemoved,
                              identityLinked, identityUnlinked, suspended, resumed, promotedByGroup, demotedByGroup,
                              twoFactorChanged, passwordReset, accessKeyCreated, accessKeyDeleted, memberAdded,
-                             webhookCreated, webhookDeleted,
+                             webhookCreated, webhookDeleted, bucketTransferred, bucketDeleted,
+                             bucketChanged, objectChanged,
                              memberRemoved, driveTransferred, versionsDeleted, lockBroken, renamed, restored,
                              signInFailed, configChanged, emailChanged, passwordRecovered, linkMailed]
                         username: {type: string}
@@ -2711,7 +2833,7 @@ paths:
                           description: >
                             What changed, as far as it applies: `user`, `role`, `previousRole`, `previousName`,
                             `previousFolder`, `folder`, `replaced`, `changed`, `label`, `expires`, `password`,
-                            `maxDownloads`, `publicCache`, `twoFactor`, `quota`, `reason`, `sender` and `omitted`.
+                            `maxDownloads`, `publicCache`, `twoFactor`, `quota`, `reason`, `scope`, `sender` and `omitted`.
                             A setting that was removed is `none`.
                           additionalProperties: {type: string}
                         changes:
