@@ -161,7 +161,7 @@ extension Engine {
         do throws(ItemError) {
             switch step.operation {
             case .createFolder:
-                try self.folder.createFolder(entry)
+                try self.folder.createFolder(entry, among: self.scanner.shares)
                 self.scanner.mark(entry.id, .subtree)
             case .move(_, let place), .renameAside(let place):
                 try self.folder.move(

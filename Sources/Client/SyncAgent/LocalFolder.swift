@@ -119,7 +119,7 @@ final class LocalFolder {
 
     // MARK: Operations
 
-    func createFolder(_ entry: SyncEntry) throws(ItemError) {
+    func createFolder(_ entry: SyncEntry, among shares: ShareGroup?) throws(ItemError) {
         guard let place = entry.remote?.place else { return }
         let path = try self.path(to: place)
         let status = try onItem { () throws(FileError) in
@@ -127,6 +127,12 @@ final class LocalFolder {
             return try self.tree.status(Array(path.utf8))
         }
         guard let status, status.kind == .directory else { throw .changed }
+        if shares?.remembers(status) == true {
+            // It would pass for a share that was created and deleted within this tick of the file
+            // system's clock. A retry gets a later birth time.
+            _ = try onItem { () throws(FileError) in try self.tree.removeFolder(Array(path.utf8)) }
+            throw .changed
+        }
         self.didChange(Array(path.utf8))
         self.trees.didWriteLocal(entry.id, TreeNode(place), stamp: LocalStamp(status))
     }

@@ -183,10 +183,13 @@ extension FolderTree {
 
 extension FolderEntry {
     var text: String { String(decoding: self.name, as: UTF8.self) }
+    var lastingIdentity: String? { self.status.lastingIdentity }
+}
 
+extension EntryStatus {
     /// The inode and the birth time, without which a new folder could pass for a deleted one.
     var lastingIdentity: String? {
-        let identity = self.status.identity
+        let identity = self.identity
         return identity.createdNanoseconds == 0
             ? nil : "\(identity.inode).\(identity.createdNanoseconds)"
     }

@@ -25,6 +25,12 @@ final class ShareGroup: Sendable {
         self.members = Mutex([Member(inbox: parent), Member(inbox: self.inbox)])
     }
 
+    /// Returns whether a share's folder was last seen with this inode and birth time.
+    func remembers(_ status: EntryStatus) -> Bool {
+        guard let identity = status.lastingIdentity else { return false }
+        return self.records.withLock { $0.contains { $0.identity == identity } }
+    }
+
     func wakeSupervisor() { self.inbox.post { $0.events = [.overflow] } }
 
     func add(_ inbox: AgentInbox) { self.members.withLock { $0.append(Member(inbox: inbox)) } }
