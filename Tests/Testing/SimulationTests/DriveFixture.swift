@@ -332,7 +332,12 @@ final class DriveFixture {
         }
     }
 
-    func compare() async throws { #expect(try await self.state() == State(self.model)) }
+    func compare() async throws {
+        // The leader finishes the purge of a deep folder in the background.
+        try await self.testbed.simulator.loop.sleep(for: .seconds(10))
+        let state = try await self.state()
+        #expect(state == State(self.model))
+    }
 
     /// Reads every file and checks its content.
     func readAll() async throws {
