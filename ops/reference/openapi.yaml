@@ -531,10 +531,11 @@ paths:
                         size: {$ref: "#/components/schemas/Size"}
                         access:
                           type: string
-                          enum: [private, public, per-object]
+                          enum: [private, public, custom-public, per-object]
                           description: >
                             `public` if the policy or the bucket's ACL allows anything to everyone, even under
-                            conditions. `per-object` if only an object's ACL can.
+                            conditions. It is `custom-public` if the rule isn't the one that this API sets, and
+                            `per-object` if only an object's ACL can.
                         custom_policy: {type: boolean}
                         object_lock: {type: string, nullable: true, description: The lock configuration in words}
                         expiry:

@@ -123,7 +123,13 @@ struct JSONBody {
 
     /// Returns the member `prefix`, the beginning of object keys. By default it is empty.
     func keyPrefix() throws -> String {
-        try self.text("prefix", limitBytes: CatalogLimits.objectKeyBytes.upperBound) ?? ""
+        let prefix =
+            try self.text("prefix", limitBytes: CatalogLimits.objectKeyBytes.upperBound) ?? ""
+        guard !prefix.hasByteSuffix("*"), !prefix.hasBytePrefix("/") else {
+            throw Refusal.invalid(
+                "prefix", "Enter a prefix such as logs/, without * or a leading /")
+        }
+        return prefix
     }
 
     func user(_ name: String) throws -> UserName {

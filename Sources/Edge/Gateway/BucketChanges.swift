@@ -126,7 +126,9 @@ extension ConfigureBucket.Change {
         switch self {
         case .policy(nil, _): "policy deleted"
         case .policy(_, let isPublic): isPublic ? "public policy" : "policy"
-        case .publicAccessBlock(let block): "public access block" + (block == nil ? " deleted" : "")
+        case .publicAccessBlock(let block):
+            "public policies \(block?.restrictsPolicy == true ? "blocked" : "allowed"), "
+                + "public ACLs \(block?.ignoresACLs == true ? "blocked" : "allowed")"
         case .ownership(let ownership):
             ownership == .bucketOwnerEnforced ? "ACLs disabled" : "ACLs allowed"
         case .acl(let isPublic): isPublic ? "public ACL" : "private ACL"

@@ -43,7 +43,10 @@ enum BucketCommand {
             try await BucketClient(call.drives()).setPublic(true, call.operands[0])
             try OutputLine.report("anyone can now download the objects in \(call.operands[0])")
         },
-        Verb("private", "BUCKET", help: "end and block all public access, by policy or by ACL") {
+        Verb(
+            "private", "BUCKET",
+            help: "block all public access, and delete the policy's statements that allow it"
+        ) {
             call in
             try await BucketClient(call.drives()).setPublic(false, call.operands[0])
             try OutputLine.report("\(call.operands[0]) is now private")
@@ -99,7 +102,9 @@ enum BucketCommand {
         }
         if bucket.customPolicy { notes.append("custom policy") }
         if let lock = bucket.objectLock { notes.append(lock) }
-        let access = bucket.access == "per-object" ? "objects can be public" : bucket.access
+        let access =
+            ["per-object": "objects can be public", "custom-public": "public by custom rules"][
+                bucket.access] ?? bucket.access
         return [bucket.name, TransferText.size(bucket.size), access, notes.joined(separator: "; ")]
     }
 

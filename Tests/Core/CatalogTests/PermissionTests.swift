@@ -69,6 +69,7 @@ import Testing
     }
 
     @Test(arguments: [
+        statement("Deny", resource: #""Resource":"arn:aws:s3:::photos""#),
         statement("allow"), statement(who: #""NotPrincipal":{"AWS":"bob"}"#),
         statement(who: #""Principal":{"Service":"x"}"#), statement(who: #""Principal":{}"#),
         statement(who: #""Principal":{"AWS":"arn:aws:iam:::user/*"}"#),

@@ -62,6 +62,9 @@ import Testing
             try await site.visitor.with(accessKey: "HFWRONG", secret: "x").expect(
                 403, "GET /site/open/a")
             expectTrue(try await site.ada.get("audit").text.contains("public policy"))
+            try await site.ada.get("buckets").has(["buckets": [["access": "custom-public"]]])
+            try await site.ada.expect(
+                400, "PUT buckets/site/expiry", ["prefix": "open/*", "days": 1])
         }
     }
 

@@ -115,6 +115,12 @@ struct PolicyStatement: Sendable {
                         operation.name, key: key.name, operands: key.value.texts(of: key.name)))
             }
         }
+        // With `/*` forgotten, a Deny would protect nothing.
+        if !self.isAllow, !resource.isNegated, self.resources.patterns == [Array(bucket.text.utf8)],
+            self.actions.allSatisfy({ [.read, .upload, .modify].contains($0.kind) })
+        {
+            throw PolicyError("Actions on objects need a resource such as arn:aws:s3:::\(bucket)/*")
+        }
         // The tags could change between the check and the write.
         if self.conditions.contains(where: { $0.key == .existingTag }),
             !self.actions.isDisjoint(with: [.putObject, .deleteObject, .deleteObjectVersion])

@@ -34,11 +34,13 @@ struct PublicAccess {
 
     var hasCustomPolicy: Bool { self.statements.contains { $0 != self.publicRead } }
 
-    /// `public`, `private`, or `per-object` if that depends on each object's ACL.
+    /// `public`, `custom-public`, `private`, or `per-object` if that depends on each object's ACL.
     var status: String {
-        if self.statements != self.privateStatements, !self.isRestricted { return "public" }
+        if self.statements != self.privateStatements, !self.isRestricted {
+            return self.statements.contains(self.publicRead) ? "public" : "custom-public"
+        }
         guard self.bucket.settings.honorsACLs else { return "private" }
-        return self.bucket.settings.isListable ? "public" : "per-object"
+        return self.bucket.settings.isListable ? "custom-public" : "per-object"
     }
 
     func changesToPrivate() throws -> [ConfigureBucket.Change] {

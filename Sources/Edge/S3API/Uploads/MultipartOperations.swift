@@ -50,7 +50,7 @@ enum MultipartOperations {
         let put = try request.put()
         let body = request.body(put.form)
         // A presigned part has no checksum, but the object's is composed of those of its parts.
-        if !put.hasChecksum,
+        if !put.hasChecksum, try !request.granted.bucket.isDrive,
             case .open(let opened, _) = try await request.access.upload(
                 upload, of: object.key, in: object.bucket, deadline: request.deadline),
             let checksum = opened.checksum

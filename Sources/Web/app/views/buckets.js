@@ -10,7 +10,10 @@ import {showError} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
 
-const titles = {public: "Public", private: "Private", "per-object": "Objects can be public"};
+const titles = {
+    public: "Public", private: "Private", "per-object": "Objects can be public",
+    "custom-public": "Public by custom rules",
+};
 
 export class BucketsView {
     element;
