@@ -80,6 +80,7 @@ let all: [Target] = [
     system("CNghttp2", apt: "libnghttp2-dev"),
     system("CZlib", apt: "zlib1g-dev"),
     system("CUTF8Proc", apt: "libutf8proc-dev"),
+    system("CISAL", apt: "libisal-dev"),
     shim("CLinux", "COpenSSL", links: ["crypto"]),
     shim("CChecksum"),
     shim("CHooks"),
@@ -119,7 +120,7 @@ let all: [Target] = [
     module(
         "Sources/Core/Catalog",
         "Formats HTTPSyntax Mail OrderedStorage Placement Primitives Signing Wire"),
-    module("Sources/Core/ChunkProtocol", "Placement Primitives Wire"),
+    module("Sources/Core/ChunkProtocol", "CISAL Placement Primitives Wire"),
     module("Sources/Core/Consensus", "Primitives Wire"),
     module("Sources/Core/Delta", "CChecksum Primitives"),
     module("Sources/Core/Formats", "Primitives"),
@@ -152,7 +153,7 @@ let all: [Target] = [
     module(
         "Sources/Cluster/ClusterClient",
         """
-        CachePolicy Catalog ChunkProtocol HTTPTransport Health IORuntime OrderedStorage
+        CachePolicy Catalog ChunkProtocol Cryptography HTTPTransport Health IORuntime OrderedStorage
         PeerTransport Placement Primitives Signing Telemetry Wire
         """),
     module(
@@ -260,7 +261,7 @@ let all: [Target] = [
         "Sources/Programs/Export",
         """
         Backup Catalog ChunkProtocol ChunkStore Consensus Cryptography IORuntime MetaNode
-        ObjectAccess OrderedStorage Primitives Wire
+        ObjectAccess OrderedStorage Placement Primitives Wire
         """),
     module(
         "Sources/Programs/Node",
@@ -296,8 +297,8 @@ let all: [Target] = [
     module(
         "Sources/Testing/Simulation",
         """
-        APITesting CacheNode Catalog ChunkStore ClusterClient Consensus Cryptography EdgeNode
-        FileClient HTTPTransport IORuntime Linearizability Mail MetaNode Node ObjectAccess
+        APITesting CacheNode Catalog ChunkProtocol ChunkStore ClusterClient Consensus Cryptography
+        EdgeNode FileClient HTTPTransport IORuntime Linearizability Mail MetaNode Node ObjectAccess
         OrderedStorage Placement Primitives Signing SimulatedRuntime StoreNode Telemetry Wire
         """),
     module(
@@ -455,7 +456,8 @@ let all: [Target] = [
         "Tests/Client/BackupTests",
         """
         Backup Catalog ChunkProtocol ChunkStore ClusterClient Cryptography IORuntime MetaNode Node
-        OrderedStorage Primitives SimulatedAPI SimulatedRuntime Simulation Telemetry Wire
+        OrderedStorage Placement Primitives SimulatedAPI SimulatedRuntime Simulation Telemetry
+        TestSupport Wire
         """),
     tests(
         "Tests/Client/FileClientTests",
@@ -475,8 +477,9 @@ let all: [Target] = [
     tests(
         "Tests/Programs/ExportTests",
         """
-        Catalog ClusterClient Consensus Cryptography Export Formats IORuntime MetaNode Node
-        OrderedStorage Primitives SimulatedAPI SimulatedRuntime Simulation Wire
+        Catalog ChunkStore ClusterClient Consensus Cryptography Export Formats IORuntime MetaNode
+        Node OrderedStorage Placement Primitives SimulatedAPI SimulatedRuntime Simulation
+        TestSupport Wire
         """),
     tests(
         "Tests/Programs/NodeTests",
@@ -492,9 +495,9 @@ let all: [Target] = [
         "Tests/Testing/SimulationTests",
         """
         CacheNode Catalog CatalogSupport ChunkProtocol ChunkStore ClusterClient Consensus
-        Cryptography DriveAccess FileClient Formats HTTPSyntax Health IORuntime Linearizability
-        MetaNode Node ObjectAccess OrderedStorage PeerTransport Placement Primitives SimulatedAPI
-        SimulatedRuntime Simulation StoreNode Telemetry TestSupport Wire
+        Cryptography DriveAccess EdgeNode FileClient Formats HTTPSyntax Health IORuntime
+        Linearizability MetaNode Node ObjectAccess OrderedStorage PeerTransport Placement Primitives
+        SimulatedAPI SimulatedRuntime Simulation StoreNode Telemetry TestSupport Wire
         """),
     tests(
         "Tests/Testing/WorkloadsTests",

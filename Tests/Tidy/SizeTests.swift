@@ -7,8 +7,8 @@ struct SizeTests {
     private static let storedProperties = 25
     /// The lines of code that each layer may have. A commit that raises one says why.
     private static let lineBudgets = [
-        "C": 3_050, "Base": 4_000, "Core": 49_700, "Runtime": 16_500, "Cluster": 24_400,
-        "Web": 15_000, "Edge": 48_000, "Client": 23_800, "Programs": 16_900, "Testing": 23_100,
+        "C": 3_050, "Base": 4_000, "Core": 51_000, "Runtime": 16_500, "Cluster": 25_800,
+        "Web": 15_000, "Edge": 48_400, "Client": 24_000, "Programs": 17_200, "Testing": 23_400,
     ]
 
     private static let modifiers =

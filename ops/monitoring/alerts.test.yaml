@@ -20,6 +20,8 @@ tests:
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="nearly_full"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="no_spare_space"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="copies_missing"}', values: 0 1x40}
+      - {series: 'holdfast_health_check{job="holdfast", instance="a", check="coding_unsafe"}', values: 0 1x40}
+      - {series: 'holdfast_health_check{job="holdfast", instance="a", check="split_blocked"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="replica_damaged"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="clock_skew"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="certificate_expiring"}', values: 0 1x40}
@@ -122,6 +124,22 @@ tests:
             exp_annotations:
               summary: Some copies are missing
               runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#copies_missing
+      - {alertname: HoldfastCodingUnsafe, eval_time: 30m30s}
+      - alertname: HoldfastCodingUnsafe
+        eval_time: 31m
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: warning}
+            exp_annotations:
+              summary: The erasure code needs more stores or zones
+              runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#coding_unsafe
+      - {alertname: HoldfastSplitBlocked, eval_time: 30m30s}
+      - alertname: HoldfastSplitBlocked
+        eval_time: 31m
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: warning}
+            exp_annotations:
+              summary: A metadata group is too large and can't be split
+              runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#split_blocked
       - {alertname: HoldfastReplicaDamaged, eval_time: 1m30s}
       - alertname: HoldfastReplicaDamaged
         eval_time: 2m

@@ -84,6 +84,14 @@ groups:
           summary: There is too little space to repair a failure
           runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#no_spare_space
 
+      - alert: HoldfastSplitBlocked
+        expr: max by (job) (holdfast_health_check{check="split_blocked"}) == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: A metadata group is too large and can't be split
+          runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#split_blocked
+
       - alert: HoldfastCopiesMissing
         expr: max by (job) (holdfast_health_check{check="copies_missing"}) == 1
         for: 30m
@@ -91,6 +99,14 @@ groups:
         annotations:
           summary: Some copies are missing
           runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#copies_missing
+
+      - alert: HoldfastCodingUnsafe
+        expr: max by (job) (holdfast_health_check{check="coding_unsafe"}) == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: The erasure code needs more stores or zones
+          runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#coding_unsafe
 
       - alert: HoldfastReplicaDamaged
         expr: max by (job) (holdfast_health_check{check="replica_damaged"}) == 1

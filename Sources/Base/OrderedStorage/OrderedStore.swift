@@ -33,6 +33,9 @@ public protocol OrderedStore: OrderedReader {
     /// `close`, it returns a view whose reads throw.
     func snapshot() -> any OrderedSnapshot
 
+    /// Estimates the disk space of a range. It may omit unflushed writes, and count deleted pairs.
+    func approximateBytes(_ family: Family, _ range: KeyRange) throws(StoreError) -> UInt64
+
     /// Makes all earlier writes durable, atomically across families.
     func flush() throws(StoreError)
 
@@ -50,6 +53,16 @@ public protocol OrderedStore: OrderedReader {
     /// Closes the store unless a snapshot, cursor or call is still using it, and returns whether it
     /// is closed. Use this if other threads may be reading.
     func closeIfUnused() -> Bool
+}
+
+extension OrderedStore {
+    /// Adds up the range's keys and values, which suits a store in memory.
+    public func approximateBytes(_ family: Family, _ range: KeyRange) throws(StoreError) -> UInt64 {
+        let cursor = self.scan(family, range)
+        var sizeBytes = 0
+        while let pair = try cursor.next() { sizeBytes += pair.key.count + pair.value.count }
+        return UInt64(sizeBytes)
+    }
 }
 
 /// Read access to a store, a snapshot or an overlay.

@@ -50,6 +50,14 @@ public enum PlantedBug: UInt32, CaseIterable, Sendable {
     case readWithoutFlush
     /// Results wait for all commands in their call, even for those that are still queued.
     case waitForWholeCall
+    /// A chunk's copies are deleted before all its fragments exist.
+    case deleteCopiesEarly
+    /// One node is given two fragments of a chunk.
+    case colocateFragments
+    /// Parity is computed wrongly, and not decoded as a test.
+    case wrongParity
+    /// A source supplies other bytes for a conversion, and nobody compares them.
+    case trustLyingSource
 
     /// Whether the bug is switched on. Always `false` outside the simulator.
     public var isPlanted: Bool { holdfast_hook_is_on(self.rawValue) }

@@ -29,17 +29,14 @@ package struct StoppedStore: Sendable {
         return chunks
     }
 
-    /// Returns the encrypted frames of a record, or none if there is no record at `offset`. Frames
-    /// beyond the end of a truncated segment are short or empty.
-    package func frames(at offset: UInt64, in segment: UInt64) throws(FileError) -> [ArraySlice<
-        UInt8
-    >] {
+    /// Returns the unverified frames of a record, or `nil` if there is no record at `offset`.
+    package func copy(at offset: UInt64, in segment: UInt64) throws(FileError) -> StoredCopy? {
         let file = try self.files.file(segment)
         let header = try file.read(SegmentFormat.maxHeaderBytes, at: offset)
         guard case .chunk(let record)? = SegmentReader.header(header, segment, offset) else {
-            return []
+            return nil
         }
         let sealed = try file.read(record.sealedBytes, at: offset + UInt64(record.headerBytes))
-        return record.frames.slices(of: sealed)
+        return StoredCopy(record.name, frames: record.frames, body: sealed)
     }
 }

@@ -13,7 +13,7 @@ package enum CallClass: Sendable {
     /// Calls that occupy a leader's event loop for milliseconds.
     case bulk
 
-    /// The calls of one class to all groups, which one node may lead. All classes together stay
+    /// The calls of one class to a set's groups, which one node may lead. All classes together stay
     /// below `PeerLimits.callsInFlight`.
     private static let maxCallsInAll = 1_280
 

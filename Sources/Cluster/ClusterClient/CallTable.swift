@@ -61,7 +61,11 @@ package enum CallTable {
 
             // Repair and garbage collection, which involve only chunk names and encrypted frames.
             Row(
-                callers: .store, kinds: [StoreCallKind.copyChunk, StoreCallKind.copyChunks],
+                callers: .store,
+                kinds: [
+                    StoreCallKind.copyChunk, StoreCallKind.copyChunks, StoreCallKind.hasRecords,
+                    MetaCallKind.storeWork,
+                ],
                 commands: [
                     ConfirmCopies.self, ConfirmDeletions.self, MarkChunksForDeletion.self,
                     ReportBadCopy.self,
@@ -80,7 +84,7 @@ package enum CallTable {
                     MetaCallKind.snapshotWanted, MetaCallKind.forwarded,
                     MetaCallKind.heldMasterKeys, EdgeMessageKind.resumeJobs.rawValue,
                     EdgeMessageKind.assignWork.rawValue, StoreCallKind.holdings,
-                    MetaCallKind.configSecrets,
+                    MetaCallKind.configSecrets, MetaCallKind.groupSizes,
                 ],
                 commands: CommandTable.commands(proposedBy: .metaNode)),
 

@@ -44,7 +44,8 @@ package struct ClockOffsets: Equatable, Sendable {
     package mutating func heard(
         from other: NodeID, wall: Timestamp, roundTrip: Duration, at now: Instant
     ) {
-        guard self.voters.contains(other), Self.plausible.contains(wall.milliseconds),
+        // The clocks of another set don't count for the median, but `mayLead` needs them.
+        guard Self.plausible.contains(wall.milliseconds),
             (.zero...Self.maxRoundTrip).contains(roundTrip)
         else { return }
         self.readings[other] = Reading(

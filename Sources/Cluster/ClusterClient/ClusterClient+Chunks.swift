@@ -25,6 +25,13 @@ extension ClusterClient {
         }
     }
 
+    /// Returns which groups have work for this store. Throws as `query` does.
+    package func work(_ call: StoreWorkCall, deadline: Instant) async throws(ClusterError)
+        -> StoreWork
+    {
+        try await self.callLeader(of: call.group, call, deadline: deadline)
+    }
+
     /// Returns a store's status, or `nil` if it does not answer by the deadline.
     package func storeStatus(of node: NodeID, by deadline: Instant) async -> StoreStatus? {
         let response: PeerResponse

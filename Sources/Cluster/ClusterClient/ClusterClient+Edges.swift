@@ -1,4 +1,5 @@
 import Catalog
+import Health
 import IORuntime
 import PeerTransport
 import Placement
@@ -15,7 +16,7 @@ package enum EdgeMessageKind: UInt16, Sendable {
     case resumeJobs = 0x0304
     /// A guess at a link's password that another edge has counted.
     case passwordGuess = 0x0305
-    /// A `CacheReportMessage` about the sender or one of its cache nodes.
+    /// A `CacheReportMessage` about one of the sender's cache nodes.
     case cacheReport = 0x0306
     /// A leader's `WorkAssignment`.
     case assignWork = 0x0307
@@ -25,6 +26,13 @@ extension ClusterClient {
     /// The other nodes with the edge role.
     package var otherEdges: [NodeID] {
         self.nodes.lazy.filter { $0.roles.contains(.edge) }.map(\.id).filter { $0 != self.node }
+    }
+
+    /// The edges that neither this node nor the health checks know to be down.
+    package var runningEdges: [NodeID] {
+        let down = Set(HealthMonitor(self).summary?.down ?? [])
+        return self.nodes.filter { $0.roles.contains(.edge) }.map(\.id)
+            .filter { $0 == self.node || self.isLive($0) && !down.contains($0) }
     }
 
     /// Sends a message to all other edges. Delivery is not guaranteed.
@@ -50,8 +58,9 @@ extension ClusterClient {
             do { try await self.loop.sleep(for: pause) } catch { return }
             let isStarting = pause < self.settings.refreshPeriod
             pause = min(pause * 2, self.settings.refreshPeriod)
-            let edges = self.nodes.filter { $0.roles.contains(.edge) && !$0.isRemoved }
-            guard let own = edges.first(where: { $0.id == self.node }) else { continue }
+            guard let own = self.state.withLock({ $0.index.records[self.node] }),
+                own.roles.contains(.edge), !own.isRemoved
+            else { continue }
             let deadline = self.environment.now + self.settings.callTimeout
             do throws(ClusterError) {
                 if own.edgePorts != ports {
@@ -71,19 +80,20 @@ extension ClusterClient {
 extension ClusterClient {
     /// The sites of all cache nodes that weren't removed.
     package var cacheSites: [CacheSite] {
-        self.nodes.compactMap { $0.isRemoved ? nil : $0.cacheSite }
+        self.state.withLock { $0.index.cacheNodes }.compactMap(\.cacheSite)
     }
 
     /// Returns a cache node's site, or `nil` if the node is unknown or was removed.
     package func cacheSite(of node: NodeID) -> CacheSite? {
-        self.state.withLock { $0.nodes.first { $0.id == node && !$0.isRemoved }?.cacheSite }
+        self.state.withLock { $0.index.cacheNodes.first { $0.id == node }?.cacheSite }
     }
 
     /// Returns the site to which a client is assigned: the one with the longest matching prefix,
     /// among the nodes that are up and not draining.
     package func cacheSite(for client: IPAddress) -> CacheSite? {
         var best: (site: CacheSite, bits: Int)?
-        for record in self.nodes where record.descriptor.state == .active {
+        for record in self.state.withLock({ $0.index.cacheNodes })
+        where record.descriptor.state == .active {
             guard let site = record.cacheSite, let bits = site.matchingBits(of: client),
                 bits > best?.bits ?? -1, self.isCacheNodeUp(record.id)
             else { continue }
@@ -100,23 +110,23 @@ extension ClusterClient {
 
     /// All edges and cache nodes except removed ones, in the order of their IDs.
     package var caches: [CacheOverview] {
-        let reports = self.state.withLock { $0.cacheReports }
+        let (reports, edges) = (self.state.withLock { $0.cacheReports }, Set(self.runningEdges))
         return self.nodes.filter { !$0.isRemoved && !$0.roles.isDisjoint(with: [.edge, .cache]) }
             .map { record in
                 CacheOverview(
                     record,
-                    isUp: record.isPeer ? self.isLive(record.id) : self.isCacheNodeUp(record.id),
+                    isUp: record.isPeer ? edges.contains(record.id) : self.isCacheNodeUp(record.id),
                     report: reports[record.id]?.report ?? CacheReport())
             }
     }
 
-    /// Shares this edge's own report whenever it has changed, until the task is cancelled.
+    /// Keeps this edge's own report current for health checks, until the task is cancelled.
     package func publish(reports current: () -> CacheReport) async {
         var last = CacheReport()
         while true {
             do { try await self.loop.sleep(for: CacheReport.period) } catch { return }
             let report = current()
-            if report != last { self.share(report, of: self.node) }
+            if report != last { self.record(CacheReportMessage(node: self.node, report: report)) }
             last = report
         }
     }
@@ -137,7 +147,7 @@ extension ClusterClient {
     package func record(_ message: CacheReportMessage) {
         let now = self.environment.now
         self.state.withLock { state in
-            guard state.nodes.contains(where: { $0.id == message.node }) else { return }
+            guard state.index.records[message.node] != nil else { return }
             state.cacheReports[message.node] = (message.report, now)
         }
     }

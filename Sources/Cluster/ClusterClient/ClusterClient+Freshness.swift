@@ -65,11 +65,13 @@ extension ClusterClient {
     /// others, rotated by node ID to spread the load, with suspects last. Uses the configured meta
     /// nodes until a group table is known.
     package func replicasToFollow(in group: GroupID) -> [NodeID] {
-        let voters = self.groupTable?.descriptor(of: group)?.voters ?? []
+        let descriptor = self.groupTable?.descriptor(of: group)
+        let (voters, former) = (descriptor?.replicas ?? [], descriptor?.formerVoters ?? [])
         let nodes = (voters.isEmpty ? self.settings.metaNodes : voters).sorted()
         let others = nodes.filter { $0 != self.node }
         let first = others.firstIndex { $0 > self.node } ?? 0
-        let order = nodes.filter { $0 == self.node } + others[first...] + others[..<first]
+        let rotated = nodes.filter { $0 == self.node } + others[first...] + others[..<first]
+        let order = rotated.filter(former.contains) + rotated.filter { !former.contains($0) }
         return self.state.withLock { state in
             order.filter { !state.routes.isSuspect($0) } + order.filter(state.routes.isSuspect)
         }

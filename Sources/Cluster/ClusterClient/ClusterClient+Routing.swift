@@ -307,9 +307,12 @@ extension ClusterClient {
         return self.state.withLock { $0.breaker.isOpen(for: group, at: now) }
     }
 
-    /// The groups for which `isCutOff` is true.
-    package var unreachableGroups: [GroupID] {
-        (self.groupTable?.groups ?? []).map(\.id).filter(self.isCutOff)
+    /// A group for which `isCutOff` is true, provided that every set of voters has one. Otherwise
+    /// the fault is probably a set's, and this node can still serve the users of the others.
+    package var cutOffGroup: GroupID? {
+        guard let table = self.groupTable else { return nil }
+        let groups = table.groups.filter { self.isCutOff(from: $0.id) }
+        return Set(groups.map(\.voters)).count == table.voterSets.count ? groups.first?.id : nil
     }
 
     /// Probes the leaders of all groups until cancelled, which enables the circuit breaker.
@@ -359,7 +362,9 @@ extension ClusterClient {
         guard context.tenant != .system else { return try await call() }
         let budget = self.state.withLock { state in
             if let budget = state.budgets[group]?[kind] { return budget }
-            let budget = kind.makeBudget(groupCount: state.groupTable?.groups.count ?? 1)
+            let voters = state.groupTable?.descriptor(of: group)?.voters
+            let count = state.groupTable?.groups.count { $0.voters == voters }
+            let budget = kind.makeBudget(groupCount: count ?? 1)
             state.budgets[group, default: [:]][kind] = budget
             return budget
         }

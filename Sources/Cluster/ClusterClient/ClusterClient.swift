@@ -6,7 +6,6 @@
 // ClusterClient+Routing.swift has the retry loop, forwarding and the circuit breaker.
 
 import Catalog
-import Health
 import IORuntime
 import PeerTransport
 import Placement
@@ -32,7 +31,7 @@ package final class ClusterClient: Sendable {
     package let clock: ClockView
     let state: Mutex<State>
     /// The state of `HealthMonitor`. It has its own lock, which requests never wait for.
-    let health = Mutex<(table: ReportTable, latest: ClusterStatus?)>((ReportTable(), nil))
+    let health = Mutex(HealthMonitor.State())
     /// The calls that leave in the loop's next turn.
     let openCalls = Mutex<[SharedCall.Destination: SharedCall]>([:])
 
@@ -50,12 +49,14 @@ package final class ClusterClient: Sendable {
         /// When a slot move last caused a refresh of the tables.
         var lastRefresh: Instant?
         var nodes: [NodeRecord] = []
+        var index = NodeIndex([])
         var isRestoring = false
         var acmeRevision: UInt64 = 0
+        var masterKeys: MasterKeys?
         var nodesVersion: UInt64 = 0
         var backup: BackupStatus?
         var versions: VersionTable?
-        /// The latest report of each edge and cache node, which only edges receive.
+        /// The latest report of each edge and cache node. Those of edges come with health checks.
         var cacheReports: [NodeID: (report: CacheReport, received: Instant)] = [:]
         var nodesChanged: (@Sendable ([NodeRecord]) -> Void)?
         /// The nodes whose process was found to be gone.
@@ -101,14 +102,20 @@ package final class ClusterClient: Sendable {
     /// Returns `false` if a node was removed, or its process is gone and has not reconnected. This
     /// is only a hint; a write that fails falls back to the next node.
     package func isLive(_ node: NodeID) -> Bool {
-        self.state.withLock { state in
-            !state.gone.contains(node) && !state.nodes.contains { $0.id == node && $0.isRemoved }
-        }
+        self.state.withLock { !$0.gone.contains(node) && !$0.index.removed.contains(node) }
     }
 
     /// Returns whether a node is known to have been removed from the cluster.
     package func isRemoved(_ node: NodeID) -> Bool {
-        self.state.withLock { $0.nodes.contains { $0.id == node && $0.isRemoved } }
+        self.state.withLock { $0.index.removed.contains(node) }
+    }
+
+    /// The stores for whose zones writes don't wait.
+    package var storesInDownZones: Set<NodeID> { self.state.withLock { $0.index.inDownZones } }
+
+    /// The desired voters of group 0, or the first contacts until those are known.
+    package var systemVoters: [NodeID] {
+        self.groupTable?.descriptor(of: .system)?.voters ?? self.settings.metaNodes
     }
 
     /// The node records as of the last refresh. Empty before the first.
@@ -122,6 +129,9 @@ package final class ClusterClient: Sendable {
 
     /// `ACMEState.revision` as of the last refresh.
     package var acmeRevision: UInt64 { self.state.withLock { $0.acmeRevision } }
+
+    /// Group 0's record of the master keys as of the last refresh.
+    package var masterKeys: MasterKeys? { self.state.withLock { $0.masterKeys } }
 
     /// The version table as of the last refresh, or `nil` before the first.
     package var versions: VersionTable? { self.state.withLock { $0.versions } }
@@ -252,7 +262,8 @@ package final class ClusterClient: Sendable {
         let known = self.state.withLock { state in
             TableVersions(
                 layout: state.layout?.version ?? .none,
-                groupTable: state.groupTable?.version ?? 0, nodes: state.nodesVersion)
+                groupTable: state.groupTable?.version ?? 0, nodes: state.nodesVersion,
+                versions: state.versions?.revision ?? 0)
         }
         let answer = try await self.query(
             TablesQuery(known: known), in: .system, freshness: freshness, deadline: deadline)
@@ -268,6 +279,9 @@ package final class ClusterClient: Sendable {
                 state.layout = layout
             }
             if let table = tables.groupTable, table.version > state.groupTable?.version ?? 0 {
+                // The budgets' sizes depend on the number of groups.
+                if table.groups.count != state.groupTable?.groups.count { state.budgets = [:] }
+                state.routes.groupsChanged(to: table.groups)
                 state.groupTable = table
                 state.allSlots = table.tally
             }
@@ -278,9 +292,12 @@ package final class ClusterClient: Sendable {
             if versions.revision >= state.versions?.revision ?? 0 { state.versions = versions }
             state.isRestoring = tables.isRestoring
             state.acmeRevision = tables.acmeRevision
+            if let keys = tables.masterKeys, keys.generation >= state.masterKeys?.generation ?? 0 {
+                state.masterKeys = keys
+            }
             let nodesAreNewer = tables.nodes.map { $0.version > state.nodesVersion } ?? false
             if let nodes = tables.nodes, nodesAreNewer {
-                state.nodes = nodes.records
+                (state.nodes, state.index) = (nodes.records, NodeIndex(nodes.records))
                 state.nodesVersion = nodes.version
             }
             let known = Set(state.nodes.map(\.id))

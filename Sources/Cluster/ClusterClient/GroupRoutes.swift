@@ -1,3 +1,4 @@
+import Catalog
 import Primitives
 
 /// Caches the route to each group's presumed leader, and picks a node when there is none. A pure
@@ -19,6 +20,7 @@ package struct GroupRoutes: Sendable {
     /// longer among them leads until another has taken over.
     private var possibleLeaders: Set<NodeID>
     private let local: NodeID
+    private var replicas: [GroupID: [NodeID]] = [:]
     private var leaders: [GroupID: Route] = [:]
     /// The round-robin position for groups without a known leader.
     private var turn = 0
@@ -53,6 +55,11 @@ package struct GroupRoutes: Sendable {
         self.suspects.formIntersection(possible)
     }
 
+    /// Limits the search for each group's leader to the group's own set.
+    package mutating func groupsChanged(to groups: [GroupDescriptor]) {
+        for group in groups { self.replicas[group.id] = Self.ordered(group.replicas, self.local) }
+    }
+
     // MARK: Leaders
 
     /// Returns a group's presumed leader, if any.
@@ -61,9 +68,11 @@ package struct GroupRoutes: Sendable {
     /// Returns the route for the next call, avoiding suspects if possible.
     package func route(to group: GroupID) -> Route {
         if let leader = self.leaders[group] { return leader }
-        let count = self.metaNodes.count
-        let order = (0..<count).lazy.map { self.metaNodes[(self.turn + $0) % count] }
-        return Route(order.first { !self.isSuspect($0) } ?? self.metaNodes[self.turn % count])
+        let own = (self.replicas[group] ?? []).filter(self.possibleLeaders.contains)
+        // If the whole set is silent, the table may be outdated.
+        let nodes = own.allSatisfy(self.isSuspect) ? self.metaNodes : own
+        let order = nodes.indices.lazy.map { nodes[(self.turn + $0) % nodes.count] }
+        return Route(order.first { !self.isSuspect($0) } ?? nodes[self.turn % nodes.count])
     }
 
     /// Records that the route's node answered as the leader.

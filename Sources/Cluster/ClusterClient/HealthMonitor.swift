@@ -9,13 +9,31 @@ import Wire
 
 /// The calls that every node answers, whatever its roles. The values are on the wire.
 package enum NodeCallKind {
-    /// An empty request, answered with a `NodeReport`.
+    /// A monitor's `HealthSummary` or an empty request, answered with a `ReportResponse`.
     package static let report: UInt16 = 0x0401
+}
+
+/// A node's report, and that of its cache if it is an edge that has served reads.
+@Wire package struct ReportResponse: WireMessage, Equatable {
+    package let report: NodeReport
+    package let cache: CacheReport?
 }
 
 /// Asks every node for its report, and derives the cluster's status. It calls no Raft group, so it
 /// works without a quorum.
+///
+/// Any node does so on demand, but only the *monitors*, the replicas of group 0, do periodically.
 package struct HealthMonitor: Sendable {
+    struct State {
+        var table = ReportTable()
+        /// The table of `follow`, which would erase the reports of the nodes that it doesn't ask.
+        var partialTable = ReportTable()
+        var latest: ClusterStatus?
+        var summary: HealthSummary?
+        /// What each monitor has sent last.
+        var received: [NodeID: (summary: HealthSummary, time: Instant)] = [:]
+    }
+
     /// A backup that an operator created counts as too old after this time.
     private static let maxManualBackupAge: Duration = .seconds(7 * 86_400)
 
@@ -24,42 +42,112 @@ package struct HealthMonitor: Sendable {
     /// All monitors of one client share their reports.
     package init(_ cluster: ClusterClient) { self.cluster = cluster }
 
-    /// The result of the last `check`, or `nil` before the first.
+    /// The result of the last `check` or `follow`, or `nil` before the first.
     package var latest: ClusterStatus? { self.cluster.health.withLock { $0.latest } }
 
+    /// The summary of `latest`, or the one that it is based on.
+    package var summary: HealthSummary? { self.cluster.health.withLock { $0.summary } }
+
     /// Asks all nodes, and returns the status within `ReportTable.timeout`.
-    package func check() async -> ClusterStatus {
-        let (cluster, known) = (self.cluster, self.known)
-        let asked = cluster.environment.now
-        await withTaskGroup(of: Void.self) { group in
+    package func check(asMonitor: Bool = false) async -> ClusterStatus {
+        var status = await self.ask(self.known, telling: asMonitor ? self.summary : nil)
+        let summary = HealthSummary(status)
+        self.cluster.health.withLock { ($0.latest, $0.summary) = (status, summary) }
+        if !asMonitor { status.caches = self.cluster.caches.map { ClusterStatus.Cache($0) } }
+        return status
+    }
+
+    /// Adopts the problems of the monitor that reaches the most nodes, and returns a status with
+    /// nothing else. If all monitors are silent, it asks them, and reports only what that shows.
+    package func follow() async -> ClusterStatus {
+        let (cluster, best) = (self.cluster, self.bestReceived)
+        var status = ClusterStatus(node: cluster.node.rawValue)
+        var few = status
+        let voters = best == nil ? cluster.systemVoters : []
+        few.nodes = Self.members(voters + [cluster.node]) { _ in true }
+        few.groups = [
+            ClusterStatus.Group(id: GroupID.system.rawValue, voters: voters.map(\.rawValue))
+        ]
+        few = await self.ask(few, telling: nil, isPartial: true)
+        few.problems.removeAll { $0.check != .noQuorum && $0.check != .nodeDown }
+        let own = HealthSummary(few)
+        var summary = best ?? own
+        // A clone must not claim the progress of its original.
+        summary.progress[cluster.node] = own.progress[cluster.node]
+        status.problems = summary.problems
+        cluster.health.withLock { ($0.latest, $0.summary) = (status, summary) }
+        return status
+    }
+
+    /// Answers a request for this node's report, and keeps the summary in it.
+    package func answer(_ request: PeerRequest, from caller: Caller, with report: NodeReport)
+        -> PeerResponse
+    {
+        let (cluster, now) = (self.cluster, self.cluster.environment.now)
+        if caller.roles.contains(.meta), let summary = try? HealthSummary(decoding: request.head) {
+            cluster.health.withLock { $0.received[caller.node] = (summary, now) }
+        }
+        // Working links show that a silent node is running. Those of the voters are enough.
+        let voters = cluster.systemVoters
+        var report = report
+        if !voters.contains(cluster.node) {
+            report.links.removeAll { $0.state == .up && !voters.contains(NodeID($0.node)) }
+        }
+        let cache = cluster.state.withLock { $0.cacheReports[cluster.node]?.report }
+        return PeerResponse(fitting: ReportResponse(report: report, cache: cache).encoded)
+    }
+
+    private var bestReceived: HealthSummary? {
+        let now = self.cluster.environment.now
+        return self.cluster.health.withLock { $0.received }
+            .filter { now - $0.value.time < ReportTable.silenceLimit }
+            .map { (node: $0.key, summary: $0.value.summary) }
+            .max { ($0.summary.respondingCount, $0.node) < ($1.summary.respondingCount, $1.node) }?
+            .summary
+    }
+
+    private func ask(
+        _ known: ClusterStatus, telling summary: HealthSummary?, isPartial: Bool = false
+    ) async -> ClusterStatus {
+        let (cluster, asked) = (self.cluster, self.cluster.environment.now)
+        let (head, voters) = (summary?.encoded ?? [], cluster.systemVoters)
+        let reports = await withTaskGroup(of: NodeReport?.self) { group -> [NodeReport] in
             for member in known.nodes {
+                let head = voters.contains(NodeID(member.id)) ? [] : head
                 group.addTask {
-                    guard
-                        let report = await self.report(of: member, by: asked + ReportTable.timeout)
-                    else { return }
-                    cluster.health.withLock { $0.table.record(report, asked: asked) }
+                    await self.report(of: member, head, by: asked + ReportTable.timeout)
                 }
             }
+            return await group.reduce(into: []) { if let report = $1 { $0.append(report) } }
         }
         let gone = Set(known.nodes.map(\.id).filter { !cluster.isLive(NodeID($0)) })
-        let removed = Set(cluster.nodes.filter(\.isRemoved).map(\.id.rawValue))
+        let removed = Set(cluster.state.withLock { $0.index.removed }.map(\.rawValue))
         let now = cluster.environment.now
-        return cluster.health.withLock { health in
-            let status = health.table.evaluate(
-                known, asked: asked, gone: gone, removed: removed, now: now)
-            health.latest = status
-            return status
+        let hasQuorum = self.bestReceived?.problems.contains { $0.check == .noQuorum } == false
+        func evaluate(_ table: inout ReportTable) -> ClusterStatus {
+            table.isQuorumReported = hasQuorum
+            for report in reports { table.record(report, asked: asked) }
+            return table.evaluate(known, asked: asked, gone: gone, removed: removed, now: now)
+        }
+        return cluster.health.withLock {
+            isPartial ? evaluate(&$0.partialTable) : evaluate(&$0.table)
         }
     }
 
-    private func report(of member: ClusterStatus.Member, by deadline: Instant) async -> NodeReport?
+    private func report(of member: ClusterStatus.Member, _ head: [UInt8], by deadline: Instant)
+        async -> NodeReport?
     {
-        let request = PeerRequest(kind: NodeCallKind.report, head: [])
-        guard
-            let response = try? await self.cluster.peers.call(
-                NodeID(member.id), request, deadline: deadline),
-            var report = try? NodeReport(decoding: response.head), report.node == member.id
+        let (node, request) = (
+            NodeID(member.id), PeerRequest(kind: NodeCallKind.report, head: head)
+        )
+        guard let response = try? await self.cluster.peers.call(node, request, deadline: deadline),
+            let answer = try? ReportResponse(decoding: response.fittedMessage),
+            answer.report.node == member.id
         else { return nil }
+        var report = answer.report
+        if let cache = answer.cache, node != self.cluster.node {
+            self.cluster.record(CacheReportMessage(node: node, report: cache))
+        }
         // A store isn't trusted, and must not pass for a leader.
         if !member.roles.contains("meta") { (report.groups, report.masterKeys) = ([], nil) }
         if !member.roles.contains("edge") { (report.tenants, report.acmeProblems) = ([], nil) }
@@ -81,11 +169,7 @@ package struct HealthMonitor: Sendable {
         }
         let contacts = cluster.settings.metaNodes
         if status.nodes.isEmpty {
-            status.nodes = Set(contacts + [cluster.node]).sorted().map { node in
-                ClusterStatus.Member(
-                    id: node.rawValue, zone: "", address: "",
-                    roles: contacts.contains(node) ? ["meta"] : [], isDraining: false)
-            }
+            status.nodes = Self.members(contacts + [cluster.node]) { contacts.contains($0) }
         }
         let groups = cluster.groupTable?.groups ?? [GroupDescriptor(id: .system, voters: contacts)]
         status.groups = groups.map {
@@ -95,6 +179,11 @@ package struct HealthMonitor: Sendable {
             status.copies = layout.minCopies
             status.soleZones = Self.soleZones(of: layout, cluster.nodes)
             status.replicaCount = layout.replicaCount
+            status.coding = (layout.coding?.policy.code).map {
+                ClusterStatus.Coding(
+                    dataCount: $0.dataCount, parityCount: $0.parityCount,
+                    obstacle: $0.obstacle(on: layout.nodes))
+            }
             status.toleratedLosses = Self.toleratedLosses(groups, layout)
         }
         status.isRestoring = cluster.isRestoring
@@ -103,7 +192,6 @@ package struct HealthMonitor: Sendable {
             return ClusterStatus.Version(
                 current: table.current.rawValue, supported: (newest ?? table.current).rawValue)
         }
-        status.caches = cluster.caches.map { ClusterStatus.Cache($0) }
         status.backup = cluster.backupStatus.map { backup in
             let maxAge = backup.interval.map { $0 * 2 } ?? Self.maxManualBackupAge
             return ClusterStatus.Backup(
@@ -117,11 +205,27 @@ package struct HealthMonitor: Sendable {
         return status
     }
 
+    private static func members(_ nodes: [NodeID], isMeta: (NodeID) -> Bool) -> [ClusterStatus
+        .Member]
+    {
+        Set(nodes).sorted().map {
+            .init(
+                id: $0.rawValue, zone: "", address: "", roles: isMeta($0) ? ["meta"] : [],
+                isDraining: false)
+        }
+    }
+
     /// Takes the zones from the records, because the layout may not have followed them yet.
     private static func soleZones(of layout: Layout, _ records: [NodeRecord]) -> [String] {
         let zones = Dictionary(records.map { ($0.id, $0.descriptor.zone) }) { first, _ in first }
         let spreads = layout.homeSets.map { homes in Set(homes.compactMap { zones[$0] }) }
-        return Set(spreads.filter { $0.count == 1 }.joined()).sorted()
+        var sole = Set(spreads.filter { $0.count == 1 }.joined())
+        guard let coding = layout.coding else { return sole.sorted() }
+        for homes in coding.table.homeSets {
+            let spread = Dictionary(grouping: homes.compactMap { zones[$0] }) { $0 }
+            sole.formUnion(spread.filter { $0.value.count > coding.policy.code.parityCount }.keys)
+        }
+        return sole.sorted()
     }
 
     /// Returns how many nodes can fail without losing acknowledged metadata or chunks.

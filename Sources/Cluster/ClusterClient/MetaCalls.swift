@@ -16,6 +16,8 @@ package enum MetaCallKind {
     package static let mayLeave: UInt16 = 0x0113
     /// `SharedProposals`, in both directions.
     package static let proposeShared: UInt16 = 0x0114
+    /// An empty request, answered with `GroupSizes`.
+    package static let groupSizes: UInt16 = 0x011f
     package static let signingKey: UInt16 = 0x0120
     package static let bucketKey: UInt16 = 0x0121
     package static let signURL: UInt16 = 0x0122
@@ -40,6 +42,7 @@ package enum MetaCallKind {
     package static let follow: UInt16 = 0x0140
     package static let readIndex: UInt16 = 0x0141
     package static let syncNotes: UInt16 = 0x0150
+    package static let storeWork: UInt16 = 0x0153
     package static let probe: UInt16 = 0x0154
     /// The two hops of a `ForwardedCall`.
     package static let forward: UInt16 = 0x0155

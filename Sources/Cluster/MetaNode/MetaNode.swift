@@ -409,7 +409,7 @@ package actor MetaNode {
         self.counters.electionsWon.add()
         let isCurrent = !driver.replica.unappliedEntries.contains { $0.kind == .command }
         driver.logClock.becameLeader(isCurrent: isCurrent, at: self.environment.now)
-        if let bootstrap = self.settings.bootstrap {
+        if let bootstrap = self.settings.bootstrap, self.settings.groups.contains(group) {
             let entry = BootstrapEntry(
                 group: group, bootstrap: bootstrap, administrator: self.settings.administrator)
             self.loop.spawn { await entry.propose(through: self) }

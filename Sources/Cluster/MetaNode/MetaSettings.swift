@@ -10,9 +10,9 @@ package struct MetaSettings: Sendable {
     package var node: NodeID
     /// The directory that contains `raft/` and `state/`.
     package var directory: String
-    /// The groups that this node has replicas of.
+    /// The groups with which the cluster was created. The group table has the current ones.
     package var groups: [GroupID]
-    /// The founding voters of every group. A node that joined later learns the current voters from
+    /// The founding voters of those groups. A node that joined later learns the current voters from
     /// the logs.
     package var voters: [NodeID]
     /// Each group's preferred leader, to spread the load. Identical on all nodes.
@@ -76,9 +76,11 @@ package struct MetaSettings: Sendable {
         self.bootstrap = bootstrap
     }
 
-    /// The Raft configuration of a group whose log has not changed it yet.
-    var firstConfiguration: Configuration {
-        self.voters.contains(self.node) ? Configuration(voters: self.voters) : .unknown
+    /// The Raft configuration of a group whose log has none yet. A group that is added later logs
+    /// its founders before it is used, so a replica without a state never assumes them.
+    func firstConfiguration(of group: GroupID) -> Configuration {
+        self.voters.contains(self.node) && self.groups.contains(group)
+            ? Configuration(voters: self.voters) : .unknown
     }
 
     func raftSettings(

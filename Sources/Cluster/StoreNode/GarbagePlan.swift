@@ -1,5 +1,6 @@
 import Catalog
 import ChunkStore
+import Placement
 import Primitives
 
 /// Classifies a store's chunks by their state in the catalog. Pure.
@@ -26,24 +27,58 @@ package enum GarbagePlan {
     ///   - isAwaited: Whether the group will probably ask this node for a copy.
     ///   - isLive: Whether a node's store responds.
     package static func finding(
-        _ state: ChunkState, on node: NodeID, age: Duration, orphanGrace: Duration,
+        _ state: ChunkState, fragment: FragmentID? = nil, on node: NodeID, age: Duration,
+        orphanGrace: Duration,
         isAwaited: Bool = false, isLive: (NodeID) -> Bool
     ) -> Finding {
         switch state {
         case .slotNotOwned: return .elsewhere
         case .absent: return age >= orphanGrace ? .orphaned : .expected
         case .present(let row):
+            let isListed = row[fragment].nodes.contains(node)
             switch row.lifecycle {
             case .referenced, .unreferenced:
-                if row.nodes.contains(node) { return .expected }
+                if isListed { return .expected }
                 // This may be the last copy.
-                if row.holders.isEmpty { return .orphaned }
-                guard age >= orphanGrace, !isAwaited else { return .expected }
-                return row.holders.allSatisfy(isLive) ? .orphaned : .surplus
-            case .markedForDeletion: return row.nodes.contains(node) ? .expected : .orphaned
-            case .authorized(let holders): return holders.contains(node) ? .expected : .orphaned
-            case .deleted: return .orphaned
+                if row.margin < 0 { return .orphaned }
+                let isNeeded =
+                    isAwaited && row.keptRecords.contains { $0.fragment == fragment }
+                    && !row.keptRecords.contains { $0.holders.contains(node) }
+                guard age >= orphanGrace, !isNeeded else { return .expected }
+                return row.keptRecords.flatMap(\.holders).allSatisfy(isLive) ? .orphaned : .surplus
+            case .authorized(let holders) where fragment == nil:
+                return holders.contains(node) ? .expected : .orphaned
+            case .deleted where fragment == nil: return .orphaned
+            case .markedForDeletion, .authorized, .deleted: return isListed ? .expected : .orphaned
             }
         }
+    }
+
+    /// How a store follows an instruction to delete a record.
+    package enum Deletion: Equatable, Sendable {
+        /// It deletes the record once these holders say that they have theirs now.
+        case after([RecordLocation])
+        /// It confirms, but keeps the record, because it will be asked for it next.
+        case keep
+        case postpone
+    }
+
+    /// A row can list a fragment whose disk has just been lost. That costs nothing as long as the
+    /// records that the fragments replace are still there.
+    package static func deletion(_ state: ChunkState, fragment: FragmentID?, on node: NodeID)
+        -> Deletion
+    {
+        guard case .present(let row) = state else { return .postpone }
+        guard row.isLive, !row.fragments.isEmpty, !PlantedBug.deleteCopiesEarly.isPlanted else {
+            return .after([])
+        }
+        if row[fragment].pendingCopies.contains(node) { return .keep }
+        guard row.margin >= 0, row.keptRecords.allSatisfy(\.pendingCopies.isEmpty) else {
+            return .postpone
+        }
+        return .after(
+            row.keptRecords.flatMap { record in
+                record.holders.map { RecordLocation(node: $0, fragment: record.fragment) }
+            })
     }
 }

@@ -56,6 +56,7 @@ package struct MaintenanceCounters: Sendable {
     package let copiesVerified: Counter
     package let copiesMade: Counter
     package let bytesCopied: Counter
+    package let disputes: Counter
     package let scans: Counter
     package let scrubbed: Counter
     package let corrupt: Counter
@@ -79,6 +80,9 @@ package struct MaintenanceCounters: Sendable {
             help: "Copies fetched from other stores, written and verified.")
         self.bytesCopied = registry.counter(
             "holdfast_repair_copied_bytes_total", help: "Total size of the copies created.")
+        self.disputes = registry.counter(
+            "holdfast_repair_disputes_total",
+            help: "Conversions abandoned because this store computed other fragments than another.")
         self.scans = registry.counter(
             "holdfast_gc_scans_total", help: "Completed scans of this store's chunks.")
         self.scrubbed = registry.counter(

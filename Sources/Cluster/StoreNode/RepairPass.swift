@@ -40,13 +40,23 @@ package struct RepairPass {
         }
     }
 
+    /// Whether more than conversions is left. Otherwise each round begins a new pass, so that no
+    /// repair waits for them.
+    package var hasRepairs: Bool {
+        self.batches.first?.copies.first?.isConversion == false
+            || self.cursors.contains { $0.after?.copyCount != .max }
+    }
+
     /// Divides a page into batches, and advances its group's cursor.
     package mutating func listed(
         _ page: PendingCopyPage, of group: GroupID, isLive: (NodeID) -> Bool
     ) {
         var batches: [Batch] = []
         var open: [NodeID?: Int] = [:]
-        for copy in page.copies.items {
+        // A group's conversions are listed again after the repairs of all groups.
+        let isTheirTurn = self.cursors.contains { $0.group == group && $0.after?.copyCount == .max }
+        let copies = page.copies.items.prefix { isTheirTurn || !$0.isConversion }
+        for copy in copies {
             let source = copy.sources.first { !self.silent.contains($0) && isLive($0) }
             if let index = open[source], batches[index].copies.count < CopyChunksRequest.maxChunks,
                 batches[index].bytes + Int(copy.sealedLength) <= CopyChunksRequest.maxBytes
@@ -58,7 +68,9 @@ package struct RepairPass {
             }
         }
         self.batches = batches[...]
-        self.passed(group, through: page.copies.next)
+        self.passed(
+            group, through: copies.count < page.copies.items.count ? .conversions : page.copies.next
+        )
     }
 
     /// Advances a group's cursor. `nil` finishes the group, after its last page or an error.

@@ -52,9 +52,11 @@ extension StoreMaintenance {
     func reportLosses() async {
         var rest: [(group: GroupID, after: ChunkKey?)] = []
         var (losses, count) = (0, 0)
+        var slots: [SlotAssignment]?
         while await self.wait(until: self.environment.now + .seconds(1)) {
             guard self.cluster.isStarted, self.store.hasUnreportedLosses else { continue }
             if losses != self.store.losses {
+                slots = self.cluster.groupTable?.slots
                 (losses, rest) = (self.store.losses, self.cluster.dataGroups.map { ($0, nil) })
             }
             let groups = rest
@@ -83,11 +85,13 @@ extension StoreMaintenance {
             guard await self.wait(until: self.environment.now + lag) else { return }
             self.store.lossesReported(upTo: losses)
             self.holdings.withLock { $0.lossReported(at: self.environment.now) }
+            // The pass misses slots that moved to a new group, or to one that it had read.
+            if slots != self.cluster.groupTable?.slots { self.checkHoldingsSoon() }
             count = 0
         }
     }
 
-    private func missing(among chunks: [ChunkKey]) async throws(MaintenanceError) -> [ChunkKey] {
+    func missing(among chunks: [ChunkKey]) async throws(MaintenanceError) -> [ChunkKey] {
         do throws(ChunkStoreError) {
             let missing = try await self.store.missing(among: chunks.map(\.name))
             return chunks.filter { missing.contains($0.name) }

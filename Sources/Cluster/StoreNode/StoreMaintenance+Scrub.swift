@@ -3,6 +3,7 @@ import ChunkProtocol
 import ChunkStore
 import ClusterClient
 import IORuntime
+import Placement
 import Primitives
 import Synchronization
 import Telemetry
@@ -140,7 +141,9 @@ extension StoreMaintenance {
         guard let group = self.cluster.group(owning: chunk.slot) else { return true }
         return switch try await self.query(ChunkStatesQuery([chunk]), in: group).first {
         case .present(let row):
-            row.isLive && (row.nodes + row.formerHolders.map(\.node)).contains(self.node)
+            row.isLive
+                && row.locations.contains(
+                    RecordLocation(node: self.node, fragment: chunk.name.fragment))
         case .absent: false
         case .slotNotOwned, nil: true
         }

@@ -10,7 +10,7 @@ import Telemetry
 
 /// A store's garbage collection, repair and scrub, in four background loops.
 ///
-/// *The pull* asks every data group for this node's deletions, performs them durably and confirms
+/// *The pull* asks each leading node for this node's deletions, performs them durably and confirms
 /// them. Then it repairs the node's pending copies. The two never overlap; see `ChunkRepair`.
 /// Instructions stay in the catalog until they are confirmed, so neither a long absence nor a crash
 /// loses any.
@@ -35,6 +35,8 @@ package final class StoreMaintenance: Sendable {
     let scrubs = Mutex(ScrubStatus())
     let holdings: Mutex<HoldingsSchedule>
     let rates: Mutex<MaintenanceRates>
+    /// Until when the stores that failed to answer `hasRecords` aren't asked.
+    let unresponsive = Mutex<[NodeID: Instant]>([:])
     private let loops = Mutex<[SpawnedTask]>([])
 
     var node: NodeID { self.cluster.node }
@@ -121,8 +123,10 @@ package final class StoreMaintenance: Sendable {
             guard self.cluster.isStarted else { continue }
             var isQuiet = true
             var pending: [GroupID] = []
+            var hasWork: [GroupID: Bool] = [:]
             for group in self.cluster.dataGroups {
                 do throws(MaintenanceError) {
+                    guard try await self.mustAsk(group, &hasWork) else { continue }
                     let (deleted, hasPendingCopies) = try await self.deleteWhatIsDue(in: group)
                     if deleted > 0 || hasPendingCopies { isQuiet = false }
                     if hasPendingCopies { pending.append(group) }
@@ -134,6 +138,21 @@ package final class StoreMaintenance: Sendable {
             if isQuiet { pause = Self.spread(self.settings.quietPullPeriod, &jitter) }
             if await self.makeCopies(for: pending, &pass, &window) { pause = .zero }
         }
+    }
+
+    /// Returns whether a group needs a query. Its leader answers for all of its groups at once.
+    private func mustAsk(_ group: GroupID, _ hasWork: inout [GroupID: Bool])
+        async throws(MaintenanceError) -> Bool
+    {
+        if self.holdings.withLock({ $0.isDue(group, at: self.environment.now) }) { return true }
+        if let known = hasWork[group] { return known }
+        let isFull = await self.store.hasLessSpace(than: self.settings.lowSpaceBytes)
+        do throws(ClusterError) {
+            let work = try await self.cluster.work(
+                StoreWorkCall(group: group, isDiskFull: isFull), deadline: self.deadline)
+            hasWork.merge(work.hasWork) { $1 }
+        } catch { throw .cluster(error) }
+        return hasWork[group] ?? true
     }
 
     /// Performs a group's pending deletions. Returns their number, and whether the group also has
@@ -150,10 +169,10 @@ package final class StoreMaintenance: Sendable {
             hasPendingCopies = page.hasPendingCopies
             guard !page.chunks.isEmpty else { continue }
             // Delete first: a confirmation promises that the chunks are durably gone.
-            try await self.delete(page.chunks.items)
-            self.counters.deleted.add(UInt64(page.chunks.count))
-            count += page.chunks.count
-            let confirm = ConfirmDeletions(node: self.node, chunks: page.chunks.items)
+            let deleted = try await self.delete(page.chunks.items, in: group)
+            guard !deleted.isEmpty else { continue }
+            count += deleted.count
+            let confirm = ConfirmDeletions(node: self.node, chunks: deleted)
             _ = try await self.propose(confirm, in: group)
         } while after != nil
         return (count, hasPendingCopies)
@@ -177,12 +196,6 @@ package final class StoreMaintenance: Sendable {
         _ list: ListDeletions, in group: GroupID, _ freshness: Freshness
     ) async throws(MaintenanceError) -> DeletionPage {
         try await self.query(DeletionsQuery(list), in: group, freshness)
-    }
-
-    private func delete(_ chunks: [ChunkKey]) async throws(MaintenanceError) {
-        do throws(ChunkStoreError) {
-            try await self.store.delete(chunks.map(\.name))
-        } catch { throw .store(error) }
     }
 
     // MARK: The scan
@@ -243,11 +256,12 @@ package final class StoreMaintenance: Sendable {
             else {
                 throw .answer("wrong number of chunk states")
             }
-            let answering = await self.otherHolders(of: states)
+            let answering = await self.otherHolders(of: keys, states)
             var orphaned: [ChunkKey] = []
             for (place, state) in states.enumerated() {
                 switch GarbagePlan.finding(
-                    state, on: self.node, age: now - held[place].storedAt,
+                    state, fragment: keys[place].name.fragment, on: self.node,
+                    age: now - held[place].storedAt,
                     orphanGrace: self.settings.orphanGrace,
                     isAwaited: self.isAwaited(held[place].name), isLive: answering.contains)
                 {
@@ -265,15 +279,17 @@ package final class StoreMaintenance: Sendable {
     private func isAwaited(_ name: ChunkName) -> Bool {
         guard let layout = self.cluster.layout else { return true }
         return layout.descriptor(of: self.node)?.state == .silent
-            || layout.homes(of: name).contains(self.node)
+            || (name.fragment == nil ? layout.homes(of: name) : layout.fragmentHomes(of: name))
+                .contains(self.node)
     }
 
     /// Returns the responsive holders of the chunks that don't list this store. They are probed,
     /// because `isLive` does not notice a machine that has lost power.
-    private func otherHolders(of states: [ChunkState]) async -> Set<NodeID> {
+    private func otherHolders(of keys: [ChunkKey], _ states: [ChunkState]) async -> Set<NodeID> {
         var holders: Set<NodeID> = []
-        for case .present(let row) in states where row.isLive && !row.nodes.contains(self.node) {
-            holders.formUnion(row.holders)
+        for case (let key, .present(let row)) in zip(keys, states)
+        where row.isLive && !row[key.name.fragment].nodes.contains(self.node) {
+            holders.formUnion(row.keptRecords.flatMap(\.holders))
         }
         let (cluster, deadline) = (self.cluster, self.deadline)
         return await withTaskGroup(of: NodeID?.self) { group in

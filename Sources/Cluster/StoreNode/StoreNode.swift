@@ -62,6 +62,9 @@ package struct StoreNode: Sendable {
                 let batch = try HoldingsBatch(decoding: request.head)
                 let isChecked = await self.maintenance?.check(batch) ?? false
                 return .response(PeerResponse(head: [isChecked ? 1 : 0]))
+            case StoreCallKind.hasRecords:
+                let batch = try HoldingsBatch(decoding: request.head)
+                return .response(PeerResponse(head: await self.maintenance?.lookUp(batch) ?? []))
             case StoreCallKind.throttle:
                 let change = try MaintenanceRates(decoding: request.head)
                 let rates = self.maintenance?.throttle(change) ?? change

@@ -186,6 +186,16 @@ public struct ChunkRead: Sendable {
         return self.advance()
     }
 
+    /// Stops waiting for overdue copies if two others are missing, since the chunk has then
+    /// probably moved. Returns whether it did.
+    public mutating func abandonIfMoved() -> Bool {
+        guard self.outcome == .undecided, self.badCopies.count > 1,
+            self.waiting.allSatisfy(\.isOverdue)
+        else { return false }
+        self.outcome = .unreadable(self.errors)
+        return true
+    }
+
     private mutating func endWaiting(for node: NodeID) -> Request? {
         guard let index = self.waiting.firstIndex(where: { $0.request.node == node }) else {
             return nil

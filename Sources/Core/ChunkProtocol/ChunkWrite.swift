@@ -28,7 +28,8 @@ public struct ChunkWrite: Sendable {
     private let first: [NodeID]
     private let copies: Int
     /// The spares not yet tried, the next one last.
-    private var untried: [NodeID]
+    private var untried: [NodeID] = []
+    private var hasSpares = false
     /// The nodes with a request in flight.
     public private(set) var waiting: [NodeID] = []
     /// The slow nodes for which a replacement was already started.
@@ -49,7 +50,13 @@ public struct ChunkWrite: Sendable {
         self.zones = zones
         self.first = set.nodes
         self.copies = set.nodes.count
-        self.untried = set.spares.filter { !set.nodes.contains($0) }.reversed()
+    }
+
+    /// Supplies the handoff order. Call it before reporting that a node has failed or is late.
+    /// Ranking all nodes is too costly for every write, so only the first call evaluates `spares`.
+    public mutating func offer(spares: @autoclosure () -> [NodeID]) {
+        guard !exchange(&self.hasSpares, with: true) else { return }
+        self.untried = spares().filter { !self.first.contains($0) }.reversed()
     }
 
     public private(set) var outcome: Outcome = .undecided

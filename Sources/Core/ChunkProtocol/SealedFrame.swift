@@ -38,9 +38,12 @@ extension Array<SealedFrame> {
     /// The total encrypted length.
     public var sealedBytes: Int { self.reduce(0) { $0 + Int($1.sealedBytes) } }
 
-    /// The checksum of the whole encrypted chunk, from those of its frames.
+    /// The checksum of the whole encrypted chunk, from its frames' checksums and lengths.
     public var checksum: UInt32 {
-        UInt32(self.reduce(UInt64(0)) { StableHash.mix($0 ^ UInt64($1.checksum)) } >> 32)
+        let hash = self.reduce(UInt64(0)) { (hash: UInt64, frame: SealedFrame) in
+            StableHash.mix(hash ^ (UInt64(frame.sealedBytes) << 32 | UInt64(frame.checksum)))
+        }
+        return UInt32(hash >> 32)
     }
 
     /// Splits an encrypted chunk into its frames. If it is too short, so are the last frames.

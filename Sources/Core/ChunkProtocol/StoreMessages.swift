@@ -1,7 +1,8 @@
 // ChunkProtocol defines how chunks are written to and read from store nodes, without any I/O. This
 // file has the messages that a store serves. `ChunkWrite` and `ChunkRead` are the client's state
 // machines for replicated writes and hedged reads. `SealedLayout` divides a chunk into encrypted
-// frames, and `SegmentFormat` specifies how a store keeps them on disk.
+// frames, and `SegmentFormat` specifies how a store keeps them on disk. `FragmentFormat` cuts a
+// chunk into fragments, and `ChunkReassembly` recovers it from any copies and fragments.
 
 import Primitives
 import Wire
@@ -19,6 +20,9 @@ public enum StoreCallKind {
     public static let holdings: UInt16 = 0x0211
     /// Changes and returns the `MaintenanceRates`.
     public static let throttle: UInt16 = 0x0212
+    /// Looks up the records in a `HoldingsBatch`. The response's head has a 1 for each that the
+    /// store has now, and otherwise a 0.
+    public static let hasRecords: UInt16 = 0x0213
 }
 
 /// A call to store chunks, whose encrypted frames follow as its body. Each chunk succeeds or fails
@@ -173,6 +177,7 @@ extension [[UInt8]] {
     /// gets all of it, without a copy.
     public func divided(into sizes: [Int]) -> [[[UInt8]]] {
         guard sizes.count != 1 else { return [self] }
+        guard self.map(\.count) != sizes else { return self.map { [$0] } }
         var rest = self.concatenated[...]
         return sizes.map { size -> [[UInt8]] in
             defer { rest = rest.dropFirst(size) }

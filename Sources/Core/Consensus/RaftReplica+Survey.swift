@@ -37,8 +37,10 @@ extension RaftReplica {
         !self.survey.silent.isEmpty && self.survey.ticksSinceContact < self.settings.electionTicks
     }
 
-    mutating func startSurvey() {
-        self.survey = StartupSurvey(silent: self.otherVoters)
+    /// - Parameter voters: Whom to ask if the replica has no configuration yet.
+    public mutating func startSurvey(of voters: [NodeID] = []) {
+        let silent = self.members == .unknown ? voters.filter { $0 != self.node } : self.otherVoters
+        self.survey = StartupSurvey(silent: silent)
         self.tickSurvey()
     }
 

@@ -36,10 +36,12 @@ extension ClusterStatus {
         case .metadataDiskSlow: self.slowMetadataDisks
         case .nearlyFull: self.onEachNode(Self.fullDisks)
         case .noSpareSpace: self.unrepairableLosses
+        case .splitBlocked: Set(self.reports.compactMap(\.splitProblem)).sorted()
         case .copiesMissing:
             self.missingCopies + self.onEachNode { $0.hasLostChunks ? ["has lost its chunks"] : [] }
                 + removed.intersection(self.groups.flatMap(\.voters)).sorted()
                 .map { "node \($0) was removed, and its votes are still being reassigned" }
+        case .codingUnsafe: self.coding?.obstacle.map { [$0] } ?? []
         case .replicaDamaged: self.onEachNode { $0.groups.compactMap(Self.damage) }
         case .clockSkew: self.onEachNode(Self.clockSkew) + self.wrongDate
         case .certificateExpiring: self.onEachNode { $0.certificates.compactMap(Self.expiry) }
@@ -111,18 +113,22 @@ extension ClusterStatus {
         let down = self.stores.filter {
             $0.state == .down && $0.report?.store?.chunks != 0 || $0.hasOfflineChunks
         }
+        // The fragments of removed stores stay missing while no other store can take them.
+        let coding = self.codingInUse
+        let lacksFragments =
+            !down.isEmpty && self.stores.count - down.count < coding?.dataCount ?? 0
+        let lacksCopies = down.count >= self.copies ?? .max && !self.otherZonesHaveChunks(of: down)
         // Without a quorum, it may be this node that is cut off.
-        if let copies = self.copies, down.count >= copies, !self.otherZonesHaveChunks(of: down),
-            self.groups.allSatisfy(\.hasQuorum)
-        {
-            details.append("all copies of some chunks may be on stores or disks that are down")
+        if lacksCopies || lacksFragments, self.groups.allSatisfy(\.hasQuorum) {
+            let what = coding == nil ? "all copies" : "too many copies or fragments"
+            details.append("\(what) of some chunks may be on stores or disks that are down")
         }
         return details
     }
 
     /// Links to nodes that are down are left out, because those nodes are reported instead.
     private var brokenLinks: [String] {
-        let running = self.nodes.filter { $0.state != .down }.map(\.id)
+        let running = Set(self.nodes.filter { $0.state != .down }.map(\.id))
         let unreachable = self.nodes.filter { $0.state == .unreachable }.map(\.id)
         let own = unreachable.map { (self.node, NodeReport.PeerLink(node: $0, state: .down)) }
         let reported = self.reports.flatMap { report in report.links.map { (report.node, $0) } }
@@ -140,6 +146,14 @@ extension ClusterStatus {
         guard repairs.copiesPending > 0 else { return [] }
         let single = repairs.chunksWithOneCopy
         let confined = repairs.chunksInOneZone
+        guard repairs.chunksCoded == 0 else {
+            let risks = [(single, "another store"), (confined, "a zone")].filter { $0.0 > 0 }.map {
+                "\(Self.counted($0.0, "chunk")) wouldn't survive the loss of \($0.1)"
+            }
+            let count = Self.counted(
+                repairs.copiesPending, "copy or fragment", "copies or fragments")
+            return ["repair has yet to create " + count] + risks + self.stuckFragments
+        }
         let zones = ["all copies are in one zone for at least \(Self.counted(confined, "chunk"))"]
         return ["repair has yet to create " + Self.counted(repairs.copiesPending, "copy", "copies")]
             + (single == 0 ? [] : ["only one copy is left of \(Self.counted(single, "chunk"))"])

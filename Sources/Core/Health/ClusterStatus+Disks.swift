@@ -7,7 +7,7 @@ extension ClusterStatus {
         self.stores.allSatisfy {
             $0.isResponding && $0.report?.store != nil && $0.report?.hasLostChunks == false
                 && !$0.hasUnavailableChunks
-        }
+        } && (self.coding == nil || self.uncountedGroups.isEmpty)
     }
 
     static func offlineDisks(_ report: NodeReport) -> [String] {
@@ -59,19 +59,29 @@ extension ClusterStatus {
         guard let copies = self.replicaCount, copies > 1, stores.count >= copies,
             let used = self.capacity?.usedBytes, self.areStoresIntact
         else { return [] }
-        func size(_ disk: NodeReport.ChunkDisk) -> UInt128 {
-            disk.state == .online ? UInt128(disk.usedBytes) + UInt128(disk.usableBytes) : 0
-        }
-        func total(_ store: Member) -> UInt128 { store.disks.reduce(0) { $0 + size($1) } }
-        return stores.filter { $0.report?.spaceWarningPercent != 100 }.compactMap { store in
-            if stores.count > copies {
-                let rest = ZoneSpace(
-                    stores.filter { $0.id != store.id }, copies: copies, bytes: total)
-                return rest.fits(used) ? nil : "the other nodes couldn't absorb node \(store.id)"
+        var (width, share, pinned) = (copies, used, UInt64(0))
+        if let coding = self.codingInUse {
+            let coded = min(used, self.repairs.bytesCoded)
+            (share, pinned) = (used - coded, coded / UInt64(coding.dataCount))
+            if stores.count > coding.fragmentCount {
+                // Whatever fits as fragments also fits as copies of the same total size.
+                width = coding.fragmentCount
+                (share, pinned) = (share / UInt64(width) * UInt64(copies) + pinned, 0)
             }
-            guard let disk = store.disks.max(by: { size($0) < size($1) }),
+        }
+        // If every store has a fragment of every coded chunk, only copies can move.
+        func space(_ store: Member) -> UInt128 {
+            store.totalBytes - min(store.totalBytes, UInt128(pinned))
+        }
+        let fitsWithout = ZoneSpace(stores, copies: width, bytes: space).fitsWithoutOne(share)
+        return stores.filter { $0.report?.spaceWarningPercent != 100 }.compactMap { store in
+            if stores.count > width, !fitsWithout(store.zone, space(store)) {
+                return "the other nodes couldn't absorb node \(store.id)"
+            }
+            guard let disk = store.disks.max(by: { $0.totalBytes < $1.totalBytes }),
                 store.disks.count(where: { $0.state == .online }) > 1,
-                total(store) - size(disk) < used
+                store.totalBytes - disk.totalBytes
+                    < (stores.count > width ? pinned : share + pinned)
             else { return nil }
             return "the other disks of node \(store.id) couldn't absorb \(disk.path)"
         }
@@ -90,6 +100,8 @@ extension ClusterStatus.Member {
             || self.report?.store != nil && !self.hasOnlineDisk
     }
 
+    var totalBytes: UInt128 { self.disks.reduce(0) { $0 + $1.totalBytes } }
+
     var hasOnlineDisk: Bool { self.disks.contains { $0.state == .online } }
 
     var isMetadataStalled: Bool { self.report?.disk?.writeSeconds ?? 0 >= Self.maxWriteSeconds }
@@ -100,4 +112,11 @@ extension ClusterStatus.Member {
     }
 
     var hasOfflineChunks: Bool { self.disks.contains { $0.state == .offline && $0.chunks > 0 } }
+}
+
+extension NodeReport.ChunkDisk {
+    /// The space that chunks use or may use.
+    fileprivate var totalBytes: UInt128 {
+        self.state == .online ? UInt128(self.usedBytes) + UInt128(self.usableBytes) : 0
+    }
 }

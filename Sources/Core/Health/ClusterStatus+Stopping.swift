@@ -59,11 +59,15 @@ extension ClusterStatus {
             reasons.append(
                 "uploads need \(copies) of the stores, and \(writable) would accept them")
         }
-        // The ledgers don't say where the copies are, so assume the worst.
+        // The ledgers don't say where the copies are, so assume the worst. They count a coded
+        // chunk by its margin, like one with as many spare copies.
         let fewestCopies =
             repairs.chunksWithOneCopy > 0 ? 1 : repairs.copiesPending > 0 ? min(2, copies) : copies
         if self.stores.count - stores.count(where: { !$0.hasUnavailableChunks }) >= fewestCopies {
-            reasons.append("some chunks might have no copy on a running store")
+            let lack =
+                repairs.chunksCoded == 0
+                ? "no copy on a running store" : "too few copies or fragments on running stores"
+            reasons.append("some chunks might have " + lack)
         }
         return reasons
     }

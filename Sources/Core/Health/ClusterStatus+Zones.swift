@@ -8,7 +8,9 @@ extension ClusterStatus {
         guard self.soleZones != nil, self.nodes.count > 1 else { return nil }
         let zones = Set(self.nodes.map(\.zone)).sorted()
         guard zones.count > 1 else { return "all nodes are in \(zones[0]), which may not be lost" }
-        guard isIntact, !self.nodes.contains(where: \.hasDiskTrouble),
+        // The layout doesn't say where the fragments are that wait to be decoded.
+        guard isIntact, self.coding != nil || self.repairs.chunksCoded == 0,
+            !self.nodes.contains(where: \.hasDiskTrouble),
             self.groups.allSatisfy({ self.leaderReplica(of: $0)?.isReconfiguring == false })
         else {
             let down = zones.filter { zone in

@@ -13,11 +13,13 @@ public struct ClusterStatus: Codable, Equatable, Sendable {
     public var copies: Int?
     /// The number of copies that repair maintains, or `nil` if it is not known yet.
     public var replicaCount: Int?
+    /// The erasure code, or `nil` if coding is off.
+    public var coding: Coding?
     /// The space for files, or `nil` if it is not known yet.
     public var capacity: UsableCapacity?
     /// How many nodes may be down, besides those with disk trouble, or `nil` if it is not known.
     public var toleratedLosses: Int?
-    /// The zones to which the layout assigns all copies of some chunks, or `nil` without a layout.
+    /// The zones without which some chunks would be unreadable, or `nil` without a layout.
     public var soleZones: [String]?
     /// The last backup, or `nil` if there has been none.
     public var backup: Backup?

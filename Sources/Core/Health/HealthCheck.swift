@@ -1,7 +1,7 @@
 // Health decides what is wrong with a cluster. It does no I/O, and needs no quorum.
 //
 // Start with `HealthCheck`, the table of named checks. Every node describes itself in a
-// `NodeReport`, and keeps its peers' reports in a `ReportTable`. From those it derives a
+// `NodeReport`, and a monitor keeps all reports in a `ReportTable`. From those it derives a
 // `ClusterStatus`, which `holdfast status`, the log, the metrics and the web app all show.
 
 /// A named condition that needs an operator's attention. Each has a section of that name in
@@ -17,7 +17,9 @@ public enum HealthCheck: String, CaseIterable, Codable, Sendable {
     case metadataDiskSlow = "metadata_disk_slow"
     case nearlyFull = "nearly_full"
     case noSpareSpace = "no_spare_space"
+    case splitBlocked = "split_blocked"
     case copiesMissing = "copies_missing"
+    case codingUnsafe = "coding_unsafe"
     case replicaDamaged = "replica_damaged"
     case clockSkew = "clock_skew"
     case certificateExpiring = "certificate_expiring"
@@ -56,7 +58,9 @@ public enum HealthCheck: String, CaseIterable, Codable, Sendable {
         case .metadataDiskSlow: "A metadata disk is slow or hung"
         case .nearlyFull: "A disk is nearly full"
         case .noSpareSpace: "There is too little space to repair a failure"
+        case .splitBlocked: "A metadata group is too large and can't be split"
         case .copiesMissing: "Some copies are missing"
+        case .codingUnsafe: "The erasure code needs more stores or zones"
         case .replicaDamaged: "A metadata replica is damaged"
         case .clockSkew: "A clock is wrong"
         case .certificateExpiring: "A certificate is expiring"
@@ -88,7 +92,9 @@ public enum HealthCheck: String, CaseIterable, Codable, Sendable {
         case .metadataDiskSlow: "Check the disk. If it doesn't recover, replace the node."
         case .nearlyFull: "Add a disk or a node, or delete files and empty the trash."
         case .noSpareSpace: "Add a disk or a node, or delete files and empty the trash."
+        case .splitBlocked: "Give the meta nodes what they lack, or add five more."
         case .copiesMissing: "Repair is automatic. It needs enough running stores with free space."
+        case .codingUnsafe: "Add a store, balance the zones, or see holdfast coding plan."
         case .replicaDamaged: "Keep all other nodes running while it recovers, and check its disk."
         case .clockSkew: "Fix the node's time synchronization (NTP)."
         case .certificateExpiring: "See the node's log for why it wasn't renewed, or replace it."

@@ -43,6 +43,8 @@ import Wire
     @Limit(Self.maxCount, 1_024) public var acmeProblems: [String]?
     /// Why this meta node's last probe of the identity provider failed.
     @Limit(Self.maxTextBytes) public var signOnProblem: String?
+    /// Why an oversized group can't be split, if this node leads group 0.
+    @Limit(Self.maxTextBytes) public var splitProblem: String?
 
     @Wire public struct PeerLink: WireMessage, Codable, Equatable {
         @Wire public enum State: String, WireMessage, CaseIterable, Codable {
@@ -110,6 +112,16 @@ import Wire
         @Limit(NodeReport.maxCount) public var holdersInOneZone: [UInt32] = []
         /// The recent rate of repair, or `nil` if nothing was repaired.
         public var bytesPerSecond: UInt64?
+        /// The progress of erasure coding; see `RepairCount`.
+        public var chunksConverting: UInt64 = 0
+        public var chunksCoded: UInt64 = 0
+        public var bytesCoded: UInt64 = 0
+        public var codedDiskBytes: UInt64 = 0
+
+        /// The disk space that three copies of the coded chunks would take in addition.
+        public var bytesSaved: UInt64 {
+            max(self.bytesCoded &* 3, self.codedDiskBytes) - self.codedDiskBytes
+        }
 
         /// The time to create the copies at that rate, or `nil` until they are counted.
         public var secondsLeft: UInt64? {
@@ -125,6 +137,10 @@ import Wire
             self.holdersInOneZone += other.holdersInOneZone
             self.chunksWithOneCopy &+= other.chunksWithOneCopy
             self.chunksWithoutCopy &+= other.chunksWithoutCopy
+            self.chunksConverting &+= other.chunksConverting
+            self.chunksCoded &+= other.chunksCoded
+            self.bytesCoded &+= other.bytesCoded
+            self.codedDiskBytes &+= other.codedDiskBytes
             if let rate = other.bytesPerSecond {
                 self.bytesPerSecond = (self.bytesPerSecond ?? 0) &+ rate
             }
@@ -243,5 +259,6 @@ import Wire
         ([self.version, self.newestMasterKey ?? "", self.signOnProblem ?? ""] + self.clones)
             .allSatisfy(Self.isPrintable)
             && self.acmeProblems?.allSatisfy(Self.isPrintable) != false
+            && Self.isPrintable(self.splitProblem ?? "")
     }
 }

@@ -2,7 +2,7 @@ import Primitives
 
 /// The last report of each node, from which it derives the cluster's status.
 public struct ReportTable: Sendable {
-    /// How often a node asks the others for their reports.
+    /// How often a monitor asks the others for their reports.
     public static let period: Duration = .seconds(2)
     /// How long it waits for them.
     public static let timeout: Duration = .milliseconds(1_500)
@@ -15,6 +15,10 @@ public struct ReportTable: Sendable {
     private var reports: [UInt32: (report: NodeReport, asked: Instant)] = [:]
     /// When each group last had a leader.
     private var lastLed: [UInt32: Instant] = [:]
+
+    /// Whether a monitor says that all groups have a quorum. A node that asks only on demand can't
+    /// tell by itself how long an election has lasted.
+    public var isQuorumReported = false
 
     public init() {}
 
@@ -58,8 +62,13 @@ public struct ReportTable: Sendable {
             status.nodes[index].state = .unreachable
         }
         let absent = removed.union(status.nodes.filter { $0.state == .down }.map(\.id))
+        let replicas = Dictionary(
+            grouping: reports.flatMap { report in
+                report.groups.map { (node: report.node, replica: $0) }
+            },
+            by: { $0.replica.group })
         status.groups = known.groups.map {
-            self.judge($0, by: reports, among: status.nodes, absent: absent, now)
+            self.judge($0, by: replicas[$0.id] ?? [], among: status.nodes, absent: absent, now)
         }
         status.tenants = TenantUsage.heaviest(Self.maxTenants, of: reports.flatMap(\.tenants))
         let impaired = status.nodes.count { $0.isResponding && $0.hasDiskTrouble }
@@ -70,13 +79,10 @@ public struct ReportTable: Sendable {
     }
 
     private mutating func judge(
-        _ known: ClusterStatus.Group, by reports: [NodeReport],
+        _ known: ClusterStatus.Group, by replicas: [(node: UInt32, replica: NodeReport.Replica)],
         among nodes: [ClusterStatus.Member], absent: Set<UInt32>, _ now: Instant
     ) -> ClusterStatus.Group {
         var group = known
-        let replicas = reports.compactMap { report in
-            report.replica(of: group.id).map { (node: report.node, replica: $0) }
-        }
         // A replica that was removed from the group, or has yet to join it, knows nothing current.
         let term = replicas.filter { $0.replica.leader != nil }.map(\.replica.term).max()
         let latest = replicas.filter { $0.replica.term == term }
@@ -93,7 +99,8 @@ public struct ReportTable: Sendable {
             return group
         }
         if group.leader != nil { self.lastLed[group.id] = now }
-        group.hasQuorum = self.lastLed[group.id].map { now - $0 < Self.electionLimit } ?? false
+        let wasLed = self.lastLed[group.id].map { now - $0 < Self.electionLimit } ?? false
+        group.hasQuorum = wasLed || self.isQuorumReported
         return group
     }
 }

@@ -22,8 +22,7 @@ public struct LayoutVersion: RawRepresentable, WireMessage, Hashable, Comparable
 /// The versioned table that assigns each partition to the nodes that store its chunks, its *homes*.
 ///
 /// A chunk's partition is derived from a hash of its name and never changes. Only this table
-/// changes, and only group 0 writes it. Each distinct set of homes is stored once, so a table of
-/// 65,536 partitions takes 64 KiB in a small cluster and 128 KiB in a large one.
+/// changes, and only group 0 writes it.
 public struct Layout: Equatable, Sendable {
     public static let partitionBitsRange = 1...20
     public static let replicaLimit = 7
@@ -32,18 +31,29 @@ public struct Layout: Equatable, Sendable {
     public static let homeSetLimit = 65_536
 
     public let version: LayoutVersion
-    /// The number of homes per partition.
-    public let replicaCount: Int
     /// The base-2 logarithm of the number of partitions.
     public let partitionBits: Int
     /// All nodes of the cluster, sorted by ID.
     public let nodes: [NodeDescriptor]
-    /// The distinct home sets, each sorted by ID.
-    public let homeSets: [[NodeID]]
-    /// The index into `homeSets` of each partition.
-    public let assignment: [UInt16]
-
+    /// The homes of whole copies.
+    public let table: HomeTable
+    /// The homes of fragments, or `nil` while erasure coding is off.
+    public let coding: Coding?
     private let positions: [NodeID: Int]
+
+    /// Which chunks are erasure-coded, and where their fragments belong.
+    public struct Coding: Equatable, Sendable {
+        public let policy: CodingPolicy
+        public let table: HomeTable
+    }
+
+    public var replicaCount: Int { self.table.replicaCount }
+    public var homeSets: [[NodeID]] { self.table.homeSets }
+    public var assignment: [UInt16] { self.table.assignment }
+    /// The nodes that are a home of any copy or fragment.
+    public var allHomes: Set<NodeID> {
+        Set((self.homeSets + (self.coding?.table.homeSets ?? [])).joined())
+    }
 
     public var partitionCount: Int { 1 << self.partitionBits }
 
@@ -53,7 +63,7 @@ public struct Layout: Equatable, Sendable {
     ///   partition has no valid home set.
     public init(
         version: LayoutVersion, replicaCount: Int, partitionBits: Int, nodes: [NodeDescriptor],
-        homeSets: [[NodeID]], assignment: [UInt16]
+        homeSets: [[NodeID]], assignment: [UInt16], coding: Coding? = nil
     ) throws(LayoutError) {
         guard Self.partitionBitsRange.contains(partitionBits) else {
             throw .partitionBitsOutOfRange(partitionBits)
@@ -69,22 +79,16 @@ public struct Layout: Equatable, Sendable {
                 throw .duplicateNode(node.id)
             }
         }
-        guard homeSets.count <= Self.homeSetLimit, assignment.count == 1 << partitionBits,
-            assignment.allSatisfy({ Int($0) < homeSets.count })
-        else { throw .incompleteAssignment }
-        for homes in homeSets {
-            guard homes.count == replicaCount, zip(homes, homes.dropFirst()).allSatisfy({ $0 < $1 })
-            else { throw .malformedHomes(homes) }
-            if let unknown = homes.first(where: { positions[$0] == nil }) {
-                throw .unknownNode(unknown)
-            }
+        let table = HomeTable(
+            replicaCount: replicaCount, homeSets: homeSets, assignment: assignment)
+        for case let table? in [table, coding?.table] {
+            try table.check(partitionCount: 1 << partitionBits) { positions[$0] != nil }
         }
         self.version = version
-        self.replicaCount = replicaCount
         self.partitionBits = partitionBits
         self.nodes = sorted
-        self.homeSets = homeSets
-        self.assignment = assignment
+        self.table = table
+        self.coding = coding
         self.positions = positions
     }
 
@@ -95,8 +99,11 @@ public struct Layout: Equatable, Sendable {
     }
 
     /// Returns the nodes that store the partition's chunks, sorted by ID.
-    public func homes(of partition: Partition) -> [NodeID] {
-        self.homeSets[Int(self.assignment[Int(partition.rawValue)])]
+    public func homes(of partition: Partition) -> [NodeID] { self.table[partition] }
+
+    /// Returns the homes of a chunk's fragments, sorted by ID, or none while coding is off.
+    public func fragmentHomes(of chunk: ChunkName) -> [NodeID] {
+        self.coding?.table[self.partition(of: chunk)] ?? []
     }
 
     public func homes(of chunk: ChunkName) -> [NodeID] {

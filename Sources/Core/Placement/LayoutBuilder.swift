@@ -39,10 +39,18 @@ public enum LayoutBuilder {
         guard Layout.partitionBitsRange.contains(partitionBits) else {
             throw .partitionBitsOutOfRange(partitionBits)
         }
-        let active = nodes.filter { $0.state == .active }.sorted { $0.id < $1.id }
-        let replicaCount = try Self.replicaCount(of: active)
+        let active = nodes.filter { $0.state == .active }
+        let table = Self.table(
+            on: active, replicaCount: try Self.replicaCount(of: active),
+            partitionCount: 1 << partitionBits)
+        return try Layout(
+            version: version, replicaCount: table.replicaCount, partitionBits: partitionBits,
+            nodes: nodes, homeSets: table.homeSets, assignment: table.assignment)
+    }
 
-        let partitionCount = 1 << partitionBits
+    private static func table(
+        on active: [NodeDescriptor], replicaCount: Int, partitionCount: Int
+    ) -> HomeTable {
         let lineCount = max(
             1,
             min(
@@ -65,9 +73,7 @@ public enum LayoutBuilder {
                 assignment[point * lineCount + line] = position
             }
         }
-        return try Layout(
-            version: version, replicaCount: replicaCount, partitionBits: partitionBits,
-            nodes: nodes, homeSets: sets.all, assignment: assignment)
+        return HomeTable(replicaCount: replicaCount, homeSets: sets.all, assignment: assignment)
     }
 
     /// Builds the successor of `old` for the given nodes, bringing each close to its share while
@@ -88,13 +94,34 @@ public enum LayoutBuilder {
         }
         var known: Set<NodeID> = []
         for node in nodes where !known.insert(node.id).inserted { throw .duplicateNode(node.id) }
-        var rebuild = LayoutRebuild(old: old, active: active, replicaCount: replicaCount)
-        rebuild.run()
-        let (homeSets, assignment) = rebuild.assignment()
+        var rebuild = LayoutRebuild(old: old.table, active: active, replicaCount: replicaCount)
+        let table = rebuild.run()
         return try Layout(
-            version: old.version.next, replicaCount: replicaCount,
-            partitionBits: old.partitionBits, nodes: nodes, homeSets: homeSets,
-            assignment: assignment)
+            version: old.version.next, replicaCount: replicaCount, partitionBits: old.partitionBits,
+            nodes: nodes, homeSets: table.homeSets, assignment: table.assignment)
+    }
+
+    /// Assigns the homes of fragments, moving few of those in `old`. If too few nodes are active,
+    /// others remain homes, and their fragments stay pending until another store joins.
+    ///
+    /// - Throws: `LayoutError.replicaCountOutOfRange` if there are fewer nodes than fragments.
+    public static func coding(
+        _ policy: CodingPolicy, on nodes: [NodeDescriptor], after old: Layout
+    ) throws(LayoutError) -> Layout.Coding {
+        let (count, homes) = (policy.code.fragmentCount, old.allHomes)
+        var members = nodes.filter { $0.state == .active }
+        for state in [NodeState.draining, .silent, .removed] {
+            members += nodes.filter { $0.state == state && homes.contains($0.id) }
+                .prefix(max(0, count - members.count))
+        }
+        guard members.count >= count else { throw .replicaCountOutOfRange(count) }
+        guard let table = old.coding?.table, table.replicaCount == count else {
+            let new = Self.table(
+                on: members, replicaCount: count, partitionCount: old.partitionCount)
+            return Layout.Coding(policy: policy, table: new)
+        }
+        var rebuild = LayoutRebuild(old: table, active: members, replicaCount: count)
+        return Layout.Coding(policy: policy, table: rebuild.run())
     }
 
     static func replicaCount(of active: [NodeDescriptor]) throws(LayoutError) -> Int {

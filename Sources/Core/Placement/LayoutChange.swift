@@ -50,7 +50,7 @@ public struct LayoutChange: Equatable, Sendable {
         self.copiesMoved = moves.reduce(0) { $0 + $1.joining.count }
         self.minMoves =
             LayoutRebuild(
-                old: old, active: new.nodes.filter { $0.state == .active },
+                old: old.table, active: new.nodes.filter { $0.state == .active },
                 replicaCount: new.replicaCount
             ).minMoves
         self.fractionMoved =

@@ -1,8 +1,8 @@
 public import Primitives
 import Wire
 
-/// The encoding of a layout: format version, layout version, counts, nodes, the distinct home sets,
-/// and each partition's index into them (one byte, or two with more than 256 sets).
+/// The encoding of a layout: format version, layout version, counts, nodes, the table for copies,
+/// and optionally a coding policy with the table for fragments.
 extension Layout: WireMessage {
     private static let formatVersion: UInt8 = 1
 
@@ -12,15 +12,17 @@ extension Layout: WireMessage {
         writer.write(UInt8(self.replicaCount))
         writer.write(UInt8(self.partitionBits))
         writer.writeArray(self.nodes) { $1.encode(into: &$0) }
-        writer.write(UInt32(self.homeSets.count))
-        for homes in self.homeSets {
-            for node in homes { writer.write(node.rawValue) }
-        }
-        if self.homeSets.count <= 256 {
-            writer.writeRaw(self.assignment.map { UInt8(truncatingIfNeeded: $0) })
-        } else {
-            for position in self.assignment { writer.write(position) }
-        }
+        self.table.encode(into: &writer)
+        writer.write(UInt8(self.coding == nil ? 0 : 1))
+        self.coding?.policy.encode(into: &writer)
+        self.coding?.table.encode(into: &writer)
+    }
+
+    /// Returns the version of an encoded layout without decoding its table.
+    public static func version(ofEncoded bytes: [UInt8]) throws(FormatError) -> LayoutVersion {
+        var reader = ByteReader(bytes)
+        try reader.readVersion(Self.formatVersion)
+        return LayoutVersion(try reader.read(UInt64.self))
     }
 
     public init(from reader: inout ByteReader) throws(FormatError) {
@@ -37,10 +39,41 @@ extension Layout: WireMessage {
         let nodes = try reader.readArray(field: "nodes", limit: Self.nodeLimit) {
             (reader) throws(FormatError) in try NodeDescriptor(from: &reader)
         }
-        let setCount = Int(try reader.read(UInt32.self))
-        guard setCount <= Self.homeSetLimit else {
-            throw .tooLarge(field: "home sets", size: setCount, limit: Self.homeSetLimit)
+        let table = try HomeTable.read(replicaCount, partitionBits, from: &reader)
+        var coding: Coding?
+        if try reader.readFieldCount(0, to: 1) == 1 {
+            let policy = try CodingPolicy(from: &reader)
+            let homes = try HomeTable.read(policy.code.fragmentCount, partitionBits, from: &reader)
+            coding = Coding(policy: policy, table: homes)
         }
+        do {
+            try self.init(
+                version: version, replicaCount: replicaCount, partitionBits: partitionBits,
+                nodes: nodes, homeSets: table.homeSets, assignment: table.assignment, coding: coding
+            )
+        } catch {
+            throw .invalid(field: "layout: \(error)", offset: start)
+        }
+    }
+}
+
+/// The distinct home sets, and each partition's index into them (one byte, or two with more than
+/// 256 sets).
+extension HomeTable {
+    fileprivate func encode(into writer: inout ByteWriter) {
+        writer.write(UInt32(self.homeSets.count))
+        for node in self.homeSets.joined() { writer.write(node.rawValue) }
+        if self.homeSets.count <= 256 {
+            writer.writeRaw(self.assignment.map { UInt8(truncatingIfNeeded: $0) })
+        } else {
+            for position in self.assignment { writer.write(position) }
+        }
+    }
+
+    fileprivate static func read(
+        _ replicaCount: Int, _ partitionBits: Int, from reader: inout ByteReader
+    ) throws(FormatError) -> HomeTable {
+        let setCount = try reader.readCount(field: "home sets", limit: Layout.homeSetLimit)
         var homeSets: [[NodeID]] = []
         for _ in 0..<setCount {
             var homes: [NodeID] = []
@@ -49,13 +82,7 @@ extension Layout: WireMessage {
         }
         let assignment = try Self.readAssignment(
             count: 1 << partitionBits, isWide: setCount > 256, from: &reader)
-        do {
-            try self.init(
-                version: version, replicaCount: replicaCount, partitionBits: partitionBits,
-                nodes: nodes, homeSets: homeSets, assignment: assignment)
-        } catch {
-            throw .invalid(field: "layout: \(error)", offset: start)
-        }
+        return HomeTable(replicaCount: replicaCount, homeSets: homeSets, assignment: assignment)
     }
 
     private static func readAssignment(

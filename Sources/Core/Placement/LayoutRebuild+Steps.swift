@@ -1,8 +1,9 @@
 extension LayoutRebuild {
-    mutating func run() {
+    mutating func run() -> HomeTable {
         self.replaceLeavers()
         self.balance()
         self.mergeSets()
+        return self.table()
     }
 
     // MARK: - Necessary steps
@@ -24,43 +25,25 @@ extension LayoutRebuild {
         }
     }
 
-    private func zoneCount(of homes: [Int]) -> Int {
-        Set(homes.map { self.zones[$0] }).count
-    }
+    private func mustChange(_ homes: [Int]) -> Bool { self.leaver(in: homes) != nil }
 
-    private func mustChange(_ homes: [Int]) -> Bool {
-        homes.contains { self.isLeaving[$0] } || self.zoneCount(of: homes) < self.zoneGoal
-    }
-
-    /// Returns the home to replace and its replacement, or `nil` if nothing can be improved.
-    ///
-    /// It prefers a departing home, then the fullest of those that share a zone. If one of three
-    /// homes departs and the other two share a zone, one of those two must be replaced first;
-    /// otherwise no new home could reach three zones.
-    private func replacement(in homes: [Int]) -> (leaver: Int, entrant: Int)? {
-        let doubled = homes.filter { home in
+    /// Returns the fullest home in a zone that has too many, or else a departing one.
+    private func leaver(in homes: [Int]) -> Int? {
+        let crowded = homes.filter { home in
             !self.isLeaving[home]
-                && homes.contains { $0 != home && self.zones[$0] == self.zones[home] }
+                && homes.count { self.zones[$0] == self.zones[home] } > self.zoneLimit
         }
-        let leavers = homes.filter { self.isLeaving[$0] }
-        let fullest = doubled.sorted { self.fullness(of: $0) > self.fullness(of: $1) }
-        for home in leavers + fullest {
-            let entrant = self.neediest(outside: homes) { self.mayReplace(home, by: $0, in: homes) }
-            if let entrant { return (home, entrant) }
-        }
-        // Two homes in one zone are better than a home that is gone.
-        guard let leaver = leavers.first, let entrant = self.neediest(outside: homes) else {
-            return nil
-        }
-        return (leaver, entrant)
+        return crowded.max { self.fullness(of: $0) < self.fullness(of: $1) }
+            ?? homes.first { self.isLeaving[$0] }
     }
 
-    private func neediest(
-        outside homes: [Int], where isFit: (Int) -> Bool = { _ in true }
-    ) -> Int? {
-        self.members.indices
-            .filter { !self.isLeaving[$0] && !homes.contains($0) && isFit($0) }
+    /// Returns the next home to replace, and the emptiest member that may take its place.
+    private func replacement(in homes: [Int]) -> (leaver: Int, entrant: Int)? {
+        guard let leaver = self.leaver(in: homes) else { return nil }
+        return self.members.indices
+            .filter { !self.isLeaving[$0] && self.mayReplace(leaver, by: $0, in: homes) }
             .min { self.fullness(of: $0) < self.fullness(of: $1) }
+            .map { (leaver, $0) }
     }
 
     /// Returns how many of the `available` partitions a member takes. It takes all if its bounds

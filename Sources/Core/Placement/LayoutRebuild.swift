@@ -23,10 +23,10 @@ struct LayoutRebuild {
     /// a larger one would waste disk space.
     static let tolerancePercent = 2
 
-    let old: Layout
+    let old: HomeTable
     let replicaCount: Int
-    /// The number of distinct zones that a partition's homes must span.
-    let zoneGoal: Int
+    /// The maximum number of a partition's homes in one zone.
+    let zoneLimit: Int
     /// The active nodes of the new layout, and the nodes that must give up their partitions.
     let members: [NodeID]
     let isLeaving: [Bool]
@@ -49,7 +49,7 @@ struct LayoutRebuild {
     }
 
     /// Prepares a rebuild. `active` must contain at least `replicaCount` nodes, without duplicates.
-    init(old: Layout, active: [NodeDescriptor], replicaCount: Int) {
+    init(old: HomeTable, active: [NodeDescriptor], replicaCount: Int) {
         let shareOfNode = NodeShares.shares(
             of: active, replicaCount: replicaCount, partitionCount: old.partitionCount)
         let members = Set(old.homeSets.joined()).union(shareOfNode.keys).sorted()
@@ -63,7 +63,9 @@ struct LayoutRebuild {
 
         self.old = old
         self.replicaCount = replicaCount
-        self.zoneGoal = min(replicaCount, zoneNames.count)
+        self.zoneLimit = NodeShares.zoneLimit(
+            sizes: Dictionary(grouping: active, by: \.zone).values.map(\.count),
+            replicaCount: replicaCount)
         self.members = members
         self.isLeaving = members.map { shareOfNode[$0] == nil }
         self.zones = members.map { zoneOfNode[$0] ?? -1 }
@@ -112,20 +114,11 @@ struct LayoutRebuild {
 
     // MARK: - Steps
 
-    /// Returns whether `entrant` may replace `leaver` without falling short of `zoneGoal`. Each
-    /// other home that is still to be replaced counts as one more zone.
+    /// Returns whether `entrant` may replace `leaver` without exceeding `zoneLimit`.
     func mayReplace(_ leaver: Int, by entrant: Int, in homes: [Int]) -> Bool {
-        var covered: [Int] = [self.zones[entrant]]
-        var open = 0
-        for home in homes where home != leaver {
-            if home == entrant { return false }
-            if self.isLeaving[home] {
-                open += 1
-            } else if !covered.contains(self.zones[home]) {
-                covered.append(self.zones[home])
-            }
-        }
-        return covered.count + open >= self.zoneGoal
+        !homes.contains(entrant)
+            && homes.count { $0 != leaver && self.zones[$0] == self.zones[entrant] }
+                < self.zoneLimit
     }
 
     /// Returns the number of copies per partition that a step adds to the total. Moving an already
@@ -178,7 +171,7 @@ struct LayoutRebuild {
 
     /// Returns the new homes of each partition. The pieces of an old home set take its partitions
     /// in order.
-    func assignment() -> (homeSets: [[NodeID]], assignment: [UInt16]) {
+    func table() -> HomeTable {
         var piecesOfOrigin = [[Int]](repeating: [], count: self.old.homeSets.count)
         for (position, piece) in self.pieces.enumerated().reversed() where piece.partitionCount > 0
         {
@@ -194,6 +187,7 @@ struct LayoutRebuild {
             if left[piece] == 0 { piecesOfOrigin[Int(origin)].removeLast() }
             return sets.position(of: self.pieces[piece].homes.map { self.members[$0] })
         }
-        return (sets.all, assignment)
+        return HomeTable(
+            replicaCount: self.replicaCount, homeSets: sets.all, assignment: assignment)
     }
 }

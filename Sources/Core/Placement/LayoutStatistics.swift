@@ -18,21 +18,14 @@ public struct LayoutStatistics: Equatable, Sendable {
     public let threeNodeLossProbability: Double
 }
 
-extension Layout {
-    /// The number of partitions on each node that has any, sorted by ID.
-    public var copies: [(node: NodeID, partitionCount: Int)] {
-        var copies = [Int](repeating: 0, count: self.nodes.count)
-        let positions = Dictionary(
-            uniqueKeysWithValues: self.nodes.enumerated().map { ($0.element.id, $0.offset) })
-        for (homes, count) in zip(self.homeSets, self.partitionsOfHomeSets) {
-            for home in homes {
-                guard let position = positions[home] else {
-                    brokenInvariant("the layout has no descriptor for node \(home)")
-                }
-                copies[position] += count
-            }
+extension HomeTable {
+    /// The number of partitions on each node that has any.
+    public var partitionCounts: [NodeID: Int] {
+        var counts: [NodeID: Int] = [:]
+        for (homes, count) in zip(self.homeSets, self.partitionsOfHomeSets) where count > 0 {
+            for home in homes { counts[home, default: 0] += count }
         }
-        return zip(self.nodes, copies).filter { $1 > 0 }.map { ($0.id, $1) }
+        return counts
     }
 
     private var partitionsOfHomeSets: [Int] {
@@ -41,8 +34,25 @@ extension Layout {
         return counts
     }
 
-    private var homeSetsInUse: Set<[NodeID]> {
+    fileprivate var homeSetsInUse: Set<[NodeID]> {
         Set(zip(self.homeSets, self.partitionsOfHomeSets).filter { $1 > 0 }.map(\.0))
+    }
+
+    /// Returns every choice of `count` nodes that share a partition.
+    fileprivate func subsets(of count: Int) -> [[NodeID]] {
+        let masks = (0..<1 << self.replicaCount).filter { $0.nonzeroBitCount == count }
+        return self.homeSetsInUse.flatMap { homes in
+            masks.map { (mask: Int) in
+                homes.indices.filter { mask >> $0 & 1 == 1 }.map { homes[$0] }
+            }
+        }
+    }
+}
+
+extension Layout {
+    /// The number of partitions of which each node has a copy, sorted by ID.
+    public var copies: [(node: NodeID, partitionCount: Int)] {
+        self.table.partitionCounts.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
     }
 
     public var statistics: LayoutStatistics {
@@ -63,24 +73,31 @@ extension Layout {
             }
         }
         return LayoutStatistics(
-            nodeCount: copies.count, homeSetCount: self.homeSetsInUse.count,
+            nodeCount: copies.count, homeSetCount: self.table.homeSetsInUse.count,
             maxLoadByWeight: maxLoadByWeight, maxLoadByShare: maxLoadByShare,
             twoNodeLossProbability: self.lossProbability(ofNodes: 2),
             threeNodeLossProbability: self.lossProbability(ofNodes: 3))
     }
 
-    /// Returns the probability that `count` random nodes hold every copy of some partition. Only
-    /// nodes that store partitions are counted.
+    /// Returns the probability that `count` random nodes hold every copy of some partition, or
+    /// too many of its fragments. Only nodes that store partitions are counted.
     ///
     /// The result is exact: the fraction of all `count`-node sets that contain a home set. The
     /// running time is proportional to the number of home sets, multiplied by the number of nodes
     /// for each step that `count` exceeds `replicaCount`.
     public func lossProbability(ofNodes count: Int) -> Double {
-        var fatal = self.homeSetsInUse
-        let nodes = Set(fatal.joined()).sorted()
+        var fatal = self.table.homeSetsInUse
+        let nodes = Set(fatal.union(self.coding?.table.homeSetsInUse ?? []).joined()).sorted()
+        func addFragmentLosses(ofNodes size: Int) {
+            guard let coding = self.coding, coding.policy.code.parityCount + 1 == size else {
+                return
+            }
+            fatal.formUnion(coding.table.subsets(of: size))
+        }
         guard count >= self.replicaCount else { return 0 }
         guard count < nodes.count else { return 1 }
-        for _ in self.replicaCount..<count {
+        addFragmentLosses(ofNodes: self.replicaCount)
+        for size in self.replicaCount..<count {
             // The iteration order is irrelevant, because only the final count is used.
             var wider: Set<[NodeID]> = []
             for set in fatal {
@@ -89,6 +106,7 @@ extension Layout {
                 }
             }
             fatal = wider
+            addFragmentLosses(ofNodes: size + 1)
         }
         var possible = 1.0
         for step in 0..<count { possible *= Double(nodes.count - step) / Double(step + 1) }

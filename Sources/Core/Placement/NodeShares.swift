@@ -3,20 +3,26 @@ internal import Primitives
 /// Computes how many partitions each node should store: in proportion to its weight, as far as the
 /// zone constraint allows.
 enum NodeShares {
+    /// Returns the lowest limit on a partition's homes per zone that zones of these sizes can meet.
+    static func zoneLimit(sizes: [Int], replicaCount: Int) -> Int {
+        (1..<replicaCount).first { limit in sizes.reduce(0) { $0 + min($1, limit) } >= replicaCount
+        }
+            ?? replicaCount
+    }
+
     /// Splits `replicaCount * length` copies among the zones, and each zone's copies among its
     /// nodes.
     ///
-    /// No node gets more than `length`. With at least `replicaCount` zones, neither does any zone.
-    /// With fewer, each zone gets at least one copy of everything.
+    /// No node gets more than `length`, and no zone more than `zoneLimit` times that.
     static func split(
         over zones: [[NodeDescriptor]], replicaCount: Int, length: Int
     ) -> [[Int]] {
-        let met = zones.count >= replicaCount ? 0...1 : 1...(replicaCount - zones.count + 1)
+        let limit = Self.zoneLimit(sizes: zones.map(\.count), replicaCount: replicaCount)
         let zoneShares = Self.apportion(
             replicaCount * length,
             weights: zones.map { $0.reduce(0) { $0 + Int($1.weight) } },
             bounds: zones.map {
-                met.lowerBound * length...min(met.upperBound, $0.count) * length
+                0...min(limit, $0.count) * length
             })
         return zip(zones, zoneShares).map { zone, share in
             Self.apportion(

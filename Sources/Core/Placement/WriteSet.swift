@@ -5,9 +5,6 @@ public import Primitives
     /// The initial targets: the live homes, followed by stand-ins for the others. The write is
     /// acknowledged once all of them, or spares in their place, have stored the chunk durably.
     public let nodes: [NodeID]
-    /// The nodes to try next, in order, if one of `nodes` refuses the chunk, disconnects or is
-    /// slow.
-    public let spares: [NodeID]
     /// Whether too few nodes are live for full replication, as in a three-node cluster with one
     /// node down. The chunk then survives fewer failures until it is repaired.
     public let isReduced: Bool
@@ -25,8 +22,8 @@ extension Layout {
     /// cluster, so that writes continue while a node is down or removed. Larger clusters need all
     /// three.
     public var minCopies: Int {
-        let clusterSize = self.nodes.count { $0.state != .removed }
-        return clusterSize <= 3 ? min(2, self.replicaCount) : self.replicaCount
+        let isSmall = self.nodes.lazy.filter { $0.state != .removed }.dropFirst(3).isEmpty
+        return isSmall ? min(2, self.replicaCount) : self.replicaCount
     }
 
     /// Chooses the nodes for a write to `partition`: its live homes, plus the next stand-in from
@@ -36,17 +33,13 @@ extension Layout {
         for partition: Partition, isLive: (NodeID) -> Bool
     ) -> WriteChoice {
         let homes = self.homes(of: partition).filter(isLive)
-        let order = self.handoffOrder(for: partition, isLive: isLive)
-        let liveCount = homes.count + order.count
-        guard liveCount >= self.minCopies else {
-            return .refused(liveCount: liveCount, neededCount: self.minCopies)
+        let missing = self.replicaCount - homes.count
+        let order = missing == 0 ? [] : self.handoffOrder(for: partition, isLive: isLive)
+        let nodes = homes + order.prefix(missing)
+        guard nodes.count >= self.minCopies else {
+            return .refused(liveCount: nodes.count, neededCount: self.minCopies)
         }
-        let handoffCount = min(self.replicaCount - homes.count, order.count)
-        let nodes = homes + order.prefix(handoffCount)
-        return .write(
-            WriteSet(
-                nodes: nodes, spares: Array(order.dropFirst(handoffCount)),
-                isReduced: nodes.count < self.replicaCount))
+        return .write(WriteSet(nodes: nodes, isReduced: nodes.count < self.replicaCount))
     }
 
     /// Returns the stand-ins for `partition`, best first: the live, active nodes that are not its
@@ -60,21 +53,18 @@ extension Layout {
         let homes = self.homes(of: partition)
         var usesOfZone: [String: Int] = [:]
         for home in homes where isLive(home) { usesOfZone[self.zone(of: home), default: 0] += 1 }
-        var candidates =
+        let candidates =
             self.nodes
             .filter { $0.state == .active && !homes.contains($0.id) && isLive($0.id) }
             .map { (node: $0, weight: Self.handoffWeight(of: $0.id, for: partition)) }
             .sorted { ($0.weight, $0.node.id) > ($1.weight, $1.node.id) }
-        var order: [NodeID] = []
-        while let first = candidates.indices.min(by: {
-            let (a, b) = (candidates[$0].node.zone, candidates[$1].node.zone)
-            return (usesOfZone[a] ?? 0, $0) < (usesOfZone[b] ?? 0, $1)
-        }) {
-            let chosen = candidates.remove(at: first).node
-            usesOfZone[chosen.zone, default: 0] += 1
-            order.append(chosen.id)
+        var rounds: [(uses: Int, place: Int)] = []
+        for (place, candidate) in candidates.enumerated() {
+            let uses = usesOfZone[candidate.node.zone] ?? 0
+            usesOfZone[candidate.node.zone] = uses + 1
+            rounds.append((uses, place))
         }
-        return order
+        return rounds.sorted { $0 < $1 }.map { candidates[$0.place].node.id }
     }
 
     private static func handoffWeight(of node: NodeID, for partition: Partition) -> UInt64 {

@@ -81,14 +81,14 @@ final class ClientLimits: Sendable {
     private func countRequest(of clients: [UInt64]) -> Duration? {
         let now = self.environment.now
         let (wait, mustStartReporting) = self.state.withLock { state in
-            let waits = clients.map { client -> Duration? in
-                // Rejected requests don't count. Otherwise a client that retries too early would
-                // never be served.
-                if let wait = state.requests?.wait(of: client, at: now) { return wait }
-                return state.requests?.add(1, to: client, at: now)
+            let wait = clients.compactMap { state.requests?.wait(of: $0, at: now) }.max()
+            // Rejected requests don't count for the address or the session. Otherwise a client
+            // that retries too early would never be served.
+            for client in clients where wait == nil {
+                _ = state.requests?.add(1, to: client, at: now)
             }
             defer { state.isReporting = true }
-            return (waits.compactMap { $0 }.max(), !state.isReporting)
+            return (wait, !state.isReporting)
         }
         if mustStartReporting { self.cluster.loop.spawn { await self.sendReports() } }
         return wait
@@ -110,25 +110,53 @@ final class ClientLimits: Sendable {
             do { try await self.cluster.loop.sleep(for: RateLimiter.reportInterval) } catch {
                 return
             }
-            let report = self.state.withLock { state in
-                let report = UsageReport(
-                    requests: state.requests?.takeReport() ?? [],
-                    bytes: state.bytes?.takeReport() ?? [])
-                if report.requests.isEmpty, report.bytes.isEmpty { state.isReporting = false }
-                return report
+            let edges = self.cluster.runningEdges
+            let usage = self.state.withLock {
+                UsageReport(
+                    requests: $0.requests?.takeReport(edgeCount: edges.count) ?? [],
+                    bytes: $0.bytes?.takeReport(edgeCount: edges.count) ?? [])
             }
-            guard !report.requests.isEmpty || !report.bytes.isEmpty else { return }
-            self.cluster.broadcastToEdges(report.encoded, kind: .clientUsage)
+            for (edge, part) in usage.divided(among: edges) {
+                if edge == self.cluster.node {
+                    self.apply(part, isOwn: true)
+                } else {
+                    self.cluster.sendToEdge(edge, part.encoded, kind: .clientUsage)
+                }
+            }
+            let now = self.environment.now
+            let totals = self.state.withLock { state in
+                let totals = UsageReport(
+                    requests: state.requests?.takeLevels(at: now) ?? [],
+                    bytes: state.bytes?.takeLevels(at: now) ?? [], isTotal: true)
+                state.isReporting = !usage.isEmpty
+                return totals
+            }
+            if !totals.isEmpty { self.cluster.broadcastToEdges(totals.encoded, kind: .clientUsage) }
+            if usage.isEmpty { return }
         }
     }
 
     func receive(_ message: [UInt8]) {
-        let report: UsageReport
-        do throws(FormatError) { report = try UsageReport(decoding: message) } catch { return }
+        if let report = try? UsageReport(decoding: message) { self.apply(report, isOwn: false) }
+    }
+
+    /// - Parameter isOwn: Whether it is this edge's usage, which its levels already include.
+    private func apply(_ report: UsageReport, isOwn: Bool) {
         let now = self.environment.now
-        self.state.withLock { state in
-            for entry in report.requests { state.requests?.merge(entry, at: now) }
-            for entry in report.bytes { state.bytes?.merge(entry, at: now) }
+        func apply(_ entries: [UsageReport.Entry], to limiter: inout RateLimiter?) {
+            for entry in entries {
+                if report.isTotal {
+                    limiter?.raise(to: entry, at: now)
+                } else {
+                    limiter?.merge(isOwn ? .init(client: entry.client, amount: 0) : entry, at: now)
+                }
+            }
         }
+        let wasReporting = self.state.withLock { state in
+            apply(report.requests, to: &state.requests)
+            apply(report.bytes, to: &state.bytes)
+            return exchange(&state.isReporting, with: true)
+        }
+        if !wasReporting { self.cluster.loop.spawn { await self.sendReports() } }
     }
 }

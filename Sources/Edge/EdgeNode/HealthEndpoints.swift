@@ -51,7 +51,7 @@ package final class HealthEndpoints: Sendable {
         if cluster.isRemoved(cluster.node) { return "removed from the cluster" }
         if !cluster.isStarted { return "starting" }
         self.refreshNodes()
-        if let group = cluster.unreachableGroups.first {
+        if let group = cluster.cutOffGroup {
             return "cut off: cannot reach a leader of group \(group)"
         }
         if let group = await cluster.stalledGroup() {

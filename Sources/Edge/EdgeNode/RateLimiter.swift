@@ -4,8 +4,9 @@ import Wire
 /// A leaky bucket per client, which all edges fill together.
 ///
 /// An edge adds its own traffic immediately, and reports clients that use a significant share of
-/// their rate to the other edges four times a second. A client therefore gains little by spreading
-/// its requests over several edges.
+/// their rate four times a second, each to the one edge that adds up its usage. That edge tells
+/// all others only about clients that exceed their rate. A client therefore gains little by
+/// spreading its requests over several edges.
 package struct RateLimiter: Sendable {
     private struct Level: Sendable {
         var amount = 0.0
@@ -20,14 +21,15 @@ package struct RateLimiter: Sendable {
     private static let idleShare = 0.25
     /// The interval between reports to the other edges.
     static let reportInterval: Duration = .milliseconds(250)
-    /// Clients below this share of their rate aren't reported. It is small enough that ten edges
-    /// can each omit it.
-    private static let minReportedShare = 0.04
+    /// The share of a client's rate that all edges together may leave unreported.
+    private static let maxUnreportedShare = 0.4
 
     let perSecond: Double
     private var levels: [UInt64: Level] = [:]
     /// Each client's usage since the last report.
     private var unreported: [UInt64: Double] = [:]
+    /// The clients for the next `takeLevels`.
+    private var merged: Set<UInt64> = []
 
     package init(perSecond: Double) { self.perSecond = perSecond }
 
@@ -73,8 +75,9 @@ package struct RateLimiter: Sendable {
     }
 
     /// Returns and resets the usage to report to other edges. Call it once per `reportInterval`.
-    package mutating func takeReport() -> [UsageReport.Entry] {
-        let quiet = self.perSecond * Self.reportInterval.seconds * Self.minReportedShare
+    package mutating func takeReport(edgeCount: Int) -> [UsageReport.Entry] {
+        let share = Self.maxUnreportedShare / Double(max(10, edgeCount))
+        let quiet = self.perSecond * Self.reportInterval.seconds * share
         var report = self.unreported.filter { $0.value >= quiet }
         self.unreported = [:]
         if report.count > UsageReport.maxEntries {
@@ -87,6 +90,23 @@ package struct RateLimiter: Sendable {
     /// Adds usage that another edge has reported.
     package mutating func merge(_ entry: UsageReport.Entry, at now: Instant) {
         self.update(entry.client, now) { $0.amount += Double(entry.amount) }
+        if self.merged.count < UsageReport.maxEntries,
+            self.level(of: entry.client, at: now) > self.burst / 2
+        {
+            self.merged.insert(entry.client)
+        }
+    }
+
+    /// Returns the levels of the recently merged clients that have used half of their burst.
+    package mutating func takeLevels(at now: Instant) -> [UsageReport.Entry] {
+        exchange(&self.merged, with: []).sorted().map {
+            .init(client: $0, amount: UInt64(min(self.level(of: $0, at: now), 1e18)))
+        }
+    }
+
+    /// Adopts an entry of another edge's `takeLevels`.
+    package mutating func raise(to entry: UsageReport.Entry, at now: Instant) {
+        self.update(entry.client, now) { $0.amount = max($0.amount, Double(entry.amount)) }
     }
 }
 
@@ -100,8 +120,25 @@ package struct RateLimiter: Sendable {
 
     static let maxEntries = 1_000
 
-    @Limit(Self.maxEntries) package let requests: [Entry]
-    @Limit(Self.maxEntries) package let bytes: [Entry]
+    @Limit(Self.maxEntries) package var requests: [Entry] = []
+    @Limit(Self.maxEntries) package var bytes: [Entry] = []
+    /// Whether the amounts are the clients' levels over all edges, instead of the sender's usage.
+    package var isTotal = false
+
+    var isEmpty: Bool { self.requests.isEmpty && self.bytes.isEmpty }
+
+    /// Divides the entries among the edges that add them up, by rendezvous hashing.
+    func divided(among edges: [NodeID]) -> [(key: NodeID, value: Self)] {
+        var parts: [NodeID: Self] = [:]
+        for list in [\Self.requests, \Self.bytes] {
+            for entry in self[keyPath: list] {
+                let ranks = edges.map { (StableHash.mix(entry.client &+ UInt64($0.rawValue)), $0) }
+                guard let edge = ranks.max(by: { $0.0 < $1.0 })?.1 else { continue }
+                parts[edge, default: Self()][keyPath: list].append(entry)
+            }
+        }
+        return parts.sorted { $0.key < $1.key }
+    }
 }
 
 extension Duration {

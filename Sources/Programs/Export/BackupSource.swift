@@ -64,14 +64,12 @@ final class BackupSource: ExportSource {
         }
     }
 
-    func copy(
-        _ number: Int, of chunk: ChunkReference
-    ) async throws(ExportError) -> [ArraySlice<UInt8>]? {
+    func copy(_ number: Int, of chunk: ChunkReference) async throws(ExportError) -> StoredCopy? {
         guard number == 0 else { return nil }
         do throws(BackupError) {
             let sealed = try await self.reader.chunk(chunk.name, checksum: chunk.checksum)
             self.consecutiveFailures.store(0, ordering: .relaxed)
-            return sealed.frames.slices(of: sealed.bytes)
+            return StoredCopy(chunk.name, frames: sealed.frames, body: sealed.bytes)
         } catch {
             try self.skip("chunk \(chunk.name)", after: error)
             return nil

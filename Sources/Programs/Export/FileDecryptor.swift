@@ -5,10 +5,11 @@ import Cryptography
 import IORuntime
 import ObjectAccess
 import OrderedStorage
+import Placement
 import Primitives
 
 /// Decrypts the files of one drive or bucket. Each frame comes from the first copy of its chunk in
-/// which it is authentic.
+/// which it is authentic, or else from the fragments.
 @Memberwise struct FileDecryptor: Sendable {
     private enum Pieces: Sendable {
         case plain([UInt8])
@@ -104,15 +105,18 @@ import Primitives
         guard let layout = SealedLayout(plainBytes: Int(chunk.plainLength)) else { return 0 }
         var missing = Array(0..<layout.frameCount)
         var number = 0
-        while !missing.isEmpty,
-            let frames = try await self.export.source.copy(number, of: chunk)
-        {
+        var reassembly = ChunkReassembly(chunk.name, checksum: chunk.checksum)
+        while !missing.isEmpty, let copy = try await self.export.source.copy(number, of: chunk) {
             number += 1
-            missing = try await self.export.onTarget { [missing] () throws(FileError) in
+            reassembly.add(copy)
+            missing = try await self.export.onTarget { [missing, reassembly] () throws(FileError) in
+                var reassembly = reassembly
                 let codec = FrameCodec(chunk: chunk.name, bucketKey: self.key)
                 var rest: [Int] = []
                 for index in missing {
-                    guard let plain = codec.open(index, among: frames, layout) else {
+                    let frame =
+                        copy.name.fragment == nil ? copy.body[index] : reassembly.frame(index)
+                    guard let plain = codec.open(index, frame, layout) else {
                         rest.append(index)
                         continue
                     }

@@ -6,6 +6,7 @@
 
 import Backup
 import Catalog
+import ChunkProtocol
 import Cryptography
 import IORuntime
 import MetaNode
@@ -17,13 +18,11 @@ protocol ExportSource: Sendable {
     /// The state of each group that was found.
     var groups: [GroupID: any OrderedReader] { get }
 
-    /// Returns the encrypted frames of one copy of a chunk. They may be corrupt or incomplete.
+    /// Returns one copy or fragment of a chunk. It may be corrupt or incomplete.
     ///
     /// - Parameter number: Which copy to read, counting from 0.
     /// - Returns: `nil` if there are no more copies.
-    func copy(_ number: Int, of chunk: ChunkReference) async throws(ExportError) -> [ArraySlice<
-        UInt8
-    >]?
+    func copy(_ number: Int, of chunk: ChunkReference) async throws(ExportError) -> StoredCopy?
 }
 
 /// What an export reports while it runs. Paths are relative to the target.

@@ -1,8 +1,10 @@
 import Catalog
+import ChunkProtocol
 import ChunkStore
 import IORuntime
 import MetaNode
 import OrderedStorage
+import Placement
 import Primitives
 
 /// The data directories of stopped nodes, which are only read.
@@ -18,7 +20,8 @@ package struct StoppedNodes: ExportSource {
     private(set) var groups: [GroupID: any OrderedReader] = [:]
     private let environment: any Environment
     private let report: FileExport.Report
-    /// Has a key for each record: chunk name, position in `chunkStores`, segment and offset.
+    /// Has a key for each record: the whole chunk's name, the low half of its own, its position in
+    /// `chunkStores`, segment and offset. So copies come before data fragments, and parity last.
     private let locations: any OrderedStore
     private var chunkStores: [StoppedStore] = []
     /// Keeps the nodes from starting until this value is released.
@@ -163,8 +166,8 @@ package struct StoppedNodes: ExportSource {
             var batch = WriteBatch()
             do throws(FileError) {
                 for (name, offset) in try store.chunks(in: segment) {
-                    let place = [UInt64(self.chunkStores.count), segment, offset]
-                    batch.put(Self.family, Self.key(name, place), [])
+                    let place = [name.low, UInt64(self.chunkStores.count), segment, offset]
+                    batch.put(Self.family, Self.key(name.whole, place), [])
                 }
             } catch { self.report(.unreadable("a segment", reason: "\(error)")) }
             guard !batch.isEmpty else { continue }
@@ -181,9 +184,7 @@ package struct StoppedNodes: ExportSource {
         return writer.bytes
     }
 
-    func copy(
-        _ number: Int, of chunk: ChunkReference
-    ) async throws(ExportError) -> [ArraySlice<UInt8>]? {
+    func copy(_ number: Int, of chunk: ChunkReference) async throws(ExportError) -> StoredCopy? {
         try await self.environment.blocking(.disk) { () throws(ExportError) in
             let prefix = Self.key(chunk.name)
             var pair: KeyValue?
@@ -196,9 +197,12 @@ package struct StoppedNodes: ExportSource {
                 pair.key[start..<start + 8].reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
             }
             // The file is reported if no other copy makes up for this one.
+            let empty = StoredCopy(chunk.name, frames: [], body: [])
             do throws(FileError) {
-                return try self.chunkStores[Int(place[0])].frames(at: place[2], in: place[1])
-            } catch { return [] }
+                return try self.chunkStores[Int(place[1])].copy(at: place[3], in: place[2]) ?? empty
+            } catch {
+                return empty
+            }
         }
     }
 }

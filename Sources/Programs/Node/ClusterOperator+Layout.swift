@@ -13,19 +13,26 @@ extension ClusterOperator {
     /// Describes the current layout: each store's share, the risk of loss, and missing copies.
     package func layout() async throws(OperatorError) -> [String] {
         let layout = try await self.currentLayout()
-        let copies = Dictionary(
-            uniqueKeysWithValues: layout.copies.map { ($0.node, $0.partitionCount) })
-        let all = layout.replicaCount * layout.partitionCount
+        let (copies, fragments) = (
+            layout.table.partitionCounts, layout.coding?.table.partitionCounts
+        )
         var lines = [
             "layout \(layout.version): \(layout.partitionCount) partitions, "
                 + "\(layout.replicaCount) \(layout.replicaCount == 1 ? "copy" : "copies") of each"
+                + (layout.coding.map { ", or \($0.policy.code) fragments" } ?? "")
         ]
         for node in layout.nodes where node.state != .removed {
-            let share = Self.percent(Double(copies[node.id] ?? 0) / Double(all))
+            func share(_ counts: [NodeID: Int]) -> String {
+                Self.percent(Double(counts[node.id] ?? 0) / Double(counts.values.reduce(0, +)))
+            }
             lines.append(
-                "node \(node.id): \(node.state), zone \(node.zone), \(share) of all copies")
+                "node \(node.id): \(node.state), zone \(node.zone), \(share(copies)) of all copies"
+                    + (fragments.map { ", \(share($0)) of all fragments" } ?? ""))
         }
         lines.append(Self.odds(layout.statistics))
+        if let obstacle = layout.coding?.policy.code.obstacle(on: layout.nodes) {
+            lines.append(obstacle)
+        }
         let ledgers = try await self.ledgers()
         lines.append(
             Self.progress(ledgers, by: layout.version) ?? Self.missing(ledgers)
@@ -59,12 +66,22 @@ extension ClusterOperator {
             next = try LayoutPlan.layout(after: layout, for: nodes)
             change = try LayoutChange(from: layout, to: next)
         } catch { throw .refused("cannot compute a layout for these nodes: \(error)") }
-        let bytes =
-            Double(stores.values.reduce(0) { $0 + $1.sealedBytes }) * change.fractionMoved
+        let coded = layout.coding == nil ? 0 : Double(try await self.repairCount().codedDiskBytes)
+        let stored = Double(stores.values.reduce(0) { $0 + $1.sealedBytes })
+        let bytes = max(0, stored - coded) * change.fractionMoved
         var lines = [
             "layout \(change.from) -> \(change.to): moves \(Self.percent(change.fractionMoved)) "
                 + "of all copies, about \(UInt64(bytes) >> 20) MiB"
         ]
+        if let old = layout.coding?.table, let new = next.coding?.table {
+            let partitions = (0..<UInt32(layout.partitionCount)).map { Partition($0) }
+            let count = partitions.reduce(0) { $0 + Set(new[$1]).subtracting(old[$1]).count }
+            let moved = Double(count) / Double(new.replicaCount * partitions.count)
+            lines.append(
+                "and \(Self.percent(moved)) of all fragments, "
+                    + "about \(UInt64(coded * moved) >> 20) MiB"
+            )
+        }
         lines += change.nodes.map { node in
             "node \(node.node): gains \(node.copiesGained) and loses \(node.copiesLost) partitions"
         }
@@ -72,7 +89,7 @@ extension ClusterOperator {
         return (next, lines)
     }
 
-    private func currentLayout() async throws(OperatorError) -> Layout {
+    package func currentLayout() async throws(OperatorError) -> Layout {
         try await self.mappingErrors { () async throws(ClusterError) in
             try await self.cluster.refreshTables(by: self.deadline)
         }
@@ -85,7 +102,7 @@ extension ClusterOperator {
         return "\(tenths / 10).\(tenths % 10) %"
     }
 
-    private static func odds(_ statistics: LayoutStatistics) -> String {
+    package static func odds(_ statistics: LayoutStatistics) -> String {
         let odds = statistics.threeNodeLossProbability
         return odds == 0
             ? "risk of data loss if three stores fail at once: none"
@@ -123,12 +140,7 @@ extension ClusterOperator {
     package func apply(
         _ next: Layout, by end: Instant, progress: (String) -> Void
     ) async throws(OperatorError) -> Bool {
-        let before = try await self.currentLayout()
-        let result = try await self.proposeToSystem(
-            SetLayout(expected: before.version, layout: next))
-        guard result == .layoutSet(next.version) else {
-            throw .refused("the layout was changed concurrently; see `holdfast layout show`")
-        }
+        try await self.replace(try await self.currentLayout(), with: next)
         var reported: String?
         while let left = Self.progress(try await self.ledgers(), by: next.version) {
             if left != reported { progress(left) }
@@ -141,6 +153,15 @@ extension ClusterOperator {
         return true
     }
 
+    /// Sets a layout that was derived from `before`, unless another has been set since.
+    package func replace(_ before: Layout, with next: Layout) async throws(OperatorError) {
+        let result = try await self.proposeToSystem(
+            SetLayout(expected: before.version, layout: next))
+        guard result == .layoutSet(next.version) else {
+            throw .refused("the layout was changed concurrently; see `holdfast layout show`")
+        }
+    }
+
     /// Returns why a draining node is still needed for its chunks, as a phrase that follows the
     /// node's name, or `nil` if it isn't.
     func copiesNeeded(of node: NodeID) async throws(OperatorError) -> String? {
@@ -150,7 +171,7 @@ extension ClusterOperator {
         guard records.contains(where: { $0.id == node && $0.roles.contains(.store) }),
             Self.stores(besides: node, in: records) >= Self.minStores
         else { return nil }
-        guard !layout.copies.contains(where: { $0.node == node }) else {
+        guard !layout.allHomes.contains(node) else {
             return "is still assigned chunks in layout \(layout.version)"
         }
         let ledgers = try await self.ledgers()
@@ -164,6 +185,11 @@ extension ClusterOperator {
     private static func missing(_ ledgers: [RepairLedger]) -> String? {
         let count = ledgers.reduce(0) { $0 + $1.count.chunksWithoutCopy }
         return count == 0 ? nil : "no known copy of \(count) \(count == 1 ? "chunk" : "chunks")"
+    }
+
+    /// Returns the totals of all groups.
+    package func repairCount() async throws(OperatorError) -> RepairCount {
+        try await self.ledgers().reduce(into: RepairCount()) { $0 += $1.count }
     }
 
     private func ledgers() async throws(OperatorError) -> [RepairLedger] {

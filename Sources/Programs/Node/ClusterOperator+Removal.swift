@@ -31,7 +31,13 @@ extension ClusterOperator {
         } else {
             try await self.checkIsDrained(member)
         }
+        let slots = self.cluster.groupTable?.slots
         let loss = try await self.countLastCopies(on: node)
+        _ = try await self.nodes()
+        // The count misses slots that moved to a new group, or to one that it had passed.
+        guard self.cluster.groupTable?.slots == slots else {
+            throw .refused("slots were moved meanwhile; run this again")
+        }
         guard loss == acceptedLoss || loss == 0 else {
             throw .refused(
                 "node \(node) holds the last copy of \(loss) \(loss == 1 ? "chunk" : "chunks"), "
@@ -55,7 +61,7 @@ extension ClusterOperator {
         }
     }
 
-    /// Counts the chunks in use whose other holders have all been removed.
+    /// Counts the chunks in use that the other remaining holders couldn't supply.
     private func countLastCopies(on node: NodeID) async throws(OperatorError) -> Int {
         let gone = self.removedNodes.union([node])
         var count = 0
@@ -65,9 +71,10 @@ extension ClusterOperator {
                 let list = ListHoldings(
                     node: node, after: after, limit: CatalogLimits.chunksPerSweep)
                 let page = try await self.read(HoldingsQuery(list), in: group)
-                for case .present(let row) in try await self.read(
-                    ChunkStatesQuery(page.items), in: group)
-                where row.references > 0 && gone.isSuperset(of: row.holders) {
+                // A node may have both a chunk and a fragment of it, always in the same page.
+                let keys = Set(page.items.map { $0.with(nil) }).sorted()
+                for case .present(let row) in try await self.read(ChunkStatesQuery(keys), in: group)
+                where row.references > 0 && row.margin(counting: { !gone.contains($0) }) < 0 {
                     count += 1
                 }
                 after = page.next

@@ -11,7 +11,12 @@ extension ClusterOperator {
         let runs = table.slots.map { run in
             "\(run.slots.first)-\(run.slots.last)  group \(run.group)"
         }
-        return runs + table.moves.map(Self.line)
+        let sets = table.voterSets.map { voters in
+            let groups = table.groups.filter { $0.voters == voters }
+            return "nodes \(voters.map(\.description).joined(separator: ","))  groups "
+                + groups.map(\.id.description).joined(separator: ",")
+        }
+        return runs + table.moves.map(Self.line) + (sets.count > 1 ? sets : [])
     }
 
     /// Moves slots to a group, and waits until the old groups have deleted their rows.

@@ -196,7 +196,8 @@ package struct ClusterOperator: Sendable {
     /// Marks a node as draining. The group leaders then move its votes and chunks elsewhere.
     ///
     /// - Parameter force: Proceed even if fewer than three voters or stores would remain. With
-    ///   fewer than three stores, the node keeps its chunks.
+    ///   fewer than three stores, the node keeps its chunks. It also waives an erasure code's need
+    ///   for zones, but not for stores, and lets the node's set borrow a voter from another.
     /// - Throws: `OperatorError.noSuchNode`, or `.refused` if the node was removed or too few nodes
     ///   would remain.
     package func beginDrain(
@@ -217,11 +218,26 @@ package struct ClusterOperator: Sendable {
                     + "failure would stop all writes; run `holdfast node add` first, or pass "
                     + "--force")
         }
+        let sets = self.cluster.groupTable?.voterSets ?? []
+        if !force, sets.count > 1, case let voters = Set(sets.joined()), voters.contains(node),
+            able.allSatisfy({ voters.contains($0.id) })
+        {
+            throw .refused(
+                "no standby can replace node \(node), so another would hold the metadata of two "
+                    + "sets; run `holdfast node add` first, or pass --force")
+        }
         let stores = Self.stores(besides: node, in: nodes)
         guard !record.roles.contains(.store) || stores >= Self.minStores || force else {
             throw .refused(
                 "without node \(node), only \(stores) would be left to store three copies; run "
                     + "`holdfast node add` first, or pass --force")
+        }
+        if record.roles.contains(.store),
+            let obstacle = try await self.codingObstacle(without: node, ignoringZones: force)
+        {
+            throw .refused(
+                "without node \(node), \(obstacle); run `holdfast node add` or "
+                    + "`holdfast coding off` first")
         }
         try await self.set(.draining, of: record)
     }

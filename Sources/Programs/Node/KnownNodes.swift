@@ -68,10 +68,11 @@ package final class KnownNodes: Sendable {
     }
 
     /// Returns the nodes to contact at startup, before the voters are known: the initial voters,
-    /// all known peers, and this node if it has the meta role. Non-leaders redirect the request.
+    /// and all nodes that may have the meta role. Non-leaders redirect the request.
     func contacts(besides configuration: NodeConfiguration) -> [NodeID] {
-        let (heard, removed) = self.state.withLock { (Set($0.addresses.keys), $0.removed) }
-        var contacts = heard.union(configuration.voters).subtracting(removed)
+        let state = self.state.withLock { $0 }
+        let heard = state.addresses.keys.filter { state.roles[$0]?.contains(.meta) != false }
+        var contacts = Set(heard).union(configuration.voters).subtracting(state.removed)
         if configuration.roles.contains(.meta) { contacts.insert(configuration.node) }
         return contacts.isEmpty ? configuration.voters : contacts.sorted()
     }

@@ -70,7 +70,12 @@ final class MemberStatus: AdminSource {
                     lastHoldingsCheck = loop.now
                     self.maintenance?.checkHoldingsSoon()
                 }
-                let status = await HealthMonitor(self.cluster).check()
+                let (monitor, cluster) = (HealthMonitor(self.cluster), self.cluster)
+                let isMonitor =
+                    self.meta?.hasReplica(of: .system) == true
+                    || cluster.systemVoters.contains(cluster.node)
+                let status =
+                    isMonitor ? await monitor.check(asMonitor: true) : await monitor.follow()
                 if !self.isStopping.load(ordering: .relaxed) {
                     log.note(status.problems, at: loop.now)
                 }
@@ -114,11 +119,11 @@ final class MemberStatus: AdminSource {
     func report() async -> NodeReport { await self.report(includingKeys: true) }
 
     /// Returns the report for a peer. The master keys matter only during a rotation.
-    func peerReport(for caller: Caller) async -> NodeReport {
+    func answer(_ request: PeerRequest, from caller: Caller) async -> PeerResponse {
         var report = await self.report(
             includingKeys: (self.meta?.masterKeys.ring.ids.count ?? 0) > 1)
         if caller.roles.isDisjoint(with: [.edge, .meta]) { report.tenants = [] }
-        return report
+        return HealthMonitor(self.cluster).answer(request, from: caller, with: report)
     }
 
     private func report(includingKeys: Bool) async -> NodeReport {
@@ -148,6 +153,7 @@ final class MemberStatus: AdminSource {
         report.lacksMasterKey = meta.masterKeys.isIncomplete
         report.newestMasterKey = meta.masterKeys.ring.ids.last?.description
         report.signOnProblem = meta.dutyReports.signOnProblem.map(NodeReport.text)
+        report.splitProblem = meta.dutyReports.splitProblem.withLock { $0 }.map(NodeReport.text)
         report.groups = await meta.replicaReports()
         report.disk = await meta.diskReport
         report.growth = self.growth.latest

@@ -81,8 +81,8 @@ package struct NewCluster: Sendable {
 
     /// The default number of data groups. With the system group, each of five nodes leads one.
     package static let defaultDataGroups = 4
-    /// Every voter runs every group, and each costs a few megabytes.
-    package static let dataGroupsRange = 1...64
+    /// The first voters run every group until further sets join, at a few megabytes each.
+    package static let dataGroupsRange = 1...400
 
     /// Returns the Raft groups of a new cluster: the system group and the data groups.
     package static func groups(dataGroups: Int = Self.defaultDataGroups) -> [GroupID] {

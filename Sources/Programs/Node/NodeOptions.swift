@@ -83,7 +83,9 @@ package struct NodeOptions: Sendable {
         self.access.cacheBytes = total / 4
         self.access.headCacheBytes = total / 16
         self.edge.leaseCacheBytes = total / 32
-        self.log.cachedBytes = total / 128
+        self.log.cachedBytes = min(total / 128, 16 << 20)
+        // A busy group has up to 32 MiB of log entries and write buffers.
+        self.slotMoves.maxReplicas = total / (64 << 20)
         // Enough for the largest requests of two users, and for a dozen downloads at full speed.
         self.access.requestBudgetBytes = max(total / 8, 96 << 20)
         self.access.readBudgetBytes = max(transfers, 48 << 20)
@@ -100,6 +102,8 @@ package struct NodeOptions: Sendable {
     private static let minDescriptors = 1_024
     /// RocksDB allows no fewer.
     private static let minFilesPerDatabase = 20
+    /// What large groups get if descriptors are plentiful, as they are under the systemd unit.
+    private static let maxFilesPerDatabase = 1_024
     /// The largest reserve for 64 segments, the disk cache, snapshots, child processes, evicted
     /// connections, and peers.
     private static let maxBaseDescriptors = 640
@@ -128,14 +132,17 @@ package struct NodeOptions: Sendable {
         }
         // Besides the groups: the chunk index, the Raft log, and an incoming snapshot.
         let databases = configuration.roles.contains(.meta) ? configuration.groups.count + 3 : 1
-        self.filesPerDatabase = max(
-            min(limit / 4 / databases, self.filesPerDatabase), Self.minFilesPerDatabase)
+        let wanted = max(self.filesPerDatabase, min(limit / 1_024, Self.maxFilesPerDatabase))
+        self.filesPerDatabase = max(min(limit / 4 / databases, wanted), Self.minFilesPerDatabase)
         let originLoops = configuration.roles.contains(.cache) ? loopCount : 0
         // Compactions and cursors open further files.
         var free = limit - databases * self.filesPerDatabase * 5 / 4
         free -= min(limit / 4, Self.maxBaseDescriptors)
         free -= 2 * originLoops * Self.spareOriginConnections
         // For groups and nodes that are added later.
+        let added = max(0, free) / 8 / self.filesPerDatabase
+        self.slotMoves.maxReplicas = min(
+            self.slotMoves.maxReplicas, configuration.groups.count + added)
         free -= free / 8
         // The admin port has the same limit as the peer port.
         let others = max(min(self.peers.maxUnauthenticated, free / 8), Self.minConnections)

@@ -167,6 +167,9 @@ package struct NodeSettingGroup: Sendable {
             .mebibytes(
                 "ballast-mib", 0...65_536, \.disk.ballastBytes,
                 "Size of a file that is deleted when space is low, so deletes still work."),
+            .mebibytes(
+                "group-size-mib", 1...1_048_576, \.slotMoves.groupBytes,
+                "The metadata above which a group is split. Set it alike on all meta nodes."),
             .duration(
                 "store-timeout", Self.upToAYear, \.placement.storeTimeout,
                 "How long a store may be unreachable before its chunks are re-replicated."),

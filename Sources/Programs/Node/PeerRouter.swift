@@ -72,7 +72,7 @@ final class PeerRouter: PeerResponder {
             return await store.answer(request, from: caller.node)
         case NodeCallKind.report >> 8:
             guard let status = self.roles.withLock({ $0.status }) else { break }
-            return .response(PeerResponse(head: await status.peerReport(for: caller).encoded))
+            return .response(await status.answer(request, from: caller))
         default: break
         }
         return .refused(
@@ -109,9 +109,8 @@ final class PeerRouter: PeerResponder {
 
     /// Returns the sum of a node's commit indexes in the last round of health checks, or 0.
     func progress(of node: NodeID) -> UInt64 {
-        let status = self.roles.withLock { $0.cluster }.flatMap { HealthMonitor($0).latest }
-        let member = status?.nodes.first { $0.id == node.rawValue && $0.staleSeconds == nil }
-        return member?.report?.groups.reduce(0) { $0 &+ $1.commit } ?? 0
+        self.roles.withLock { $0.cluster }.flatMap { HealthMonitor($0).summary?.progress[node] }
+            ?? 0
     }
 
     func peerChanged(_ event: PeerEvent) {

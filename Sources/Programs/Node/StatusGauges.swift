@@ -75,7 +75,17 @@ struct StatusGauges {
                 "Whether a health check of the cluster fails, as this node sees it.")
         }
         if let capacity = status?.capacity { self.add(capacity) }
-        guard let nodes = status?.nodes else { return }
+        guard let nodes = status?.nodes, !nodes.isEmpty else { return }
+        if let status, status.uncountedGroups.isEmpty {
+            let counts = status.repairs
+            self.set("holdfast_coding_chunks", to: counts.chunksCoded, "Erasure-coded chunks.")
+            self.set(
+                "holdfast_coding_converting_chunks", to: counts.chunksConverting,
+                "Chunks on their way to fragments, or back.")
+            self.set(
+                "holdfast_coding_saved_bytes", to: counts.bytesSaved,
+                "The disk space saved, compared with three copies.")
+        }
         let down = nodes.count { $0.state == .down }
         for (state, count) in [("up", nodes.count - down), ("down", down)] {
             self.set(

@@ -22,7 +22,7 @@ struct InitCommand {
 
               --dir DIR          the cluster directory to create
               --nodes N          1, or 3 to 99; five nodes tolerate the loss of any two
-              --data-groups G    Raft groups that share the metadata, 1 to 64 (default 4;
+              --data-groups G    initial Raft groups for the metadata, 1 to 400 (default 4;
                                  with the system group, each of five nodes leads one)
               --base-port P      the Ith node on a host listens on P+I (HTTP), P+400+I
                                  (HTTPS), P+100+I (admin), P+200+I (peers) (default 9000)

@@ -25,7 +25,7 @@ enum NodeCommand {
               --expires TIME   add: how long the token works (default 15m, at most 7d)
               --roles LIST     add: any of meta,store,edge (default: all three), or cache
               --url URL        add: the URL of a cache node; see holdfast help cache
-              --force          drain: proceed even if fewer than three nodes would remain
+              --force          drain: proceed even if too few nodes would remain
               --lost           remove: skip the drain, because the node is permanently gone
               --accept-loss N  remove: accept losing the last copy of exactly N chunks
 
@@ -133,8 +133,17 @@ enum NodeCommand {
             else { throw CommandError.usage("'\(operand)': expected ID=ZONE, once for each node") }
             try Self.check(zone: parts[1])
         }
-        try await call.cluster().update(updates)
+        let cluster = try await call.cluster()
+        try await cluster.update(updates)
         OutputLine.write("changed the zones; `holdfast status` shows when voters and copies follow")
+        try await Self.warnAboutCoding(cluster)
+    }
+
+    private static func warnAboutCoding(_ cluster: ClusterOperator) async throws {
+        guard cluster.cluster.layout?.coding != nil,
+            let obstacle = try await cluster.codingObstacle()
+        else { return }
+        Terminal.write("warning: \(obstacle); see runbooks.md#coding_unsafe\n", to: .errors)
     }
 
     private static func remove(_ call: Invocation) async throws {
@@ -149,6 +158,7 @@ enum NodeCommand {
                     + "`holdfast key rotate-intermediate`")
         }
         try await Self.updateDirectory(removed: cluster.removedNodes.union([node]), call)
+        try await Self.warnAboutCoding(cluster)
     }
 
     /// Updates the node addresses in the cluster's `env` file, and marks the directories of removed

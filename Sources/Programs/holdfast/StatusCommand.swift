@@ -53,17 +53,21 @@ enum StatusCommand {
         OutputLine.write("node \(node) is ok to stop")
     }
 
+    /// Asks the nodes through their peer ports.
+    static func fetch(from client: ClusterOperator) async throws -> ClusterStatus {
+        try await client.cluster.refreshTables(.local, by: client.environment.now + .seconds(10))
+        // The first round also has to connect.
+        _ = await HealthMonitor(client.cluster).check()
+        return await HealthMonitor(client.cluster).check()
+    }
+
     private static func fetch(
         _ options: ParsedOptions, _ environment: RealEnvironment
     ) async throws -> ClusterStatus {
         if !options.isGiven("admin"), try options.contact() != nil {
             let call = Invocation(
                 command: "status", operands: [], options: options, environment: environment)
-            let cluster = try await call.cluster().cluster
-            try await cluster.refreshTables(.local, by: environment.now + .seconds(10))
-            // The first round also has to connect.
-            _ = await HealthMonitor(cluster).check()
-            return await HealthMonitor(cluster).check()
+            return try await Self.fetch(from: try await call.cluster())
         }
         let addresses = try await options.adminAddresses(in: environment)
         do throws(NodeStatusError) {

@@ -58,6 +58,7 @@ struct Subcommand: Sendable {
         CacheCommand.subcommand,
         UpgradeCommand.subcommand,
         LayoutCommand.subcommand,
+        CodingCommand.subcommand,
         SlotsCommand.subcommand,
         ClockCommand.subcommand,
         KeyCommand.subcommand,

@@ -22,7 +22,7 @@ struct ClientEffects {
 struct CallClient: Sendable {
     /// The state of the connection.
     enum Phase {
-        /// The initial state. The first call or message starts a dial.
+        /// The initial state, and that after `rest`. The next call or message starts a dial.
         case idle
         /// The first dial, or the one right after a disconnect. Calls wait for its outcome.
         case dialing
@@ -72,6 +72,10 @@ struct CallClient: Sendable {
     private var writer: UnsafeContinuation<Void, Never>?
     /// The deadline that the timer is set to, if any.
     private var armedDeadline: Instant?
+    /// The pings since the lane was last in use.
+    private var unusedPings = 0
+    /// Whether the last connection was closed because it was unused.
+    private(set) var wasUnused = false
 
     init(node: NodeID, limits: PeerLimits) {
         self.node = node
@@ -92,6 +96,7 @@ struct CallClient: Sendable {
         }
         self.calls[id] = Call(caller: caller, deadline: deadline, stage: .waiting(request))
         self.waiting.append(id)
+        self.unusedPings = 0
         self.arm(deadline, into: &effects)
         if self.phase == .idle {
             self.phase = .dialing
@@ -224,6 +229,7 @@ struct CallClient: Sendable {
             self.sendQueue.messageBytes + message.count <= self.limits.messageQueueBytes
         else { return false }
         self.sendQueue.append(message: message, kind: kind, isUrgent: isUrgent)
+        self.unusedPings = 0
         self.wakeWriterIfNeeded(into: &effects)
         return true
     }
@@ -233,7 +239,7 @@ struct CallClient: Sendable {
     /// Handles an established connection by admitting the waiting calls.
     mutating func connected(now: Instant, into effects: inout ClientEffects) {
         guard self.phase != .closed else { return }
-        self.phase = .up
+        (self.phase, self.wasUnused) = (.up, false)
         self.admit(now: now, into: &effects)
     }
 
@@ -245,6 +251,16 @@ struct CallClient: Sendable {
         self.failStarted(into: &effects)
         effects.wakeWriter = self.writer.take()
     }
+
+    /// Ends the dialing after an unused connection has closed. Returns false if a call or message
+    /// has arrived meanwhile, and needs a new one.
+    mutating func rest() -> Bool {
+        guard self.phase == .dialing, self.isUnused else { return false }
+        self.phase = .idle
+        return true
+    }
+
+    private var isUnused: Bool { self.calls.isEmpty && self.sendQueue.isEmpty }
 
     /// Fails all calls after a failed dial.
     mutating func dialFailed(into effects: inout ClientEffects) {
@@ -308,7 +324,14 @@ struct CallClient: Sendable {
         }
     }
 
-    mutating func ping(into effects: inout ClientEffects) {
+    /// Queues a ping, or stops the writer, and thus the connection, if it has long been unused.
+    mutating func ping(mayClose: Bool, into effects: inout ClientEffects) {
+        guard self.phase == .up else { return }
+        self.unusedPings = self.isUnused ? self.unusedPings + 1 : 0
+        if mayClose, self.unusedPings > self.limits.maxUnusedPings {
+            self.wasUnused = true
+            return self.disconnected(into: &effects)
+        }
         self.sendQueue.stage(.ping)
         self.wakeWriterIfNeeded(into: &effects)
     }

@@ -146,12 +146,15 @@ public final class PeerConnections: Peers {
         }
     }
 
-    /// Whether each peer is reachable, sorted by node. Peers that were never dialed are left out.
+    /// Whether each peer is reachable, sorted by node. Peers that aren't in use are left out.
     /// Pings reveal a broken link within `PeerLimits.idleTimeout`, even if it is idle.
     public var reachability: [(node: NodeID, isReachable: Bool)] {
-        self.state.withLock { $0.peers }.sorted { $0.key < $1.key }.compactMap { node, peer in
-            (peer.control.isConnected ?? peer.bulk.isConnected).map { (node, $0) }
+        let used = self.state.withLock { $0.peers }.compactMap { node, peer in
+            (peer.control.isConnected ?? peer.bulk.isConnected).map {
+                (node: node, isReachable: $0)
+            }
         }
+        return used.sorted { $0.node < $1.node }
     }
 
     /// The nodes of which two processes are running, and where, sorted by node.
@@ -187,6 +190,10 @@ public final class PeerConnections: Peers {
             where node != self.context.node && !state.revoked.contains(node) {
                 if state.peers[node] == nil { state.peers[node] = self.peer(node, at: address) }
                 state.redirect(node)
+            }
+            let isLarge = state.peers.count >= PeerLimits.maxMeshNodes
+            for lane in state.peers.values.flatMap({ [$0.control, $0.bulk] }) {
+                lane.closesWhenUnused.store(isLarge, ordering: .relaxed)
             }
             return closed
         }

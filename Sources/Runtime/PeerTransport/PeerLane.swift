@@ -6,7 +6,7 @@ import Telemetry
 import Wire
 
 /// The client side of one lane to one peer. It performs the effects of its `CallClient`, and keeps
-/// the connection open after its first use.
+/// the connection open after its first use. In a large cluster, it closes an unused one.
 ///
 /// Callers may be on any loop, so the state machine is guarded by a lock that is never held across
 /// a wait. The connection runs on the context's loop.
@@ -18,6 +18,7 @@ final class PeerLane: Sendable {
     private let timer: DeadlineTimer
     private let events: @Sendable (PeerEvent) -> Void
     private let mayCall: @Sendable (_ process: UInt64) -> Bool
+    let closesWhenUnused = Atomic(false)
     private let lastCall = Atomic<UInt64>(0)
     private let end: Mutex<CallClient>
     private let dialing: Mutex<Dialing>
@@ -51,7 +52,7 @@ final class PeerLane: Sendable {
 
     var callsInFlight: Int { self.end.withLock { $0.callsInFlight } }
 
-    /// Whether the lane is connected, or `nil` until its first dial has ended.
+    /// Whether the lane is connected, or `nil` while it is unused or dials for the first time.
     var isConnected: Bool? {
         self.dialing.withLock { $0.channel != nil ? true : $0.hasFailed ? false : nil }
     }
@@ -181,6 +182,7 @@ final class PeerLane: Sendable {
                 }
                 let start = self.context.loop.now
                 await self.serve(channel, decoder)
+                if self.end.withLock({ $0.wasUnused && $0.rest() }) { return }
                 // Redial at once after a single disconnect, to learn whether the peer has exited.
                 // Repeated disconnects count as failures.
                 let lasted = self.context.loop.now - start
@@ -224,7 +226,9 @@ final class PeerLane: Sendable {
         if self.lane == .control { self.events(.up(self.node)) }
         let link = PeerLink(channel: channel, end: self, limits: self.context.limits)
         let error = await link.run(decoder)
-        self.dialing.withLock { ($0.channel, $0.hasFailed) = (nil, true) }
+        let isLost = !self.end.withLock { $0.wasUnused }
+        self.dialing.withLock { ($0.channel, $0.hasFailed) = (nil, isLost) }
+        guard isLost else { return }
         self.context.metrics.lostConnections.add()
         self.context.log.info(
             "connection lost", ["peer": self.node, "lane": self.lane, "error": "\(error)"])
@@ -303,7 +307,9 @@ extension PeerLane: PeerLinkEndpoint {
         try result.get()
     }
 
-    func ping() { self.change { $0.ping(into: &$1) } }
+    func ping() {
+        self.change { $0.ping(mayClose: self.closesWhenUnused.load(ordering: .relaxed), into: &$1) }
+    }
 
     var batchesTaken: UInt64 { self.end.withLock { $0.sendQueue.batchesTaken } }
 

@@ -41,6 +41,10 @@ public struct PeerLimits: Sendable {
     public var pingInterval: Duration = .seconds(1)
     /// A connection is closed if nothing is received, or a write is blocked, for this long.
     public var idleTimeout: Duration = .seconds(3)
+    /// A connection is closed after this many pings without a call or message, about 30 seconds.
+    public var maxUnusedPings = 15
+    /// A cluster of up to this many nodes keeps unused connections, which saves handshakes.
+    public static let maxMeshNodes = 9
     /// The backoff after the first failed dial. It doubles with each failure, up to the ceiling.
     public var backoffFloor: Duration = .milliseconds(50)
     public var backoffCeiling: Duration = .seconds(2)

@@ -37,10 +37,9 @@ final class RocksDatabase: @unchecked Sendable {
         let rocksOptions = try makeRocksOptions(options, sharing: cache)
         defer { rocksdb_options_destroy(rocksOptions) }
         rocksdb_options_set_max_open_files(rocksOptions, Int32(openFiles))
-        // Each of the 64 default shards would round its share of the files up.
-        if openFiles < RocksTuning.openFiles {
-            rocksdb_options_set_table_cache_numshardbits(rocksOptions, 1)
-        }
+        // The 64 default shards would each hold two of 128 files. Tables that are pinned
+        // fill some of them, and the others in those shards are then opened anew for every read.
+        rocksdb_options_set_table_cache_numshardbits(rocksOptions, 1)
         if skipsDamage {
             rocksdb_options_set_paranoid_checks(rocksOptions, 0)
             rocksdb_options_set_wal_recovery_mode(
@@ -177,7 +176,25 @@ extension RocksDatabase {
         defer { rocksdb_pinnableslice_destroy(pinned) }
         var count = 0
         let start = rocksdb_pinnableslice_value(pinned, &count)
-        return .found(copyOfBytes(start, count))
+        // For any key in the range of a table that isn't open, RocksDB reports an empty value.
+        return count == 0 ? .unknown : .found(copyOfBytes(start, count))
+    }
+
+    /// Reads only the indexes of the files in which the range starts or ends.
+    func approximateBytes(_ family: Family, _ range: KeyRange) throws(StoreError) -> UInt64 {
+        try self.options.check(family)
+        guard !range.isEmpty else { return 0 }
+        var sizeBytes: UInt64 = 0
+        try rocksCall { error in
+            withCBytes(range.start) { start, startCount in
+                withCBytes(range.end ?? Self.aboveAllKeys) { end, endCount in
+                    rocksdb_approximate_sizes_cf(
+                        self.database, self.handles[family.index], 1, [start], [startCount], [end],
+                        [endCount], &sizeBytes, error)
+                }
+            }
+        }
+        return sizeBytes
     }
 
     func flushFamilies() throws(StoreError) {

@@ -76,6 +76,10 @@ public final class RocksStore: OrderedStore {
         }
     }
 
+    public func approximateBytes(_ family: Family, _ range: KeyRange) throws(StoreError) -> UInt64 {
+        try self.open().approximateBytes(family, range)
+    }
+
     public func flush() throws(StoreError) {
         let isLogged = self.options.isLogged
         try self.change { (database) throws(StoreError) in

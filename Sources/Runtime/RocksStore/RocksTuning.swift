@@ -121,6 +121,10 @@ private func setTables(_ rocksOptions: OpaquePointer, isLogged: Bool, cache: Opa
     rocksdb_block_based_options_set_cache_index_and_filter_blocks(tables, 1)
     rocksdb_block_based_options_set_cache_index_and_filter_blocks_with_high_priority(tables, 1)
     rocksdb_block_based_options_set_pin_l0_filter_and_index_blocks_in_cache(tables, 1)
+    // Partition them, so that a cache miss reads 4 KiB, and not a table's whole filter and index.
+    rocksdb_block_based_options_set_index_type(
+        tables, Int32(rocksdb_block_based_table_index_type_two_level_index_search))
+    rocksdb_block_based_options_set_partition_filters(tables, 1)
     rocksdb_block_based_options_set_format_version(tables, 5)
     rocksdb_block_based_options_set_filter_policy(
         tables, rocksdb_filterpolicy_create_bloom_full(RocksTuning.bloomBitsPerKey))

@@ -17,6 +17,8 @@ package struct SimulationOutcome: Equatable, Sendable {
         case reusedNonces(count: Int)
         /// A process exited although `Simulator.allowsTermination` was not set.
         case terminated(node: String, status: Int32, reason: String)
+        /// A `DiskObserver` has stopped the run.
+        case violated(String)
     }
 
     package let ending: Ending
@@ -36,6 +38,7 @@ extension SimulationOutcome.Ending: CustomStringConvertible {
         switch self {
         case .finished: "finished"
         case .idle: "deadlock"
+        case .violated(let reason): reason
         case .timeLimit: "time limit reached"
         case .stepLimit: "step limit reached"
         case .escaped(let jobs): "\(jobs) jobs escaped the simulator"

@@ -51,6 +51,7 @@ package final class Simulator: @unchecked Sendable {
     package var allowsTermination = false
     /// Whether an exit leaves the connections open, as while a core dump is written.
     package var exitsSilently = false
+    package var observers: [any DiskObserver] = []
 
     /// The number of file and store calls made on a loop instead of in `Environment.blocking`. Each
     /// would stall a real node, so tests expect zero.
@@ -245,6 +246,7 @@ package final class Simulator: @unchecked Sendable {
         self.jobs = []
         self.timers = TimerQueue()
         self.stepWatch = nil
+        self.observers = []
         self.nonces = NonceLedger()
         self.network.discard()
         for node in self.nodes { node.discard() }
@@ -314,7 +316,7 @@ extension Simulator {
     func cancel(_ ticket: TimerQueue.Ticket) { self.timers.cancel(ticket) }
 
     /// Ends the run with a failure. The first one wins.
-    func fail(_ ending: SimulationOutcome.Ending) {
+    package func fail(_ ending: SimulationOutcome.Ending) {
         if self.failure == nil { self.failure = ending }
     }
 

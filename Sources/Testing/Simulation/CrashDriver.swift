@@ -122,6 +122,9 @@ final class CrashDriver: Sendable {
         case .awaitReclaim: try await self.checkStores()
         case .leave: self.cluster.machines.last?.crash()
         case .rejoin: try await self.rejoin()
+        case .convert(let toFragments):
+            try await toFragments ? self.cluster.codeEverything() : self.cluster.setCoding(nil)
+            try await self.checkStores()
         }
     }
 

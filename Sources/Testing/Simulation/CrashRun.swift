@@ -80,6 +80,9 @@ package final class CrashRun {
         settings.sweep.period = .milliseconds(250)
         settings.maintenance.pullPeriod = .milliseconds(250)
         settings.maintenance.scanPeriod = .seconds(1)
+        if scenario == .convert {
+            (settings.placement.grace, settings.placement.repairPause) = (.zero, .milliseconds(100))
+        }
         if scenario == .snapshot {
             settings.log.flushBytes = 8 << 10
             settings.log.entriesKeptForSlow = 8

@@ -15,6 +15,8 @@ package enum CrashScenario: String, Sendable, CaseIterable {
     case reclaim
     /// Restarts a machine that has fallen behind the retained log, so that it needs a snapshot.
     case snapshot
+    /// Converts an object's chunks to fragments, and back to copies.
+    case convert
 }
 
 /// One action of a scenario. Strings are object keys.
@@ -31,6 +33,8 @@ enum ScenarioAction: Sendable, CustomStringConvertible {
     case leave
     /// Restarts the last machine, and waits until its replicas have caught up.
     case rejoin
+    /// Turns erasure coding on or off, and waits until all chunks are converted.
+    case convert(toFragments: Bool)
 
     var description: String {
         switch self {
@@ -39,6 +43,7 @@ enum ScenarioAction: Sendable, CustomStringConvertible {
         case .delete(let key): "delete of \(key)"
         case .copy(let source, let target): "copy of \(source) to \(target)"
         case .awaitReclaim: "garbage collection"
+        case .convert: "conversion"
         case .leave: "crash of the last machine"
         case .rejoin: "restart of the last machine"
         }
@@ -61,7 +66,7 @@ extension CrashScenario {
     /// The chunk size for the scenario.
     var chunkBytes: Int {
         switch self {
-        case .put, .overwrite, .delete, .copy, .upload, .reclaim, .snapshot: 256 << 10
+        case .put, .overwrite, .delete, .copy, .upload, .reclaim, .snapshot, .convert: 256 << 10
         case .long: 64 << 10
         }
     }
@@ -69,7 +74,7 @@ extension CrashScenario {
     /// The actions that run before crashes are enabled.
     var setup: [ScenarioAction] {
         switch self {
-        case .put, .long: [.put("kept", sizeBytes: Self.largeBytes)]
+        case .put, .long, .convert: [.put("kept", sizeBytes: Self.largeBytes)]
         case .overwrite, .delete, .copy, .upload, .reclaim:
             [
                 .put("kept", sizeBytes: Self.largeBytes),
@@ -106,6 +111,7 @@ extension CrashScenario {
         case .reclaim:
             [.delete("large"), .put("kept", sizeBytes: Self.smallBytes), .awaitReclaim]
         case .snapshot: [.rejoin]
+        case .convert: [.convert(toFragments: true), .convert(toFragments: false)]
         }
     }
 }

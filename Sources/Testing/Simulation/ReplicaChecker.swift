@@ -62,7 +62,7 @@ package struct ReplicaChecker {
     package mutating func settle(_ cluster: SimulatedCluster) throws -> [String] {
         let simulator = cluster.simulator
         let end = simulator.now + Self.settleTimeout
-        for group in NewCluster.groups() {
+        for group in cluster.groups {
             while Set(try Self.applied(group, in: cluster)).count > 1 {
                 guard simulator.now < end else {
                     return ["the replicas of group \(group) did not converge"]

@@ -96,13 +96,13 @@ extension SimulatedCluster {
 
     /// Drains a node, and waits until it is no longer a voter.
     package func drain(
-        _ machine: SimulatedNode, by admin: ClusterOperator
+        _ machine: SimulatedNode, by admin: ClusterOperator, force: Bool = false
     ) async throws(OperatorError) {
         let node = self.nodeID(of: machine)
         // The deadline is on the operator's clock.
         let end = self.clientMachine.environment.now + Self.timeout
         let isDone = try await self.operate { () async throws(OperatorError) in
-            try await admin.beginDrain(of: node)
+            try await admin.beginDrain(of: node, force: force)
             return try await admin.awaitDrain(of: node, by: end) { _ in }
         }
         guard isDone else {
@@ -139,7 +139,7 @@ extension SimulatedCluster {
         of machine: SimulatedNode, by admin: ClusterOperator
     ) async throws(OperatorError) {
         let node = self.nodeID(of: machine)
-        let groups = NewCluster.groups()
+        let groups = self.groups
         let end = self.simulator.now + Self.timeout
         while self.simulator.now < end {
             let memberships = try await self.operate { () async throws(OperatorError) in

@@ -44,7 +44,7 @@ extension SimulatedCluster {
             }
             let owner = table.group(owning: bucket.slot)
             let others = table.groups.map(\.id).filter { $0 != .system && $0 != owner }
-            guard let group = generator.pick(others) else { return }
+            guard let group = generator.pick(others) else { continue }
             _ = await self.moveSlots(SlotRange(first: bucket.slot, last: bucket.slot), to: group)
         }
     }

@@ -1,3 +1,5 @@
+import Catalog
+import ClusterClient
 import Consensus
 import IORuntime
 import MetaNode
@@ -12,6 +14,12 @@ extension SimulatedCluster {
     private static let stateDirectory = "\(dataDirectory)/meta/state/"
     private static let copyDirectories = ["incoming", "outgoing"].map {
         "\(dataDirectory)/meta/\($0)/"
+    }
+
+    /// The groups in the newest table that a node has.
+    var groups: [GroupID] {
+        let tables = self.machines.compactMap { self.node(on: $0)?.cluster.groupTable }
+        return tables.max { $0.version < $1.version }?.groups.map(\.id) ?? NewCluster.groups()
     }
 
     /// Returns the number of snapshots that a machine's current process has installed.

@@ -2,7 +2,7 @@
 // Start with `SimulatedCluster` and `SimulatedClient`, on which tests build their own scenarios.
 // `SimulationRun` runs a random workload under random faults for one seed, and `CrashRun` runs a
 // short `CrashScenario` with a crash at a chosen step. The checkers are `LinearizabilityChecker`,
-// `ReplicaChecker` and `StoreChecker`.
+// `ReplicaChecker`, `DurabilityChecker` and `StoreChecker`.
 
 import Catalog
 import ClusterClient
@@ -196,6 +196,7 @@ package final class SimulatedCluster: Sendable {
         options.segmentBytes = self.settings.segmentBytes
         options.reserveBytes = self.settings.reserveBytes
         options.sweep = self.settings.sweep
+        options.slotMoves = self.settings.slotMoves
         options.placement = self.settings.placement
         options.disk = self.settings.disk
         options.disks = self.settings.chunkDisks.indices.map {
@@ -382,6 +383,8 @@ package struct SimulatedClusterSettings: Sendable {
     /// and uploads.
     package var sweep: SweepSettings
     package var placement = PlacementSettings()
+    package var slotMoves = SlotMoveSettings()
+    package var dataGroups = NewCluster.defaultDataGroups
     package var maintenance: MaintenanceSettings
 
     package init() {

@@ -28,9 +28,11 @@ struct SimulatedIdentities {
     private let buckets: [BucketName]
     private let hasSpareVoters: Bool
     private let hasAllSlots: Bool
+    private let dataGroups: Int
 
     init(_ settings: SimulatedClusterSettings) {
         self.buckets = settings.buckets
+        self.dataGroups = settings.dataGroups
         self.hasSpareVoters = settings.hasSpareVoters
         self.hasAllSlots = settings.hasAllSlots
         self.plans = (1...settings.nodeCount).map { number in
@@ -80,7 +82,8 @@ struct SimulatedIdentities {
         else { brokenInvariant("the random bytes have the requested size") }
         let master = MasterKey(masterKey)
         let whole = try NewCluster.bootstrap(
-            cluster: cluster, nodes: self.plans, accessKey: self.credentials.accessKey,
+            cluster: cluster, nodes: self.plans, dataGroups: self.dataGroups,
+            accessKey: self.credentials.accessKey,
             secret: self.credentials.secret,
             urlKeySeed: randomness(Ed25519PrivateKey.seedSizeBytes), master: master,
             partitionBits: Self.partitionBits, randomness: randomness)
@@ -96,7 +99,7 @@ struct SimulatedIdentities {
                     cluster: cluster, node: plan.node, zone: plan.zone,
                     roles: isMeta ? .all : [.store, .edge], peer: plan.peer, edge: plan.edge,
                     https: plan.https, admin: plan.admin, peers: peers, voters: voters,
-                    groups: NewCluster.groups()),
+                    groups: NewCluster.groups(dataGroups: self.dataGroups)),
                 authority: "", node: none, server: none,
                 masterKeys: isMeta ? MasterKeyRing(master) : nil,
                 bootstrap: isVoter ? bootstrap : nil)

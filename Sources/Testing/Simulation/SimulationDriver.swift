@@ -164,6 +164,10 @@ extension SimulationDriver {
             if plan.changesVoters {
                 group.addTask { await cluster.changeVoters(until: end, voterSeed) }
             }
+            if plan.changesCoding {
+                let seed = self.makeGenerator()
+                group.addTask { try await cluster.changeCoding(until: end, seed) }
+            }
             try await injector.run(plan.faults)
             if self.simulator.now < end { try await loop.sleep(for: end - self.simulator.now) }
             self.hooks.forcesRarePaths = false

@@ -3,6 +3,7 @@ import MetaNode
 import ObjectAccess
 import Primitives
 import SimulatedRuntime
+import StoreNode
 
 /// The cluster, the workloads and the faults that a seed determines. It is a value, so tests can
 /// inspect what seeds cover without running them.
@@ -22,6 +23,8 @@ package struct SimulationPlan: Sendable {
     package let powerCut: Duration?
     /// Whether the workloads' buckets move between groups during the run.
     package let movesSlots: Bool
+    /// Whether erasure coding is turned on, changed and turned off during the run.
+    package private(set) var changesCoding = false
 
     // Each of the following can cost a voter or a copy. Together they stay within what the cluster
     // tolerates (P1).
@@ -75,6 +78,15 @@ package struct SimulationPlan: Sendable {
         self.assign(losses, span: settings.span)
         self.chooseSettings()
         self.addDiskErrors(span: settings.span, SeededGenerator(seed: StableHash.mix(~seed)))
+        guard self.cluster.nodeCount >= 4, seed.isMultiple(of: 2) else { return }
+        self.changesCoding = true
+        // Two unequal zones allow no code.
+        if Set(self.cluster.zones).count == 2 { self.cluster.zones = ["a"] }
+        // Conversions must fit between two faults, and into the lifetime of an object.
+        self.cluster.placement.grace = .milliseconds(250)
+        self.cluster.placement.repairPause = .milliseconds(250)
+        self.cluster.maintenance.pullPeriod = .milliseconds(250)
+        if seed.isMultiple(of: 3) { self.cluster.placement.conversionTimeout = .seconds(10) }
     }
 
     /// Any disk may report errors. Only a machine that already counts as a loss may corrupt data.
@@ -174,6 +186,11 @@ package struct SimulationPlan: Sendable {
         vary(&cluster.placement.rowsPerStep, 8)
         vary(&cluster.placement.chunksPerCommand, 4)
         vary(&cluster.log.minBatch, 1, 2)
+        if self.movesSlots, !cluster.hasAllSlots, cluster.log.minBatch <= 2 {
+            // Any two slots that share a group are then split again.
+            (cluster.slotMoves.groupBytes, cluster.slotMoves.sizePeriod) = (512, .seconds(2))
+            cluster.dataGroups = 1
+        }
         (self.cluster, self.generator) = (cluster, generator)
     }
 }

@@ -55,6 +55,8 @@ package struct SimulationReport: Sendable {
     package let badFrameCount: UInt64
     /// The number of reads and writes that suffered a `DiskError`.
     package let diskErrorCount: Int
+    /// The number of times that fragments replaced a referenced chunk's copies.
+    package let conversionCount: Int
     /// The rare paths that were forced at least once.
     package let rarePaths: [RarePath]
     package let time: Duration
@@ -85,7 +87,7 @@ package struct SimulationReport: Sendable {
             + " recovery_ms=\(self.recoveryTime.wholeNanoseconds / 1_000_000)"
             + " comparisons=\(self.stateComparisons)"
             + " truncations=\(self.truncationCount) bad_frames=\(self.badFrameCount)"
-            + " disk_errors=\(self.diskErrorCount)"
+            + " disk_errors=\(self.diskErrorCount) coded=\(self.conversionCount)"
             + " snapshots=\(self.snapshotCount) table=\(self.groupTableVersion)"
             + " rare=\(rare.isEmpty ? "none" : rare)"
             + " virtual_ms=\(milliseconds) steps=\(self.stepCount)"
@@ -103,6 +105,7 @@ package struct SimulationReport: Sendable {
 /// 4. Slot moves finish, and voters and replicas match the group table, and the stores
 ///    hold exactly the referenced chunks.
 /// 5. No process exits unexpectedly, no job escapes the simulator, and no loop blocks.
+/// 6. With erasure coding, P1 holds on the disks at every instant (`DurabilityChecker`).
 package final class SimulationRun {
     package let simulator: Simulator
     package let cluster: SimulatedCluster
@@ -134,6 +137,8 @@ package final class SimulationRun {
     }
 
     private func runAndCheck() throws -> SimulationReport {
+        let durability =
+            self.driver.plan.changesCoding ? DurabilityChecker.watching(self.cluster) : nil
         self.cluster.start()
         let driver = self.driver
         self.simulator.spawn(
@@ -170,7 +175,7 @@ package final class SimulationRun {
             }.max() ?? 0,
             badFrameCount: self.sum { $0.store?.counters.badFrames.value },
             diskErrorCount: self.simulator.nodes.flatMap(\.disks).reduce(0) { $0 + $1.errorCount },
-            rarePaths: driver.hooks.taken,
+            conversionCount: durability?.conversionCount ?? 0, rarePaths: driver.hooks.taken,
             time: self.simulator.now - Instant(nanoseconds: 0),
             stepCount: self.simulator.stepCount, traceHash: self.simulator.trace.hash)
         self.simulator.discard()

@@ -24,6 +24,8 @@ package struct StoreChecker: Sendable {
 
     private let cluster: SimulatedCluster
     private let allowsDuplicates: Bool
+    /// Whether unreferenced chunks may remain.
+    var allowsGarbage = false
 
     /// - Parameter allowsDuplicates: Accepts a chunk on two disks of a node, as after a crash
     ///   during a put that had moved on from a slow disk.
@@ -54,7 +56,7 @@ package struct StoreChecker: Sendable {
     /// since their objects are overwritten or the cluster's own recount corrects them. Call it
     /// between calls of `Simulator.run`.
     func miscounts() throws -> [String] {
-        try NewCluster.groups().flatMap { group -> [String] in
+        try self.cluster.groups.flatMap { group -> [String] in
             for machine in self.cluster.machines {
                 guard let state = self.state(of: group, on: machine) else { continue }
                 do {
@@ -90,7 +92,8 @@ package struct StoreChecker: Sendable {
     ///   a group, so the replicas must have converged.
     func findings(_ healthy: [SimulatedNode]) async -> Findings {
         var findings = Findings()
-        var held: [NodeID: Set<ChunkKey>] = [:]
+        var held: [ChunkKey: Set<RecordLocation>] = [:]
+        let nodes = Set(healthy.map(self.cluster.nodeID))
         for machine in healthy {
             guard let node = self.cluster.node(on: machine),
                 let chunks = await self.inventory(of: machine)
@@ -98,23 +101,38 @@ package struct StoreChecker: Sendable {
                 findings.violations.append("\(machine.name) did not return its inventory")
                 return findings
             }
-            held[node.identity.configuration.node] = Set(chunks)
+            for key in chunks {
+                held[key.with(nil), default: []].insert(
+                    RecordLocation(node: node.cluster.node, fragment: key.name.fragment))
+            }
         }
-        let all = held.values.reduce(into: Set<ChunkKey>()) { $0.formUnion($1) }
-        for group in NewCluster.groups() where group != .system {
+        for group in self.cluster.groups where group != .system {
             guard let reference = healthy.first(where: { self.state(of: group, on: $0) != nil }),
                 let view = self.cluster.node(on: reference)?.cluster, let layout = view.layout,
                 let known = await self.chunkRows(
                     of: group, on: reference,
-                    about: all.sorted().filter { view.group(owning: $0.slot) == group })
+                    about: held.keys.sorted().filter { view.group(owning: $0.slot) == group })
             else {
                 findings.violations.append("no replica of group \(group) returned its chunk rows")
                 return findings
             }
             findings.violations += known.miscounts
             for (key, state) in known.states.sorted(by: { $0.key < $1.key }) {
-                let isReferenced = known.references[key] != nil
-                self.examine(key, state, isReferenced: isReferenced, held, layout, &findings)
+                let stored = held[key] ?? []
+                if known.references[key] == nil, !self.allowsGarbage {
+                    let holders = stored.map(\.node).sorted()
+                    findings.leftover.append("\(key) is unreferenced but on \(holders): \(state)")
+                }
+                guard known.references[key] != nil, case .present(let row) = state else { continue }
+                let missing = row.heldRecords.subtracting(stored).map(\.node).filter(nodes.contains)
+                if !missing.isEmpty {
+                    findings.violations.append("\(key) is missing on \(missing.sorted()): \(state)")
+                }
+                if let problem = Self.misplacement(
+                    of: key.name, row, stored, on: nodes, by: layout, at: view.clock.time)
+                {
+                    findings.leftover.append("\(key) \(problem): \(state)")
+                }
             }
         }
         guard findings.violations.isEmpty, findings.leftover.isEmpty else { return findings }
@@ -148,31 +166,32 @@ package struct StoreChecker: Sendable {
         } ?? ["its disks did not answer"]
     }
 
-    private func examine(
-        _ key: ChunkKey, _ state: ChunkState, isReferenced: Bool,
-        _ held: [NodeID: Set<ChunkKey>], _ layout: Layout, _ findings: inout Findings
-    ) {
-        let holders = held.keys.sorted().filter { held[$0]?.contains(key) == true }
-        guard isReferenced else {
-            if !holders.isEmpty {
-                findings.leftover.append(
-                    "\(key) is unreferenced but stored on \(holders): \(state)")
+    /// Returns why a chunk isn't in its form on exactly its homes, unless that needs a lost node.
+    private static func misplacement(
+        of name: ChunkName, _ row: ChunkRow, _ stored: Set<RecordLocation>, on healthy: Set<NodeID>,
+        by layout: Layout, at now: Timestamp
+    ) -> String? {
+        let policy = layout.coding?.policy
+        if layout.nodes.allSatisfy({ $0.state != .active || healthy.contains($0.id) }) {
+            let isDue =
+                policy?.selects(name, sealedBytes: row.sealedLength, at: now) == true
+                && policy?.code.obstacle(on: layout.nodes) == nil
+            if isDue || row.coding != nil, row.coding?.code != policy?.code {
+                return "is not converted"
             }
-            return
+        } else if !row.fragments.isEmpty, row.coding?.code != policy?.code || row.coding == nil {
+            return nil
         }
-        guard case .present(let row) = state else { return }
-        let missing = row.holders.filter { held[$0]?.contains(key) == false }
-        if !missing.isEmpty {
-            findings.violations.append("\(key) is missing on \(missing): \(state)")
+        let homes = row.coding == nil ? layout.homes(of: name) : layout.fragmentHomes(of: name)
+        guard healthy.isSuperset(of: homes + (row.coding == nil ? [] : row.nodes)) else {
+            return nil
         }
-        // A chunk cannot reach a home that is permanently lost.
-        let homes = layout.homes(of: key.name)
-        guard homes.allSatisfy({ held[$0] != nil }) else { return }
-        if row.repair != nil || row.holders != homes {
-            findings.leftover.append("\(key) is being moved to \(homes): \(state)")
-        } else if holders != homes {
-            findings.leftover.append("\(key) is stored on \(holders), but its homes are \(homes)")
+        if row.records.contains(where: { $0.repair != nil })
+            || row.heldRecords.map(\.node).sorted() != homes
+        {
+            return "is being moved to \(homes)"
         }
+        return stored == row.heldRecords ? nil : "is stored on \(stored.map(\.node).sorted())"
     }
 
     /// Returns all chunks in the indexes of a machine's disks, in order.

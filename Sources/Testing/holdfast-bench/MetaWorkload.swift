@@ -115,17 +115,14 @@ struct BenchObjects: Sendable {
     private let callTimeout: Duration
     private let keys: Int
     private let valueBytes: Int
-    private let areScattered: Bool
     private let buckets: [Bucket]
     private let etag: ObjectETag
     private let layout: LayoutVersion
 
     /// Creates any missing buckets.
-    ///
-    /// - Parameter areScattered: Whether keys are hashed, rather than ordered by their numbers.
     init(
         cluster: ClusterClient, keys: Int, valueBytes: Int, names: [BucketName],
-        areScattered: Bool = false, callTimeout: Duration, environment: any Environment
+        callTimeout: Duration, environment: any Environment
     ) async throws(BenchError) {
         guard let etag = ObjectETag(String(repeating: "0", count: 32)) else {
             brokenInvariant("the ETag is valid")
@@ -136,7 +133,6 @@ struct BenchObjects: Sendable {
         self.callTimeout = callTimeout
         self.keys = keys
         self.valueBytes = valueBytes
-        self.areScattered = areScattered
         self.etag = etag
         self.layout = layout.version
         var buckets: [Bucket] = []
@@ -203,28 +199,8 @@ struct BenchObjects: Sendable {
         } catch { return .failed }
     }
 
-    /// Lists one page after a key, and checks that it is full unless it is the last page.
-    func list(after number: Int) async -> BenchOutcome {
-        let (bucket, key) = self.name(number)
-        do throws(ClusterError) {
-            let answer = try await self.cluster.query(
-                ObjectsQuery(ListObjects(bucket: bucket.name, start: .after(key.utf8))),
-                deadline: self.deadline)
-            guard case .found(let page) = answer else { return .wrongValue }
-            let isFull = page.entries.count == CatalogLimits.listPage || !page.hasMore
-            return isFull ? .verified : .wrongValue
-        } catch { return .failed }
-    }
-
     private func name(_ number: Int) -> (Bucket, ObjectKey) {
         let number = number % self.keys
-        if self.areScattered {
-            let place = StableHash.of("\(number)".utf8)
-            guard let key = ObjectKey("bench/" + String(place, radix: 16)) else {
-                brokenInvariant("the key is valid")
-            }
-            return (self.buckets[number % self.buckets.count], key)
-        }
         let digits = String(number)
         let padded = String(repeating: "0", count: max(0, 10 - digits.utf8.count)) + digits
         guard let key = ObjectKey("bench/" + padded) else {

@@ -71,6 +71,8 @@ extension PlantedBug {
         case .loseRowsInSlotMove: (["--workload", "objects", "--nodes", "1"], 300)
         case .acknowledgeOneCopy, .waitForSilentLeader:
             (["--workload", "objects", "--nodes", "5"], 300)
+        case .deleteCopiesEarly, .colocateFragments, .wrongParity, .trustLyingSource:
+            (["--workload", "objects", "--nodes", "5"], 300)
         // No workload is greedy. `TenantIsolationTests` plants this bug for each queue.
         case .ignoreTenants: ([], 0)
         // It needs a crash at the right step, which `DiskIncidentTests` supplies.

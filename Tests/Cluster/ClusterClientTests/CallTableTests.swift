@@ -42,7 +42,8 @@ import Wire
             Self.kinds(of: Self.store) == [
                 MetaCallKind.propose, MetaCallKind.query, MetaCallKind.clock, MetaCallKind.probe,
                 MetaCallKind.forward, StoreCallKind.status, StoreCallKind.copyChunk,
-                StoreCallKind.copyChunks, NodeCallKind.report,
+                StoreCallKind.copyChunks, StoreCallKind.hasRecords, NodeCallKind.report,
+                MetaCallKind.storeWork,
             ])
         #expect(
             Self.commands(of: Self.store) == [
@@ -65,7 +66,7 @@ import Wire
                 MetaCallKind.snapshotManifest, MetaCallKind.snapshotPiece,
                 MetaCallKind.snapshotWanted, MetaCallKind.forwarded, MetaCallKind.heldMasterKeys,
                 EdgeMessageKind.resumeJobs.rawValue, EdgeMessageKind.assignWork.rawValue,
-                StoreCallKind.holdings, MetaCallKind.configSecrets,
+                StoreCallKind.holdings, MetaCallKind.configSecrets, MetaCallKind.groupSizes,
             ])
     }
 

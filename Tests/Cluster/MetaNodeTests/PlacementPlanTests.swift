@@ -9,10 +9,10 @@ import Wire
 
 /// The placement of a group's chunks.
 struct PlacementPlanTests {
-    private static let start = Timestamp(milliseconds: 1_000_000)
+    static let start = Timestamp(milliseconds: 1_000_000)
 
     /// A single-replica group with referenced chunks whose holders are unknown.
-    private final class Group {
+    final class Group {
         let store = MemoryStore(families: CatalogFamilies.all)
         let slot = Slot(rawValue: 5)
         private(set) var index = LogIndex.zero

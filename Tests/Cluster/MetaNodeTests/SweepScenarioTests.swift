@@ -276,6 +276,34 @@ struct SweepScenarioTests {
         }
     }
 
+    @Test func `a recount completes though every term is shorter than it and its period`() throws {
+        var settings = Self.settings
+        (settings.recountPeriod, settings.recountPause) = (.seconds(13), .seconds(12))
+        let world = try MetaWorld(sweep: settings)
+        try world.run {
+            try await world.waitAsync("a recount", for: .seconds(90)) {
+                world.simulator.network.isolate(try await Self.leader(in: world))
+                try await world.simulator.loop.sleep(for: .seconds(4))
+                world.simulator.network.heal()
+                try await world.simulator.loop.sleep(for: .seconds(1))
+                return world.machines.contains {
+                    world.process($0)?.meta.dutyReports.recount.recounts.value ?? 0 > 0
+                }
+            }
+        }
+    }
+
+    @Test func `long recounts take at most a quarter of the time`() throws {
+        var settings = Self.settings
+        (settings.recountPeriod, settings.recountPause) = (.seconds(1), .seconds(2))
+        let world = try MetaWorld(nodes: 1, sweep: settings)
+        try world.run {
+            try await world.simulator.loop.sleep(for: .seconds(17))
+            let reports = try #require(world.process(world.machines[0])).meta.dutyReports
+            #expect(Int(reports.recount.recounts.value) == 2 * (MetaWorld.groups.count - 1))
+        }
+    }
+
     @Test func `a node can neither order deletions nor confirm them for another`()
         throws
     {

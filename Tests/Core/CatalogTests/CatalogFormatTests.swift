@@ -177,6 +177,7 @@ import Wire
             ListDeletions(node: NodeID(3), after: chunkKey(1), limit: 9, isDiskFull: true)),
         ChunkStatesQuery([chunkKey(1), chunkKey(2)]), RevokedURLsQuery(of: photos),
         RepairLedgerQuery(),
+        ChunkSizesQuery(from: Slot(rawValue: 7), thresholdBytes: 8, rowsPerSlot: 9),
         PendingCopiesQuery(ListPendingCopies(node: NodeID(3), after: nil, limit: 9)),
         HoldingsQuery(ListHoldings(node: NodeID(3), after: chunkKey(1), limit: 9)),
     ]
@@ -292,6 +293,7 @@ import Wire
                             PendingCopy(key: chunkKey(1), sealedLength: 5, sources: [NodeID(1)])
                         ])), to: PendingCopiesQuery.self)),
             .found(AnyAnswer(Page([chunkKey(1)], next: chunkKey(2)), to: HoldingsQuery.self)),
+            .found(AnyAnswer(ChunkSizes(totalBytes: 2, largeBytes: 1), to: ChunkSizesQuery.self)),
             .found(
                 AnyAnswer(
                     RepairReport(RepairLedger(), underReplicatedSince: Timestamp(milliseconds: 3)),

@@ -189,7 +189,7 @@ private final class LargestAnswers {
         Session Slot Team Thumbnail TwoFactor Upload UploadPreflight UploadReceipt User UserSession
         Vacancy Version FormerLayout BatchPreflight Config Webhook ACMEState
         ItemRole MailToken
-        MediaDetails IdentityClaim
+        MediaDetails IdentityClaim ChunkSizes
         """.split(whereSeparator: \.isWhitespace).map { "\($0)Query" }
 
     @Test func `the largest answer to every query fits the transport`() throws {

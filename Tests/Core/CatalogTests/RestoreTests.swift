@@ -1,6 +1,7 @@
 import Catalog
 import CatalogSupport
 import OrderedStorage
+import Placement
 import Primitives
 import Testing
 import Wire
@@ -31,6 +32,24 @@ import Wire
         }
         #expect(epochs == [2, 2, 3])
         #expect(try group.propose(RecordRestore(source: "monday", isFinished: true)) == .slotsBusy)
+    }
+
+    @Test(arguments: [3, 4] as [UInt32])
+    func `an import refuses two fragments on one node`(last: UInt32) throws {
+        let old = try CatalogGroup.withBucket()
+        try old.send(put("kept", chunks: [chunk(1)]))
+        let stored = unwrap(try old.store.scan(CatalogFamilies.rows, BackupRows.chunks).next())
+        var row = try ChunkRow(decoding: stored.value)
+        let ids = ErasureCode.twoPlusTwo.fragments
+        row.coding = ChunkCoding(
+            code: .twoPlusTwo, phase: .coded, digests: ids.map { _ in .init(high: 1, low: 1) })
+        for (id, node) in zip(ids, [1, 2, 3, last]) { row[id].holders = [NodeID(node)] }
+        let name = unwrap(SlotRowName(key: stored.key, in: CatalogFamilies.rows))
+        let (new, rows) = (CatalogGroup(), [ImportedRow(name: name, value: row.encoded)])
+        _ = try new.propose(ClearImport(slots: photosSlots, epoch: Epoch(2)))
+        let outcome = try new.propose(
+            ImportRows(slots: photosSlots, epoch: Epoch(2), batch: 0, rows: rows))
+        #expect(outcome == (last == 3 ? .malformed : .rowsImported(batches: 1)))
     }
 
     @Test func `restores and slot moves exclude each other`() throws {
@@ -137,7 +156,7 @@ import Wire
         switch row.content {
         case .value(let value): ImportedRow(name: row.name, value: value)
         case .secret(_, let value): ImportedRow(name: row.name, value: value([9]))
-        case .chunk(_, _, let value): ImportedRow(name: row.name, value: value([NodeID(9)]))
+        case .chunk(_, let chunk, _): ImportedRow(name: row.name, value: chunk.encoded)
         }
     }
 
@@ -177,14 +196,14 @@ import Wire
         #expect(next.change.position > lost.change.position + 80_000_000 << 16)
     }
 
-    @Test func `only referenced chunks are restored, with their new holders`() throws {
+    @Test func `only referenced chunks are restored, without their old holders`() throws {
         let old = try CatalogGroup.withBucket()
         try old.send(put("kept", chunks: [chunk(1, holders: [NodeID(4)])]))
         try old.send(put("deleted", chunks: [chunk(2, holders: [NodeID(4)])]))
         try old.send(delete("deleted"))
         try old.sweep()
         let new = try self.restored(old)
-        #expect(try new.view.chunk(chunk(1).name, in: photos.slot)?.holders == [NodeID(9)])
+        #expect(try new.view.chunk(chunk(1).name, in: photos.slot)?.holders == [])
         #expect(try new.view.chunk(chunk(2).name, in: photos.slot) == nil)
         let head = unwrap(try new.view.head(key("kept"), in: photos))
         #expect(try new.chunks(of: head.manifest, in: photos) == [chunk(1)])

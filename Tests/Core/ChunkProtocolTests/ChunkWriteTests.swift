@@ -7,12 +7,13 @@ import Testing
     private func nodes(_ ids: UInt32...) -> [NodeID] { ids.map { NodeID($0) } }
 
     private func write(homes: [NodeID], spares: [NodeID]) -> ChunkWrite {
-        ChunkWrite(
-            WriteSet(nodes: homes, spares: spares, isReduced: false), homes: homes)
+        var write = ChunkWrite(WriteSet(nodes: homes, isReduced: false), homes: homes)
+        write.offer(spares: spares)
+        return write
     }
 
     @Test func `a stand-in for a home that is known to be down is used from the start`() {
-        let set = WriteSet(nodes: nodes(1, 2, 4), spares: [], isReduced: false)
+        let set = WriteSet(nodes: nodes(1, 2, 4), isReduced: false)
         var write = ChunkWrite(set, homes: nodes(1, 2, 3))
         #expect(write.start() == nodes(1, 2, 4))
         for node in nodes(1, 2, 4) { _ = write.stored(by: node) }
@@ -158,8 +159,9 @@ import Testing
         let layout = try LayoutBuilder.build(
             version: LayoutVersion(1), nodes: stores, partitionBits: 4)
         var write = ChunkWrite(
-            WriteSet(nodes: nodes(1, 2, 4), spares: nodes(3, 5), isReduced: false),
+            WriteSet(nodes: nodes(1, 2, 4), isReduced: false),
             homes: nodes(1, 2, 4), zones: ZoneRule(layout, down: []))
+        write.offer(spares: nodes(4, 3, 5))
         _ = write.start()
         #expect(write.failed(NodeID(4)) == nodes(5))
         #expect(write.markLate(NodeID(5)) == nodes(3))

@@ -44,6 +44,9 @@ struct HealthCheckTests {
         case .copiesMissing:
             cluster.reports[2]?.groups[1].repairs?.copiesPending = 7
             return "repair has yet to create 7 copies"
+        case .codingUnsafe:
+            cluster.known.coding = .init(dataCount: 4, parityCount: 2, obstacle: "too few")
+            return "too few"
         case .replicaDamaged:
             cluster.reports[5]?.groups[1].isRecovering = true
             return "node 5 is recovering lost entries of the log of group 1"
@@ -74,6 +77,9 @@ struct HealthCheckTests {
         case .signOnFailing:
             cluster.reports[2]?.signOnProblem = "id.example.com:443 didn't respond in time"
             return "id.example.com:443 didn't respond in time"
+        case .splitBlocked:
+            cluster.reports[2]?.splitProblem = "node 1 lacks memory"
+            return "node 1 lacks memory"
         case .noBackup, .backupIncomplete, .backupDamaged, .backupForeign, .backupTooOld:
             return self.cause(forBackups: check, in: &cluster)
         }
@@ -111,6 +117,14 @@ struct HealthCheckTests {
         #expect(cluster.check().problems == [HealthProblem(check, [details])])
         (cluster.known, cluster.reports) = (Cluster().known, Cluster().reports)
         #expect(cluster.check().problems == [])
+    }
+
+    @Test func `the growth history of a former monitor is ignored`() {
+        var cluster = Cluster()
+        cluster.reports[2]?.groups[0].voters = [1, 2, 3]
+        cluster.reports[1]?.growth = .init(bytesPerDay: 1, observedSeconds: 4_000)
+        cluster.reports[5]?.growth = .init(bytesPerDay: 5, observedSeconds: 9_000)
+        #expect(cluster.check().capacity?.growthBytesPerDay == 1)
     }
 
     @Test func `a backup with a future date doesn't count as recent`() {

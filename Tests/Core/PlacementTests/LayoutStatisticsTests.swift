@@ -3,6 +3,25 @@ import Primitives
 import Testing
 
 @Suite struct LayoutStatisticsTests {
+    @Test(arguments: [ErasureCode.threePlusTwo, .sixPlusThree], 2...4)
+    func `the risk of loss includes the loss of too many fragments`(code: ErasureCode, count: Int)
+        throws
+    {
+        let nodes = (1...UInt32(12)).map { NodeDescriptor(id: NodeID($0), zone: "\($0)") }
+        let old = try LayoutBuilder.build(version: LayoutVersion(1), nodes: nodes, partitionBits: 6)
+        let coding = try LayoutBuilder.coding(CodingPolicy(code: code), on: nodes, after: old)
+        let layout = try Layout(
+            version: old.version, replicaCount: 3, partitionBits: 6, nodes: nodes,
+            homeSets: old.homeSets, assignment: old.assignment, coding: coding)
+        let losses = NaivePlacement.subsets(of: nodes.map(\.id), size: count).map { Set($0) }
+        let fatal = losses.count { lost in
+            old.homeSets.contains { lost.isSuperset(of: $0) }
+                || coding.table.homeSets.contains { lost.intersection($0).count > code.parityCount }
+        }
+        let expected = Double(fatal) / Double(losses.count)
+        #expect(abs(layout.lossProbability(ofNodes: count) - expected) < 1e-9)
+    }
+
     @Test(arguments: [[2, 2, 1], [5], [1, 1, 1], [2, 2], [4, 3, 2, 1], [4, 4, 4]])
     func `balance, set count and loss probability match the oracle`(sizes: [Int]) throws {
         let layout = try LayoutBuilder.build(

@@ -39,8 +39,13 @@ import Testing
             #expect(homes.isSubset(of: set.nodes))
             #expect(set.nodes.allSatisfy { live.contains($0) })
             #expect(layout.zones(of: set.nodes).count == best)
-            #expect(Set(set.nodes + set.spares) == Set(live))
-            #expect(set.nodes.count + set.spares.count == live.count)
+            let order = layout.handoffOrder(for: partition) { live.contains($0) }
+            #expect((order + homes).sorted() == live)
+            for place in order.indices {
+                let before = Array(homes) + order[..<place]
+                let uses = order[place...].map { node in before.count { zones[$0] == zones[node] } }
+                #expect(uses.first == uses.min())
+            }
             #expect(!set.isReduced)
         }
     }
@@ -60,6 +65,17 @@ import Testing
         }
     }
 
+    @Test func `a write to live homes looks at no other node`() throws {
+        let layout = try LayoutBuilder.build(
+            version: LayoutVersion(1), nodes: nodes(zones: [4, 4, 4]), partitionBits: 8)
+        var asked: [NodeID] = []
+        _ = layout.chooseWriteSet(for: Partition(0)) {
+            asked.append($0)
+            return true
+        }
+        #expect(asked == layout.homes(of: Partition(0)))
+    }
+
     @Test func `the handoff order differs between partitions, to spread the load`() throws {
         let layout = try LayoutBuilder.build(
             version: LayoutVersion(1), nodes: nodes(zones: [4, 4, 4]), partitionBits: 8)
@@ -76,7 +92,7 @@ import Testing
             layout.chooseWriteSet(for: Partition(0)) { $0 != NodeID(2) }
                 == .write(
                     WriteSet(
-                        nodes: [NodeID(1), NodeID(3)], spares: [], isReduced: true)))
+                        nodes: [NodeID(1), NodeID(3)], isReduced: true)))
         #expect(
             layout.chooseWriteSet(for: Partition(0)) { $0 == NodeID(2) }
                 == .refused(liveCount: 1, neededCount: 2))

@@ -24,11 +24,13 @@ import Wire
                 }
             }
             guard millisecond % 250 == 249 else { continue }
-            for sender in edges.indices {
-                for entry in edges[sender].takeReport() {
-                    for place in edges.indices where place != sender {
-                        edges[place].merge(entry, at: now)
-                    }
+            // The first edge adds up the client's usage. The reports just miss its turn.
+            for entry in edges[0].takeLevels(at: now) {
+                for place in edges.indices { edges[place].raise(to: entry, at: now) }
+            }
+            for sender in edges.indices.dropFirst() {
+                for entry in edges[sender].takeReport(edgeCount: count) {
+                    edges[0].merge(entry, at: now)
                 }
             }
         }
@@ -47,15 +49,21 @@ import Wire
         #expect((200...300).contains(served), "\(served)")
     }
 
+    @Test func `a client with a thirtieth of its rate at each of 100 edges is limited`() {
+        let served = self.served(by: 100, perSecond: 600, pause: 50)
+        #expect((6_000...9_000).contains(served), "\(served)")
+    }
+
     @Test func `usage is reported to other edges only once`() {
         var (one, other) = (RateLimiter(perSecond: 20), RateLimiter(perSecond: 20))
         for tick in 0..<60 {
             let now = Self.instant(tick * 250)
             for _ in 0..<4 { _ = one.add(1, to: 1, at: now) }
-            for entry in one.takeReport() { other.merge(entry, at: now) }
+            for entry in one.takeReport(edgeCount: 2) { other.merge(entry, at: now) }
         }
         let wait = other.add(20, to: 1, at: Self.instant(15_000))
         #expect(wait == nil)
+        #expect(other.takeLevels(at: Self.instant(15_000)).isEmpty)
     }
 
     @Test func `a client may continue after its wait, and other clients are unaffected`() throws {

@@ -180,9 +180,29 @@ class Outages:
         subprocess.run([PROGRAM, "disk", "add", small, "--data", self.cluster.directory / "node-3/data",
                         "--admin", self.cluster.setting(3, "admin")], check=True, timeout=60)
 
+    def split_blocked(self):
+        s3 = connect(self.cluster)
+        for bucket in (f"bucket-{number}" for number in range(16)):
+            s3.create_bucket(Bucket=bucket)
+            for number in range(80):
+                s3.put_object(Bucket=bucket, Key=str(number), Body=os.urandom(4000))
+        self.cluster.node_options = ("--memory", "256M", "--group-size-mib", "1")
+        # Only rows in table files are measured, and a shutdown writes those.
+        for node in self.cluster.nodes:
+            self.cluster.kill(node, signal.SIGTERM)
+            self.cluster.processes[node].wait(60)
+        self.cluster.start(1, 2, 3)
+
     def copies_missing(self):
         self.cluster.kill(3)
         upload(self.cluster)
+
+    def coding_unsafe(self):
+        self.cluster.invite(4)
+        self.cluster.start(4)
+        wait_for("the new store", lambda: "node 4" in self.cluster.admin("layout", "show"), seconds=60)
+        self.cluster.admin("coding", "on", "2+2")
+        self.cluster.admin("node", "set-zone", "1=a", "2=a", "3=a")
 
     def replica_damaged(self):
         user = self.cluster.add_user()

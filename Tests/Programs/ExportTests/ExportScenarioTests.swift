@@ -1,4 +1,5 @@
 import Catalog
+import ChunkStore
 import ClusterClient
 import Cryptography
 import Export
@@ -6,11 +7,13 @@ import Formats
 import IORuntime
 import Node
 import OrderedStorage
+import Placement
 import Primitives
 import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Synchronization
+import TestSupport
 import Testing
 
 /// The result of an export from the disk of one machine, after all nodes were killed.
@@ -21,14 +24,25 @@ private struct Exported {
 
     init(
         _ testbed: Testbed, from machine: SimulatedNode, keys: MasterKeyRing? = nil,
-        damage: () throws -> Void = {}
+        disks: [Int] = [], damage: () throws -> Void = {}
     ) async throws {
         let keys = try keys ?? #require(testbed.cluster.node(on: machine)?.identity.masterKeys)
         try await testbed.simulator.loop.sleep(for: .milliseconds(200))
         for machine in testbed.cluster.machines { machine.crash() }
         try damage()
         let (environment, stores) = (machine.restart(), SimulatedStoreFactory(machine))
-        let origin = ExportOrigin.nodes([SimulatedCluster.dataDirectory], keys) {
+        for index in disks {
+            let (disk, files) = (testbed[index].disk, machine.externalFiles)
+            for path in ["/\(index)", "/\(index)/segments"] { try files.makeDirectory(path) }
+            for path in disk.filePaths where path.hasSuffix(".segment") {
+                let name = try #require(path.split(separator: "/").last)
+                try files.replace(
+                    "/\(index)/segments/\(name)",
+                    with: testbed[index].externalFiles.contents(of: path))
+            }
+        }
+        let directories = [SimulatedCluster.dataDirectory] + disks.map { "/\($0)" }
+        let origin = ExportOrigin.nodes(directories, keys) {
             path, options, _ throws(StoreError) in try stores.open(path, options)
         }
         let problems = await testbed.cluster.run(on: machine) { () -> [String] in
@@ -76,6 +90,33 @@ extension Testbed {
         var settings = SimulatedClusterSettings()
         settings.nodeCount = nodes
         try Testbed(settings).run(test)
+    }
+
+    fileprivate func convert() async throws {
+        try await self.cluster.codeEverything()
+        try await self.cluster.waitForConversions()
+    }
+
+    /// Flips a bit in each of a machine's fragments or whole copies, at offsets into the record.
+    fileprivate func corrupt(_ index: Int, fragments: Bool, at offsets: [UInt64]) throws {
+        let machine = self[index]
+        let store = StoppedStore(SimulatedCluster.dataDirectory + "/chunks", machine.externalFiles)
+        let paths = machine.disk.filePaths.filter { $0.hasSuffix(".segment") }.sorted()
+        for (segment, path) in zip(try store.segments(), paths) {
+            for (name, start) in try store.chunks(in: segment)
+            where (name.fragment != nil) == fragments {
+                for offset in offsets {
+                    #expect(machine.disk.flipBits(1, in: path, at: start + offset))
+                }
+            }
+        }
+    }
+
+    /// Destroys the four frames of each whole copy, since an export finds even deleted ones.
+    fileprivate func destroyCopies() throws {
+        for index in 0..<5 {
+            try self.corrupt(index, fragments: false, at: (0..<4).map { $0 << 16 + 1000 })
+        }
     }
 
     fileprivate func store(_ name: String, _ body: [UInt8]) async throws {
@@ -127,6 +168,71 @@ struct ExportScenarioTests {
             ]
             #expect(exported.files.keys.sorted() == expected.keys.sorted())
             #expect(expected.filter { exported.files[$0.key] != $0.value }.keys.sorted() == [])
+        }
+    }
+
+    @Test(.long, arguments: 0..<5, 1...2)
+    func `any three of five nodes have a coded file`(first: Int, step: Int) throws {
+        try Testbed.run(nodes: 5) { testbed in
+            try await testbed.store("coded", bytes(250_000))
+            try await testbed.convert()
+            let disks = [1, 2].map { (first + $0 * step) % 5 }
+            let exported = try await Exported(testbed, from: testbed[first], disks: disks) {
+                try testbed.destroyCopies()
+            }
+            #expect(exported.problems == [])
+            #expect(exported.files["buckets/photos/coded"] == bytes(250_000))
+        }
+    }
+
+    @Test func `fragments are found by a state from before the conversion`() throws {
+        try Testbed.run(nodes: 5) { testbed in
+            try await testbed.store("coded", bytes(250_000))
+            try await testbed.simulator.loop.sleep(for: .seconds(1))
+            let before = testbed[0].snapshotDisk()
+            try await testbed.convert()
+            let exported = try await Exported(testbed, from: testbed[0], disks: [2, 3, 4]) {
+                testbed[0].restoreDisk(before)
+                try testbed.destroyCopies()
+            }
+            #expect(exported.problems == [])
+            #expect(exported.files["buckets/photos/coded"] == bytes(250_000))
+        }
+    }
+
+    @Test func `verification names a corrupt fragment`() throws {
+        try Testbed.run(nodes: 5) { testbed in
+            try await testbed.store("coded", bytes(250_000))
+            try await testbed.convert()
+            // A corrupt record at the very end would count as a torn write.
+            try await testbed.store("later", bytes(250_000, 2))
+            try await testbed.convert()
+            let (machine, data) = (testbed[0], SimulatedCluster.dataDirectory)
+            machine.crash()
+            let environment = machine.restart()
+            try testbed.corrupt(0, fragments: true, at: [1000])
+            let report = try await environment.blocking(.disk) {
+                let list = try DiskList(of: data, environment.files)
+                return try StoreVerification.run(
+                    list.entries[0].path, index: list.indexDirectory + "/" + list.entries[0].id,
+                    environment.files, openIndex: SimulatedStoreFactory(machine).open)
+            }
+            #expect(report.bad.first?.name.fragment?.code == .threePlusTwo)
+            #expect(report.bad.first?.frames == [1])
+        }
+    }
+
+    @Test func `a lost stripe costs only its own frames`() throws {
+        try Testbed.run(nodes: 5) { testbed in
+            try await testbed.store("coded", bytes(250_000))
+            try await testbed.convert()
+            let exported = try await Exported(testbed, from: testbed[0], disks: [1, 2]) {
+                try testbed.destroyCopies()
+                for index in 0..<3 { try testbed.corrupt(index, fragments: true, at: [1000]) }
+            }
+            // The runs have two, one and one frames, so only frame 1 is in the second stripe.
+            let rest = bytes(250_000).enumerated().map { $0 >> 16 == 1 ? $1 : 0 }
+            #expect(exported.setAside(in: "incomplete/") == ["buckets/photos/coded": rest])
         }
     }
 

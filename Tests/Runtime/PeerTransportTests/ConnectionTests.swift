@@ -117,6 +117,30 @@ import Wire
         #expect(journal.lines == ["up(2)", "lost(2)", "up(2)"])
     }
 
+    @Test func `a large cluster closes unused connections, and no call notices`() throws {
+        let world = try PeerWorld(nodes: PeerLimits.maxMeshNodes + 1)
+        let journal = Journal()
+        let asker = world.start(1, journal: journal)
+        world.start(2)
+        let network = world.simulator.network
+        world.run(for: .seconds(3_000)) { loop in
+            // Connections close on whole seconds, so some of these calls race with that.
+            for seconds: UInt64 in 26...40 {
+                for yields in 0..<3 {
+                    let rest = seconds * 1_000_000_000 - loop.now.nanoseconds % 1_000_000_000
+                    try await loop.sleep(for: .nanoseconds(rest))
+                    for _ in 0..<yields { try await loop.sleep(for: .zero) }
+                    _ = try await asker.call(
+                        NodeID(2), Self.small, deadline: loop.now + .seconds(1))
+                }
+            }
+            try await loop.sleep(for: .seconds(40))
+            #expect(network.connectionCount == 0)
+            #expect(asker.reachability.isEmpty)
+        }
+        #expect(Set(journal.lines) == ["up(2)"])
+    }
+
     @Test func `an idle connection is kept, and an unresponsive one is closed`() throws {
         let world = try PeerWorld()
         let journal = Journal()

@@ -19,6 +19,22 @@ import Testing
         try self.factory.open(path, StoreOptions(families: families, isLogged: isLogged))
     }
 
+    @Test func `the size of a flushed range is estimated within a tenth`() throws {
+        let store = try self.open(self.directory.fresh())
+        defer { store.close() }
+        var (batch, random) = (WriteBatch(), SeededGenerator(seed: 1))
+        for key in 0..<200 as Range<UInt8> {
+            batch.put(
+                Self.rows, [key], (0..<5_000).map { _ in UInt8(truncatingIfNeeded: random.next()) })
+        }
+        try store.write(batch, .unlogged)
+        try store.flush()
+        let part = try store.approximateBytes(Self.rows, KeyRange(start: [20], end: [80]))
+        #expect((270_000...330_000).contains(part))
+        #expect((900_000...1_100_000).contains(try store.approximateBytes(Self.rows, .all)))
+        #expect(try store.approximateBytes(Self.sums, .all) == 0)
+    }
+
     @Test func `a cached lookup avoids the disk and finds data that was read before`() throws {
         let path = self.directory.fresh()
         let store = try self.open(path)
@@ -36,6 +52,54 @@ import Testing
         #expect(try cold.get(Self.rows, [5]) == [5])
         #expect(cold.getIfCached(Self.rows, [5]) == .found([5]))
         #expect(cold.getIfCached(Self.rows, [200]) != .found([200]))
+    }
+
+    @Test func `a table whose index exceeds the cache is still cached in parts`() throws {
+        let store = try RocksStoreFactory(cacheBytes: 1 << 20).open(
+            self.directory.fresh(), StoreOptions(families: [Self.rows], isLogged: false))
+        defer { store.close() }
+        let prefix = [UInt8](repeating: 7, count: 1_000)
+        let keys = (0..<5_000).map { prefix + Array("\($0)".utf8) }
+        var batch = WriteBatch()
+        for key in keys { batch.put(Self.rows, key, prefix) }
+        try store.write(batch, .unlogged)
+        try store.reclaim()
+        let cached = try keys.count { key in
+            #expect([.unknown, .found(prefix)].contains(store.getIfCached(Self.rows, key)))
+            _ = try store.get(Self.rows, key)
+            return store.getIfCached(Self.rows, key) == .found(prefix)
+        }
+        #expect(cached > keys.count / 2)
+    }
+
+    @Test func `a store keeps nearly as many tables open as it may`() throws {
+        let path = self.directory.fresh()
+        let store = try self.open(path)
+        defer { store.close() }
+        for key in 0..<80 as Range<UInt8> {
+            var batch = WriteBatch()
+            batch.put(Self.rows, [key], [key])
+            try store.write(batch, .unlogged)
+            try store.flush()
+        }
+        for key in 0..<80 as Range<UInt8> { _ = try store.get(Self.rows, [key]) }
+        // A lookup that has to open a table doesn't count as cached.
+        #expect((0..<80).allSatisfy { store.getIfCached(Self.rows, [$0]) == .found([$0]) })
+    }
+
+    @Test func `a cached lookup invents no empty row for a table that isn't open`() throws {
+        let store = try RocksStoreFactory(filesPerStore: 20).open(
+            self.directory.fresh(), StoreOptions(families: [Self.rows], isLogged: false))
+        defer { store.close() }
+        for key in 0..<40 as Range<UInt8> {
+            var batch = WriteBatch()
+            batch.put(Self.rows, [key], [key])
+            try store.write(batch, .unlogged)
+            try store.flush()
+        }
+        for key in 0..<40 as Range<UInt8> {
+            #expect([.unknown, .found([key])].contains(store.getIfCached(Self.rows, [key])))
+        }
     }
 
     @Test func `reclaiming frees the disk space of deleted data`() throws {

@@ -41,6 +41,10 @@ struct CrashTests {
         await #expect(processExitsWith: .success) { try Self.sweep(.snapshot) }
     }
 
+    @Test(.long) func `a crash during a conversion or the way back loses no redundancy`() async {
+        await #expect(processExitsWith: .success) { try Self.sweep(.convert) }
+    }
+
     @Test func `runs with the same seed are identical up to the crash`() throws {
         let baseline = try CrashRun(.put, seed: 3, nil).run()
         #expect(baseline.violations == [])

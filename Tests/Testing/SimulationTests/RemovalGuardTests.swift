@@ -2,6 +2,7 @@ import Catalog
 import IORuntime
 import MetaNode
 import Node
+import Placement
 import Primitives
 import SimulatedAPI
 import SimulatedRuntime
@@ -9,6 +10,32 @@ import Simulation
 import Testing
 
 @Suite struct RemovalGuardTests {
+    @Test func `removals count a coded chunk as lost only below k fragments, and only once`() throws
+    {
+        try Testbed(seed: 78, SimulatedClusterSettings()).run(within: .seconds(900)) { testbed in
+            let (cluster, admin) = (testbed.cluster, testbed.cluster.makeOperator())
+            _ = try await testbed.putLarge(2)
+            try await cluster.codeEverything()
+            try await cluster.waitForConversions()
+            let coded = try await cluster.operate { () async throws(OperatorError) in
+                _ = try await admin.currentLayout()
+                return try await admin.repairCount().chunksCoded
+            }
+            for index in [4, 2] {
+                let node = cluster.nodeID(of: testbed[index])
+                cluster.lose(testbed[index])
+                try await cluster.remove(
+                    node, isLost: true, by: admin)
+                try await testbed.simulator.loop.sleep(for: .seconds(10))
+            }
+            cluster.lose(testbed[0])
+            do throws(OperatorError) {
+                try await cluster.remove(NodeID(1), isLost: true, by: admin)
+                Issue.record("the third removal was accepted")
+            } catch { #expect("\(error)".hasSuffix("--accept-loss \(coded)")) }
+        }
+    }
+
     @Test
     func `a running node cannot be removed as lost, and losing a last copy needs consent`()
         throws

@@ -18,7 +18,7 @@ struct SlotScenarioTests {
     @Test(arguments: [1] as [UInt64])
     func `no request fails while its slot moves`(seed: UInt64) throws {
         try Testbed.withShortGracePeriods(seed: 200 + seed).run { testbed in
-            let clients = Clients(testbed, count: 6, mayFail: false, seed: seed)
+            let clients = BucketClients(testbed, count: 6, mayFail: false, seed: seed)
             for _ in 0..<3 { try await testbed.moveBucket() }
             try await clients.finish()
             #expect(clients.requests > 60)
@@ -35,7 +35,7 @@ struct SlotScenarioTests {
     ) throws {
         try Testbed.withShortGracePeriods(seed: 210 + seed).run(within: .seconds(900)) { testbed in
             var random = SeededGenerator(seed: seed)
-            let clients = Clients(testbed, count: 4, mayFail: true, seed: seed)
+            let clients = BucketClients(testbed, count: 4, mayFail: true, seed: seed)
             for round in 0..<3 {
                 let (from, to) = try await testbed.beginMove()
                 let pause = Duration.milliseconds(Int.random(in: 0...2_500, using: &random))
@@ -89,7 +89,7 @@ extension Testbed {
 }
 
 /// Clients of one bucket with disjoint keys, so that each knows what its reads must return.
-private final class Clients: Sendable {
+final class BucketClients: Sendable {
     private struct State {
         var isFinished = false
         var requests = 0

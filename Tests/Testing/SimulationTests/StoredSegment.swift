@@ -15,6 +15,7 @@ enum StoredSegment {
     /// Corrupts the first frame of the first record, and updates the header's checksums to match.
     static func forge(on machine: SimulatedNode) async throws {
         let path = try #require(Self.path(on: machine))
+        machine.disk.damageCount += 1
         let files = machine.environment.files
         let loop = machine.environment.simulatedLoops[0]
         await withUnsafeContinuation { (done: UnsafeContinuation<Void, Never>) in
@@ -48,6 +49,7 @@ enum StoredSegment {
                 [sealed], lengths: record.frames.map { Int($0.sealedBytes) }))
         try file.write(
             SegmentFormat.header(of: forged, segment: 1, offset: 0) + sealed, at: 0)
+        try file.sync()
         file.close()
     }
 }

@@ -31,6 +31,7 @@ struct SwarmTests {
         #expect(Set(plans.map(\.cluster.chunkDisks.count)) == [0, 1, 2, 3])
         #expect(
             Set(plans.flatMap { $0.chunkDiskFaults.map(\.fault) }) == Set(DiskIncident.allCases))
+        #expect(plans.contains { $0.changesCoding && $0.movesSlots && $0.changesVoters })
         #expect(Set(plans.map(\.cacheCount)) == [0, 1, 2])
         #expect(
             Set(plans.flatMap { $0.permanentFailures.map(\.fault) })

@@ -52,10 +52,12 @@ struct ActiveHold: Sendable {
     }
 
     /// Suspends the deletion of chunks in every group, until the hold ends.
-    func suspendDeletion() async throws(BackupError) {
+    ///
+    /// - Returns: The data groups. One that is added later gets the hold with its slots.
+    func suspendDeletion() async throws(BackupError) -> [GroupID] {
         try await self.confirm()
-        for result in await self.setInDataGroups(.acquire) {
-            guard try result.get() else { throw .busy }
+        return try await self.setInDataGroups(.acquire).map { result throws(BackupError) in
+            try result.get()
         }
     }
 
@@ -71,9 +73,14 @@ struct ActiveHold: Sendable {
 
     private func setInDataGroups(
         _ action: SetBackupHold.Action
-    ) async -> [Result<Bool, BackupError>] {
-        await self.cluster.dataGroups.concurrentResults { group throws(BackupError) in
-            try await self.set(action, in: group)
+    ) async -> [Result<GroupID, BackupError>] {
+        // The operator's client doesn't refresh by itself. The known groups can't wait for long.
+        do throws(ClusterError) {
+            try await self.cluster.refreshTables(by: self.environment.now + Self.renewalPeriod)
+        } catch {}
+        return await self.cluster.dataGroups.concurrentResults { group throws(BackupError) in
+            guard try await self.set(action, in: group) else { throw .busy }
+            return group
         }
     }
 

@@ -219,7 +219,6 @@ package struct BackupRun: Sendable {
 
     /// Returns a view of every group, in order, which together own each slot exactly once.
     private func openViews(under hold: ActiveHold) async throws(BackupError) -> [GroupView] {
-        try await hold.suspendDeletion()
         let open = { @Sendable (group: GroupID) async throws(BackupError) -> GroupView in
             try await BackupError.mapping { () async throws(ClusterError) in
                 try await GroupView.open(
@@ -228,8 +227,9 @@ package struct BackupRun: Sendable {
             }
         }
         for _ in 0..<Self.viewAttempts {
+            let groups = try await hold.suspendDeletion()
             var views = [try await open(.system)]
-            for view in await self.cluster.dataGroups.concurrentResults(open) {
+            for view in await groups.concurrentResults(open) {
                 views.append(try view.get())
             }
             let owned = views.flatMap(\.slots).reduce(SlotTally()) { $0 + SlotTally($1) }

@@ -3,7 +3,6 @@ import ChunkProtocol
 import ClusterClient
 import IORuntime
 import OrderedStorage
-import PeerTransport
 import Placement
 import Primitives
 import Wire
@@ -21,7 +20,7 @@ struct ChunkCopy {
 
     let cluster: ClusterClient
     let repository: Repository
-    /// The stores that failed to respond to their last call, which are asked last.
+    /// The stores that have failed to respond in this pass, which are asked last.
     private var silent: Set<NodeID> = []
 
     init(from cluster: ClusterClient, to repository: Repository) {
@@ -39,7 +38,7 @@ struct ChunkCopy {
         var (left, copiedBytes): (UInt64, UInt64) = (0, 0)
         for pass in 0..<Self.passes where pass == 0 || left > 0 {
             if pass > 0 { try await self.cluster.loop.pause(for: Self.passPause) }
-            left = 0
+            (left, self.silent) = (0, [])
             var rest = try await store.rows(in: IndexStore.work, after: [])[...]
             while let last = rest.last {
                 var (sizeBytes, copied): (Int, [[UInt8]]) = (0, [])
@@ -76,81 +75,43 @@ struct ChunkCopy {
         for result in results {
             let fetched = try result.get()
             self.silent.formUnion(fetched.silent)
-            if let source = fetched.source { self.silent.remove(source) }
             blobs.append(fetched.blob)
         }
         return blobs
     }
 
-    private struct Fetched: Sendable {
-        var blob: PackWriter.Blob?
-        var source: NodeID?
-        var silent: [NodeID] = []
-    }
-
-    private func fetch(_ key: ChunkKey, checksum: UInt32) async throws(BackupError) -> Fetched {
+    /// Asks the places in the chunk's current row, and then its homes.
+    private func fetch(
+        _ key: ChunkKey, checksum: UInt32
+    ) async throws(BackupError) -> (blob: PackWriter.Blob?, silent: Set<NodeID>) {
         let environment = self.repository.environment
-        let request = PeerRequest(
-            kind: StoreCallKind.copyChunk, head: CopyChunkRequest(name: key.name).encoded)
-        var (fetched, reassembly) = (Fetched(), ChunkReassembly())
-        for source in try await self.sources(of: key) {
-            let response: PeerResponse
-            let answer: CopyChunkResponse
-            do {
-                response = try await self.cluster.peers.call(
-                    source, request, lane: .bulk, deadline: environment.now + Self.fetchTimeout)
-                answer = try CopyChunkResponse(decoding: response.head)
-            } catch {
-                fetched.silent.append(source)
-                continue
-            }
-            guard case .found(let frames, let bad) = answer, frames.checksum == checksum,
-                let body = reassembly.add(frames, bad: bad, body: response.body)
-            else { continue }
-            let content = await environment.blocking(.compute) {
-                ChunkBlob(frames: frames, checking: body)?.encoded
-            }
-            guard let content else {
-                reassembly = ChunkReassembly()
-                continue
-            }
-            fetched.blob = await PackWriter.seal(
-                content, as: BlobID(key.name, checksum: checksum), for: self.repository)
-            fetched.source = source
-            break
-        }
-        return fetched
-    }
-
-    /// Returns the chunk's current holders and its homes, in the order in which to ask them.
-    private func sources(of key: ChunkKey) async throws(BackupError) -> [NodeID] {
-        let deadline = self.repository.environment.now + ActiveHold.callTimeout
         let state = try await BackupError.mapping { () async throws(ClusterError) in
-            try await self.cluster.state(of: key, deadline: deadline)
+            try await self.cluster.state(
+                of: key, deadline: environment.now + ActiveHold.callTimeout)
         }
-        var nodes: [NodeID] = []
-        if case .present(let row) = state, !row.holders.isEmpty {
-            let turn = Int(key.name.low % UInt64(row.holders.count))
-            nodes = Array(row.holders[turn...] + row.holders[..<turn])
+        var sources: [RecordLocation] = []
+        var coding: ChunkCoding?
+        if case .present(let row) = state {
+            (sources, coding) = (row.locations, row.verifiedCoding)
+            if !row.holders.isEmpty {
+                sources.swapAt(0, Int(key.name.low % UInt64(row.holders.count)))
+            }
         }
-        nodes += (self.cluster.layout?.homes(of: key.name) ?? []).filter { !nodes.contains($0) }
-        return nodes.filter { !self.silent.contains($0) } + nodes.filter(self.silent.contains)
-    }
-}
-
-extension ChunkBlob {
-    /// Returns `nil` unless the body consists of these frames, with their checksums.
-    fileprivate init?(frames: [SealedFrame], checking body: [[UInt8]]) {
-        var bytes: [UInt8] = []
-        bytes.reserveCapacity(frames.sealedBytes)
-        for piece in body { bytes += piece }
-        guard bytes.count == frames.sealedBytes else { return nil }
-        var start = 0
-        for frame in frames {
-            let end = start + Int(frame.sealedBytes)
-            guard CRC32C.of(bytes[start..<end]) == frame.checksum else { return nil }
-            start = end
+        let homes = (self.cluster.layout?.homes(of: key.name) ?? []).map {
+            RecordLocation(node: $0)
         }
-        self.init(frames: frames, bytes: bytes)
+        sources += homes.filter { !sources.contains($0) }
+        let late = sources.filter { self.silent.contains($0.node) }
+        var fetch = ChunkFetch(self.cluster, timeout: Self.fetchTimeout)
+        let chunk = await fetch.chunk(
+            key.name, checksum: checksum, from: sources.filter { !late.contains($0) } + late,
+            coding: coding)
+        guard let chunk else { return (nil, fetch.silent) }
+        let content = await environment.blocking(.compute) {
+            ChunkBlob(frames: chunk.frames, bytes: chunk.bytes).encoded
+        }
+        let blob = await PackWriter.seal(
+            content, as: BlobID(key.name, checksum: checksum), for: self.repository)
+        return (blob, fetch.silent)
     }
 }

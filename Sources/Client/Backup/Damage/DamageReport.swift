@@ -37,8 +37,8 @@ package struct DamageReport: Sendable {
         let members = Set(stores.map { NodeID($0.id) })
         let running = Set(stores.filter(\.isResponding).map { NodeID($0.id) })
         self.chunkCount = try await DamageScan(rows: rows).run { _, row in
-            guard running.isDisjoint(with: row.holders) else { return .readable }
-            return members.isDisjoint(with: row.holders) ? .lost : .unreachable
+            guard row.margin(counting: running.contains) < 0 else { return .readable }
+            return row.margin(counting: members.contains) < 0 ? .lost : .unreachable
         } visit: { file in
             self.fileCount += 1
             if self.files.count < limit { self.files.append((file, nil)) }

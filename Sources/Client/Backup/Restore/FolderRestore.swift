@@ -80,7 +80,9 @@ package struct FolderRestore: Sendable {
         guard try await drive.usage().freeBytes ?? .max >= sizeBytes else {
             throw Self.refusal(place, "\(sizeBytes) more bytes exceed the drive's quota; raise it")
         }
-        try await target.requireSpace(for: sizeBytes)
+        var space = await RestoreSpace(of: target.cluster)
+        space.copiedBytes = sizeBytes
+        try space.check()
 
         // The owner must see this even if the files go to somebody else's drive.
         let read = AuditEntry(
@@ -189,7 +191,7 @@ private final class SavedBody: BodySource {
             let codec = FrameCodec(chunk: chunk.name, bucketKey: self.key)
             self.plain = []
             for index in 0..<layout.frameCount {
-                guard let frame = codec.open(index, among: frames, layout) else {
+                guard let frame = codec.open(index, frames.dropFirst(index).first, layout) else {
                     throw BackupError.damaged("chunk \(chunk.name) fails authentication")
                 }
                 self.plain += frame
@@ -202,12 +204,11 @@ private final class SavedBody: BodySource {
 
 extension FrameCodec {
     /// Returns the plaintext of a frame, or `nil` if it is absent or not authentic.
-    package func open(
-        _ index: Int, among frames: [ArraySlice<UInt8>], _ layout: SealedLayout
-    ) -> [UInt8]? {
-        guard index < frames.count else { return nil }
+    package func open(_ index: Int, _ frame: ArraySlice<UInt8>?, _ layout: SealedLayout) -> [UInt8]?
+    {
+        guard let frame else { return nil }
         var plain = [UInt8](repeating: 0, count: layout.plainRange(ofFrame: index).count)
-        let isAuthentic = frames[index].withUnsafeBytes { sealed in
+        let isAuthentic = frame.withUnsafeBytes { sealed in
             plain.withUnsafeMutableBytes {
                 self.open(sealed, number: index, isLast: index == layout.frameCount - 1, into: $0)
             }

@@ -1,4 +1,5 @@
 import Catalog
+import Placement
 
 /// Why a backup cannot be restored into a cluster.
 package enum RestoreRefusal: Equatable, Sendable, CustomStringConvertible {
@@ -10,7 +11,9 @@ package enum RestoreRefusal: Equatable, Sendable, CustomStringConvertible {
     case unknownRow(String)
     /// The cluster won't add the CloudFront key with this ID.
     case signerKey(String)
-    case noSpace(missingBytes: UInt64)
+    /// `code` is that of the old cluster, if the new one has none.
+    case noSpace(missingBytes: UInt64, code: ErasureCode?)
+    case noMetadataSpace(node: UInt32, rowBytes: UInt64)
     /// The source or the destination of a `FolderRestore` can't be used.
     case path(String, reason: String)
 
@@ -30,9 +33,15 @@ package enum RestoreRefusal: Equatable, Sendable, CustomStringConvertible {
         case .signerKey(let id):
             "cannot add signing key \(id); delete the new cluster's own with 'holdfast key "
                 + "revoke', and run this again"
-        case .noSpace(let missingBytes):
-            "the running stores lack \(missingBytes / 1_000_000 + 1) MB for all copies; start or "
-                + "add nodes or disks, and run this again"
+        case .noSpace(let missingBytes, let code):
+            "the running stores lack \(missingBytes / 1_000_000 + 1) MB for all chunks; "
+                + (code.map { "they were coded, so run 'holdfast coding on \($0)' first, or " }
+                    ?? "")
+                + "start or add nodes or disks, and run this again"
+        case .noMetadataSpace(let node, let rowBytes):
+            "the metadata disk of node \(node) can't hold its \(rowBytes / 1_000_000 + 1) MB of "
+                + "rows; enlarge it, or add meta nodes and wait until the groups have spread (see "
+                + "'Large clusters' in restore.md)"
         case .path(let path, let reason): "\(path): \(reason)"
         }
     }

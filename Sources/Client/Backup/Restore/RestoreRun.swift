@@ -1,8 +1,10 @@
 import Catalog
 import ClusterClient
+import Health
 import IORuntime
 import ObjectAccess
 import OrderedStorage
+import Placement
 import Primitives
 import Telemetry
 import Wire
@@ -22,6 +24,8 @@ package struct RestoreRun: Sendable {
     }
 
     private static let callTimeout: Duration = .seconds(30)
+    /// Rows are assumed to take at least this fraction of their size on disk.
+    private static let maxCompressionRatio: UInt64 = 4
 
     let reader: BackupReader
     let cluster: ClusterClient
@@ -69,7 +73,7 @@ package struct RestoreRun: Sendable {
         }
         let survey = try await self.survey()
         try await self.require(survey.clusterVersion)
-        try await self.rehearse(survey, resumes: earlier != nil)
+        let space = try await self.rehearse(survey, resumes: earlier != nil)
 
         let restore = try await self.record(isFinished: false)
         let plan = RestorePlan(
@@ -81,7 +85,7 @@ package struct RestoreRun: Sendable {
                 vacant.append(range)
             }
         }
-        var importer = try await RowImporter(self, into: vacant, epoch: restore.epoch)
+        var importer = try await RowImporter(self, into: vacant, space, epoch: restore.epoch)
         try await self.forEachRow(of: plan) { row, slot throws(BackupError) in
             if try await importer.add(row, in: slot) { progress(importer.totals) }
         }
@@ -103,20 +107,45 @@ package struct RestoreRun: Sendable {
         return totals
     }
 
-    /// Throws unless every row and secret can be read, and the stores have space for the chunks.
-    private func rehearse(_ survey: RestoreSurvey, resumes: Bool) async throws(BackupError) {
-        var (sizeBytes, missing) = (UInt64(0), 0)
-        let time = self.reader.backup.time
+    /// Throws unless every row and secret can be read, and there is space for rows and chunks.
+    private func rehearse(_ survey: RestoreSurvey, resumes: Bool) async throws(BackupError)
+        -> RestoreSpace
+    {
+        var space = await RestoreSpace(of: self.cluster, resumes: resumes)
+        var (formerCode, missing) = (ErasureCode?.none, 0)
+        let (time, table) = (self.reader.backup.time, self.cluster.groupTable)
+        var rowBytes: [GroupID?: UInt64] = [:]
         try await self.forEachRow(of: RestorePlan(survey, backupTime: time, started: time)) {
-            row, _ throws(BackupError) in
+            row, slot throws(BackupError) in
+            let size = ImportedRow(name: row.name, value: nil).sizeBytes + row.valueBytes
+            rowBytes[table?.group(owning: slot), default: 0] += UInt64(size)
             if case .secret(let secret, _) = row.content { _ = try self.unwrap(secret) }
-            guard case .chunk(let key, let chunk, _) = row.content else { return }
+            guard case .chunk(let key, let chunk, let code) = row.content else { return }
+            formerCode = formerCode ?? code
             let isPresent = try await self.reader.has(key.name, checksum: chunk.checksum)
-            if isPresent { sizeBytes += UInt64(chunk.sealedLength) } else { missing += 1 }
+            if isPresent { space.add(key, chunk) } else { missing += 1 }
         }
-        try await self.target.requireSpace(for: sizeBytes, resumes: resumes)
-        guard missing > 0 else { return }
-        self.report("the backup lacks \(missing) chunk(s); their files can't be restored")
+        try space.check(formerCode: formerCode)
+        // Once the import has begun, the groups move by their real sizes.
+        if !resumes { try await self.checkMetadataDisks(for: rowBytes) }
+        if missing > 0 {
+            self.report("the backup lacks \(missing) chunk(s); their files can't be restored")
+        }
+        return space
+    }
+
+    private func checkMetadataDisks(for rowBytes: [GroupID?: UInt64]) async throws(BackupError) {
+        let status = await HealthMonitor(self.cluster).check()
+        for report in status.reports {
+            let bytes = status.groups.filter { $0.voters.contains(report.node) }
+                .compactMap { rowBytes[GroupID($0.id)] }.reduce(0, +)
+            guard let free = report.disk?.freeBytes, bytes > free else { continue }
+            guard bytes / Self.maxCompressionRatio <= free else {
+                throw .restoreRefused(.noMetadataSpace(node: report.node, rowBytes: bytes))
+            }
+            self.report(
+                "the rows fit the metadata disk of node \(report.node) only if they compress")
+        }
     }
 
     /// Deletes the files that were imported without a chunk, by the commands that keep sums and
@@ -126,8 +155,8 @@ package struct RestoreRun: Sendable {
         var count = 0
         try await DamageScan(rows: try await LiveRows(self.cluster)).run {
             key, row throws(BackupError) in
-            guard row.holders.isEmpty else { return .readable }
-            return try await self.store(key, checksum: row.checksum).isEmpty ? .lost : .readable
+            guard row.margin < 0 else { return .readable }
+            return try await self.store(key, row) == nil ? .lost : .readable
         } visit: { file throws(BackupError) in
             guard plan.isRestored(file.head.manifest) else { return }
             count += 1

@@ -1,10 +1,8 @@
 import Catalog
 import ClusterClient
 import DriveAccess
-import Health
 import IORuntime
 import ObjectAccess
-import Placement
 import Primitives
 
 /// A running cluster, whose files the operator's process changes as an edge would. The drives'
@@ -34,18 +32,6 @@ struct RestoreTarget: Sendable {
 
     func drive(_ bucket: Bucket) -> DriveHandle {
         self.drives.drive(bucket.name, for: self.subject(in: bucket), deadline: self.deadline)
-    }
-
-    /// Throws unless the running stores can take enough copies of `sizeBytes`, at most one each.
-    ///
-    /// - Parameter resumes: Whether what they already have is part of it.
-    func requireSpace(for sizeBytes: UInt64, resumes: Bool = false) async throws(BackupError) {
-        let stores = await HealthMonitor(self.cluster).stores().compactMap { $0.report?.store }
-        let total = stores.reduce(UInt64(0)) {
-            $0 + min(sizeBytes, $1.usableBytes &+ (resumes ? $1.usedBytes : 0))
-        }
-        let needed = sizeBytes * UInt64(self.cluster.layout?.minCopies ?? 1)
-        guard total >= needed else { throw .restoreRefused(.noSpace(missingBytes: needed - total)) }
     }
 
     /// Permanently deletes a version. If it is current, the previous one takes its place.

@@ -5,7 +5,10 @@ import Cryptography
 import IORuntime
 import MetaNode
 import ObjectAccess
+import PeerTransport
+import Placement
 import Primitives
+import Wire
 
 /// Imports restored rows in batches, each after its chunks are durable.
 ///
@@ -31,13 +34,15 @@ struct RowImporter {
 
     private let run: RestoreRun
     private let epoch: Epoch
+    private var space: RestoreSpace
     private var targets: [Target] = []
     private(set) var totals = RestoreRun.Totals()
 
     /// Makes the groups erase any rows that aren't from this restore.
-    init(_ run: RestoreRun, into ranges: [SlotAssignment], epoch: Epoch) async throws(BackupError) {
-        self.run = run
-        self.epoch = epoch
+    init(_ run: RestoreRun, into ranges: [SlotAssignment], _ space: RestoreSpace, epoch: Epoch)
+        async throws(BackupError)
+    {
+        (self.run, self.space, self.epoch) = (run, space, epoch)
         for range in ranges {
             let clear = ClearImport(slots: range.slots, epoch: epoch)
             // Each command erases some rows.
@@ -96,8 +101,14 @@ struct RowImporter {
                 waiting.append(row)
             }
         }
-        let results = await waiting.concurrentResults { [run] row throws(BackupError) in
-            try await run.value(of: row)
+        var results = await self.values(of: waiting)
+        // If the copies don't fit, the next run checks again with the stores that are left.
+        if self.space.policy != nil, self.space.fitsAsCopies,
+            results.contains(where: { if case .failure(.cluster) = $0 { true } else { false } })
+        {
+            self.run.report("a write failed, so the remaining chunks are restored as copies")
+            self.space.policy = nil
+            results = await self.values(of: waiting)
         }
         for (row, result) in zip(waiting, results) {
             let found = try result.get()
@@ -108,6 +119,12 @@ struct RowImporter {
         _ = try await self.submit(rows, as: target.number, to: target.range)
         self.totals.rows += rows.count
         self.totals.sizeBytes += UInt64(target.size.rowBytes + target.size.chunkBytes)
+    }
+
+    private func values(of rows: [RestoredRow]) async -> [Result<RestoreRun.Value, BackupError>] {
+        await rows.concurrentResults { [run, space] row throws(BackupError) in
+            try await run.value(of: row, in: space)
+        }
     }
 
     /// Returns the number of batches that the group has imported.
@@ -129,18 +146,20 @@ extension RestoreRun {
     private static let writeAttempts = 10
     private static let writePause: Duration = .seconds(1)
 
+    fileprivate typealias Value = (value: [UInt8], isDamaged: Bool)
+
     /// Rewraps a row's secret or stores its chunk, and returns the row's value.
     fileprivate func value(
-        of row: RestoredRow
-    ) async throws(BackupError) -> (value: [UInt8], isDamaged: Bool) {
+        of row: RestoredRow, in space: RestoreSpace
+    ) async throws(BackupError) -> Value {
         switch row.content {
         case .value(let value): return (value, false)
         case .secret(let secret, let value):
             let envelope = try await self.rewrap(secret)
             return (value(envelope), false)
-        case .chunk(let key, let chunk, let value):
-            let holders = try await self.store(key, checksum: chunk.checksum)
-            return (value(holders), holders.isEmpty)
+        case .chunk(let key, let chunk, _):
+            let stored = try await self.store(key, chunk, in: space)
+            return ((stored ?? chunk).encoded, stored == nil)
         }
     }
 
@@ -161,20 +180,63 @@ extension RestoreRun {
         } catch { throw .cluster(error) }
     }
 
-    /// Copies a chunk to the stores, and returns its holders: none if it is damaged.
-    func store(_ key: ChunkKey, checksum: UInt32) async throws(BackupError) -> [NodeID] {
+    /// Writes a chunk to the stores. Returns its row with the holders, or `nil` if it is damaged.
+    func store(
+        _ key: ChunkKey, _ old: ChunkRow, in space: RestoreSpace? = nil
+    ) async throws(BackupError) -> ChunkRow? {
         let chunk: ChunkBlob
-        do { chunk = try await self.reader.chunk(key.name, checksum: checksum) } catch {
+        do { chunk = try await self.reader.chunk(key.name, checksum: old.checksum) } catch {
             guard case .damaged = error else { throw error }
-            return []
+            return nil
         }
-        let put = PutChunkRequest(name: key.name, slot: key.slot, frames: chunk.frames)
+        var row = old
+        guard let code = space?.policy?.code, let homes = space?.fragmentHomes(of: key, row),
+            !homes.isEmpty
+        else {
+            let put = PutChunkRequest(name: key.name, slot: key.slot, frames: chunk.frames)
+            try await self.retryWrite {
+                row.holders = try await self.chunks.store(
+                    put, [chunk.bytes], on: self.cluster.loop, deadline: self.deadline
+                ).holders.sorted()
+            }
+            return row
+        }
+        let cut = await self.environment.blocking(.compute) {
+            StoredRecord(key.name, frames: chunk.frames, body: chunk.frames.slices(of: chunk.bytes))
+                .fragments(code)?.map { (record: $0, digest: FragmentDigest(of: $0)) }
+        }
+        guard let cut else { throw .cluster(.malformed("the fragments of \(key) don't decode")) }
+        let results = await Array(zip(cut, homes)).concurrentResults { pair throws(BackupError) in
+            try await self.put(pair.0.record, in: key.slot, on: pair.1)
+        }
+        for result in results { try result.get() }
+        row.coding = ChunkCoding(code: code, phase: .coded, digests: cut.map(\.digest))
+        for (id, home) in zip(code.fragments, homes) { row[id].holders = [home] }
+        return row
+    }
+
+    /// Returns once a fragment is durable on its home.
+    private func put(_ record: StoredRecord, in slot: Slot, on node: NodeID)
+        async throws(BackupError)
+    {
+        let put = PutChunkRequest(name: record.name, slot: slot, frames: record.frames)
+        let request = PeerRequest(
+            kind: StoreCallKind.putChunks, head: PutChunksRequest(chunks: [put]).encoded,
+            body: [record.bytes], isSealed: true)
+        try await self.retryWrite {
+            let response = try await self.cluster.peers.call(
+                node, request, lane: .bulk, deadline: self.deadline)
+            let answers = try PutChunksResponse(decoding: response.head).chunks
+            if answers == [.full] { throw AccessError.diskFull("node \(node): disk full") }
+            if answers != [.stored] { throw AccessError.unavailable("node \(node): \(answers)") }
+        }
+    }
+
+    private func retryWrite(_ write: () async throws -> Void) async throws(BackupError) {
         var reason = ""
         for _ in 0..<Self.writeAttempts {
             do {
-                return try await self.chunks.store(
-                    put, [chunk.bytes], on: self.cluster.loop, deadline: self.deadline
-                ).holders
+                return try await write()
             } catch {
                 if case AccessError.diskFull(let reason) = error {
                     throw .cluster(.diskFull(reason))

@@ -33,6 +33,7 @@ package struct StatusClient: Sendable {
     /// The timeout per node.
     package static let timeout: Duration = .seconds(3)
     package static let maxResponseBytes = 4 << 20
+    private static let viewsPerRound = 10
 
     package init(_ environment: any Environment, loop: any EventLoop) {
         self.loop = loop
@@ -59,7 +60,14 @@ package struct StatusClient: Sendable {
     package func status(at addresses: [SocketAddress]) async throws(NodeStatusError)
         -> ClusterStatus
     {
-        let results = await self.views(at: addresses)
+        // Each node that is asked calls all others, so ask more only if no member has answered.
+        var results: [Result<ClusterStatus, NodeStatusError>] = []
+        while results.count < addresses.count,
+            !results.contains(where: { (try? $0.get())?.nodes.isEmpty == false })
+        {
+            results += await self.views(
+                at: Array(addresses[results.count...].prefix(Self.viewsPerRound)))
+        }
         let views = results.compactMap { try? $0.get() }
         let members = views.filter { !$0.nodes.isEmpty }
         guard var best = members.max(by: { $0.reports.count < $1.reports.count }) else {

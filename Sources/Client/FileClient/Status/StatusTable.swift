@@ -70,6 +70,9 @@ package struct StatusTable: Sendable {
         guard let capacity = self.status.capacity else { return [] }
         var line = "usable capacity: \(TransferText.size(capacity.usedBytes)) used, "
         line += "\(TransferText.size(capacity.freeBytes)) free"
+        if let free = capacity.freeBytesOnceCoded {
+            line += " (\(TransferText.size(free)) once coded)"
+        }
         if let growth = capacity.growthBytesPerDay {
             line += "; \(growth < 0 ? "-" : "+")\(TransferText.size(growth.magnitude)) a day"
         }
@@ -110,7 +113,7 @@ package struct StatusTable: Sendable {
 
     private var summaryLines: [String] {
         let status = self.status
-        var lines = self.capacityLines + ["copies: " + self.copies]
+        var lines = self.capacityLines + ["copies: " + self.copies] + self.codingLines
         // The guarantee holds only while no node, link or copy is missing.
         let voiding: [HealthCheck] = [
             .noQuorum, .dataLost, .nodeDown, .linkBroken, .copiesMissing, .replicaDamaged,
@@ -125,6 +128,11 @@ package struct StatusTable: Sendable {
             let event =
                 events.indices.contains(losses) ? events[losses] : "the loss of any \(losses) nodes"
             lines.append("durability: an acknowledged write survives " + event)
+            if status.coding?.fragmentCount
+                == status.nodes.count(where: { $0.roles.contains("store") })
+            {
+                lines.append("repair: a lost node can't be repaired until another joins")
+            }
         }
         if let zones = status.zoneSummary(isIntact: isIntact) { lines.append("zones: " + zones) }
         for node in status.nodes {
@@ -150,6 +158,22 @@ package struct StatusTable: Sendable {
         ]
     }
 
+    /// The progress of erasure coding, or nothing if it is off and all chunks have copies.
+    package var codingLines: [String] {
+        let (coding, counts) = (self.status.coding, self.status.repairs)
+        guard coding != nil || counts.chunksCoded > 0 || counts.chunksConverting > 0 else {
+            return []
+        }
+        let name = coding.map { "\($0.dataCount)+\($0.parityCount)" } ?? "returning to copies"
+        let bound = self.status.uncountedGroups.isEmpty ? "" : "at least "
+        let noun = counts.chunksCoded == 1 ? "chunk" : "chunks"
+        let line =
+            "coding: \(name), \(bound)\(counts.chunksCoded) \(noun) coded "
+            + "(\(TransferText.size(counts.bytesCoded))), \(counts.chunksConverting) converting, "
+            + "\(TransferText.size(counts.bytesSaved)) saved"
+        return [line]
+    }
+
     /// A summary of pending copies, which also names the groups that haven't reported theirs.
     private var copies: String {
         let (repairs, uncounted) = (self.status.repairs, self.status.uncountedGroups)
@@ -162,7 +186,9 @@ package struct StatusTable: Sendable {
             words.append(
                 "\(repairs.copiesPending)\(isCounting ? " or more" : "") pending "
                     + "(\(TransferText.size(repairs.bytesPending)))")
-            if uncounted.isEmpty, let left = repairs.secondsLeft {
+            if uncounted.isEmpty, self.status.coding?.obstacle == nil,
+                let left = repairs.secondsLeft
+            {
                 words.append("\(TransferText.span(seconds: left)) left")
             }
         } else if isCounting {

@@ -32,7 +32,9 @@ struct DeletionBacklog: LeaderDuty {
                 in: queue, through: Timestamp(milliseconds: .max), limit: Self.maxChunks)
             {
                 guard let row = try view.chunk(key.name, in: key.slot) else { continue }
-                bytes += UInt64(row.sealedLength) * UInt64(row.holders.count)
+                for record in row.records {
+                    bytes += row.sizeBytes(of: record.fragment) * UInt64(record.holders.count)
+                }
             }
         }
         return bytes

@@ -11,6 +11,8 @@ package final class DutyReports: Sendable {
     package let sweep: SweepCounters
     package let slotMoves: SlotMoveCounters
     package let recount: RecountCounters
+    /// The groups that this node is recounting, or resting from, whatever the term.
+    let recounting = Mutex<Set<GroupID>>([])
     package let repair: RepairGauges
     let webhooks: (delivered: Counter, failed: Counter)
     let events: (delivered: Counter, failed: Counter, discarded: Counter)
@@ -24,6 +26,8 @@ package final class DutyReports: Sendable {
     let mailSent: Counter
     let mailFailures: Counter
     private let outboxes = Mutex<[GroupID: NodeReport.Outbox]>([:])
+    let sizes = Mutex<[GroupID: GroupSize]>([:])
+    package let splitProblem = Mutex<String?>(nil)
     let signOnProblems = Mutex<[GroupID: String]>([:])
 
     init(_ registry: MetricsRegistry) {

@@ -39,7 +39,11 @@ struct HoldingsScan: LeaderDuty {
             let page = try view.chunkRows(after: after, limit: HoldingsBatch.maxChunks)
             var held: [NodeID: [ChunkKey]] = [:]
             for (key, row) in page where row.isLive {
-                for node in row.holders { held[node, default: []].append(key) }
+                for record in row.records {
+                    for node in record.holders {
+                        held[node, default: []].append(key.with(record.fragment))
+                    }
+                }
             }
             return (held, page.next)
         }

@@ -68,7 +68,7 @@ struct LeaderContext: Sendable {
         RetentionSync.self,
         ShareDelivery.self, JobRecovery.self, SlotMover.self, BucketAccounting.self,
         DeletionBacklog.self, WorkDispatch.self, HoldingsScan.self, WebhookDispatch.self,
-        MailDelivery.self, HealthMail.self, EventDelivery.self,
+        MailDelivery.self, HealthMail.self, EventDelivery.self, GroupSizing.self,
     ]
 
     init(_ meta: MetaNode, _ group: GroupID, _ term: Term) {
@@ -80,7 +80,8 @@ struct LeaderContext: Sendable {
     func startDuties() {
         // Group 0 has no expiring rows, but must log its clock too.
         let duties: [any LeaderDuty.Type] =
-            self.group == .system ? [RowExpiry.self, CertificateOrders.self] : Self.duties
+            self.group == .system
+            ? [RowExpiry.self, CertificateOrders.self, GroupGrowth.self] : Self.duties
         for duty in duties { self.meta.loop.spawn { await duty.perform(self) } }
     }
 

@@ -14,10 +14,21 @@ package struct PlacementPlan: Sendable {
         package var after: ChunkKey?
     }
 
+    /// A scan for the chunks to encode or decode.
+    package struct ConversionScan: Equatable, Sendable {
+        var after: ChunkKey?
+        /// The number of steps so far.
+        var steps = 0
+
+        package init() {}
+    }
+
     /// The commands to propose together, in order.
     package private(set) var operations: [AnyCommand] = []
     /// The scan to continue once the commands are applied, if any.
     package private(set) var scan: Scan?
+    /// Likewise. It stays as it was while conversions must wait.
+    package private(set) var conversionScan: ConversionScan?
     package let ledger: RepairLedger
     /// The log time at which the oldest under-replicated chunk lost a copy.
     package let underReplicatedSince: Timestamp?
@@ -25,6 +36,9 @@ package struct PlacementPlan: Sendable {
     private let layout: Layout
     private let applied: AppliedPosition
     private let limit: Int
+    private let now: Timestamp
+    /// The start times of the encodings that may continue, or `nil` if the stores don't allow any.
+    private let encodingTimes: Range<Timestamp>?
     private var chunks: [PlacedChunk] = []
     private var uncounted: Set<NodeID> = []
 
@@ -35,13 +49,20 @@ package struct PlacementPlan: Sendable {
     ///   - clock: The leader's clock, since log time stands still in a group without writes.
     package init(
         of view: CatalogView, by layout: Layout, after scan: Scan?, at clock: Timestamp,
-        _ settings: PlacementSettings
+        _ settings: PlacementSettings, converting conversionScan: ConversionScan? = nil
     ) throws(StoreError) {
+        self.conversionScan = conversionScan
         self.ledger = try view.repairLedger()
         self.underReplicatedSince = try view.underReplicatedSince()
         self.layout = layout
         self.applied = try view.applied() ?? .start
         self.limit = settings.chunksPerCommand
+        let now = max(clock, self.applied.time)
+        let overdue = now + settings.conversionTimeout * -1
+        self.now = now
+        self.encodingTimes =
+            layout.coding?.policy.code.obstacle(on: layout.nodes) == nil
+            ? overdue..<now + .seconds(1) : nil
         guard self.ledger.layout == layout.version else {
             // If the group follows a newer layout, wait until this process has it too.
             if self.ledger.layout < layout.version {
@@ -49,17 +70,22 @@ package struct PlacementPlan: Sendable {
             }
             return
         }
-        let now = max(clock, self.applied.time)
-        var due = try view.oldest(
-            in: .unplaced, through: now + settings.grace * -1, limit: self.limit)
-        // What was queued while the clock was ahead must not wait for that date.
-        due += try view.oldest(
-            in: .unplaced, from: now + .seconds(1), through: Timestamp(milliseconds: .max),
-            limit: self.limit - due.count)
+        var due: [ChunkKey] = []
+        for (queue, time) in [
+            (ChunkQueue.unplaced, now + settings.grace * -1), (.converting, overdue),
+        ]
+        where queue == .unplaced || self.ledger.count.chunksConverting > 0 {
+            due += try view.oldest(in: queue, through: time, limit: self.limit - due.count)
+            // What was queued while the clock was ahead must not wait for that date.
+            due += try view.oldest(
+                in: queue, from: now + .seconds(1), through: Timestamp(milliseconds: .max),
+                limit: self.limit - due.count)
+        }
         for key in due {
             if let row = try view.chunk(key.name, in: key.slot) { self.examine(at: row, key) }
         }
         let scanStart = try self.resume(scan, over: view, rows: settings.rowsPerStep)
+        try self.startConversions(in: view, settings)
         if !self.chunks.isEmpty {
             self.operations.append(
                 AnyCommand(
@@ -104,17 +130,60 @@ package struct PlacementPlan: Sendable {
         return nil
     }
 
-    /// Adds a chunk to the command if its homes or copies must change.
-    private mutating func examine(at row: ChunkRow, _ key: ChunkKey) {
-        guard row.isLive else { return }
-        let uncounted = row.nodes.filter {
+    /// Advances the conversion scan, unless any repair is waiting.
+    private mutating func startConversions(
+        in view: CatalogView, _ settings: PlacementSettings
+    ) throws(StoreError) {
+        let count = self.ledger.count
+        if self.layout.coding == nil, count.chunksCoded == 0 { self.conversionScan = nil }
+        let free = settings.maxConversions - Int(clamping: count.chunksConverting)
+        guard var scan = self.conversionScan, !self.isCounting, count.copiesPending == 0, free > 0
+        else { return }
+        let limit = min(self.limit, self.chunks.count + free)
+        let page = try view.chunkRows(after: scan.after, limit: settings.rowsPerStep)
+        for (key, row) in page {
+            guard self.chunks.count < limit else { return self.conversionScan = scan }
+            // A chunk under repair is left to its queue, and so keeps its grace period.
+            if row.repair?.isUnplaced != true { self.examine(at: row, key, mayConvert: true) }
+            scan.after = key
+        }
+        (scan.after, scan.steps) = (page.next, scan.steps + 1)
+        self.conversionScan = page.next == nil ? nil : scan
+    }
+
+    /// Returns the form that a chunk should have, or `nil` if it waits for its turn to be decoded.
+    private func form(of row: ChunkRow, _ name: ChunkName, mayConvert: Bool) -> ChunkForm? {
+        if let policy = self.layout.coding?.policy, row.coding?.code ?? policy.code == policy.code {
+            let isWanted =
+                row.coding != nil
+                || mayConvert && row.references > 0
+                    && policy.selects(name, sealedBytes: row.sealedLength, at: self.now)
+            let mayEncode = self.encodingTimes?.contains(row.coding?.since ?? self.now) ?? false
+            guard row.verifiedCoding != nil || isWanted && mayEncode else { return .copies }
+            return .fragments(policy.code, homes: self.layout.fragmentHomes(of: name))
+        }
+        guard let coding = row.verifiedCoding else { return .copies }
+        // The layout has no homes for these fragments, so decoding is their only repair.
+        let isSound = coding.code.fragments.allSatisfy { id in
+            row[id].holders.contains { self.layout.descriptor(of: $0)?.state == .active }
+        }
+        guard isSound else { return .urgentCopies }
+        return mayConvert || row.records.contains { $0.repair != nil } ? .copies : nil
+    }
+
+    /// Adds a chunk to the command if its form, homes or copies must change.
+    private mutating func examine(at row: ChunkRow, _ key: ChunkKey, mayConvert: Bool = false) {
+        guard row.isLive, let form = self.form(of: row, key.name, mayConvert: mayConvert) else {
+            return
+        }
+        let uncounted = (row.nodes + self.layout.fragmentHomes(of: key.name)).filter {
             !(self.layout.descriptor(of: $0)?.state.isCounted ?? false)
         }
-        let homes = self.layout.homes(of: key.name)
+        let chunk = PlacedChunk(key: key, homes: self.layout.homes(of: key.name), form: form)
         let placed = row.placed(
-            at: homes, without: uncounted, index: self.applied.index, time: self.applied.time)
+            as: chunk, without: uncounted, index: self.applied.index, time: self.applied.time)
         guard placed != row else { return }
         self.uncounted.formUnion(uncounted)
-        self.chunks.append(PlacedChunk(key: key, homes: homes))
+        self.chunks.append(chunk)
     }
 }

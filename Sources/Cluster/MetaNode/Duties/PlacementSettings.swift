@@ -16,6 +16,10 @@ package struct PlacementSettings: Sendable, Equatable {
     package var rowsPerStep = 8_192
     /// The maximum number of chunks per command. At most `CatalogLimits.chunksPerSweep`.
     package var chunksPerCommand = 512
+    /// The number of a group's chunks that may have both copies and fragments, which takes space.
+    package var maxConversions = 1_024
+    /// The time after which an encoding is abandoned, so that a full store doesn't stop all others.
+    package var conversionTimeout: Duration = .seconds(3_600)
     /// How long a store may be unreachable before its chunks are reassigned. Much longer than a
     /// reboot, because all of them must then be copied.
     package var storeTimeout: Duration = .seconds(600)
@@ -48,7 +52,7 @@ package struct RepairGauges: Sendable {
             "holdfast_repair_pending_bytes", help: "Total size of the pending copies.")
         self.chunksWithOneCopy = registry.gauge(
             "holdfast_repair_chunks_with_one_copy",
-            help: "Under-replicated chunks with only one copy.")
+            help: "Under-replicated chunks with only one copy, or no spare fragment.")
         self.chunksWithoutCopy = registry.gauge(
             "holdfast_repair_chunks_without_copy",
             help: "Chunks without a verified copy. Must return to 0 once the stores have checked.")

@@ -16,6 +16,9 @@ struct Placer: LeaderDuty {
     private let lead: LeaderContext
     private var periods: JitteredPeriods
     private var scan: PlacementPlan.Scan?
+    private var conversionScan = PlacementPlan.ConversionScan()
+    /// When the next conversion scan is due, unless the layout changes first.
+    private var conversionsDue: (at: Instant, layout: LayoutVersion)?
     private var repairRate = RepairRate()
     private var inOneZone: (holders: [NodeID], at: Instant)?
     /// How many of the chunks that lack a copy are checked for being in one zone.
@@ -40,20 +43,40 @@ struct Placer: LeaderDuty {
     mutating func step() async throws(StoreError) -> Duration? {
         guard let layout = self.lead.layout, let time = self.lead.time else { return nil }
         let (scan, settings) = (self.scan, self.settings)
+        let converting = self.dueConversionScan(by: layout)
         let found = try await self.lead.read { (view) throws(StoreError) in
-            try PlacementPlan(of: view, by: layout, after: scan, at: time, settings)
+            try PlacementPlan(
+                of: view, by: layout, after: scan, at: time, settings, converting: converting)
         }
         guard let plan = found else { return nil }
         try await self.sampleZones(after: plan, by: layout)
         self.note(plan, at: time)
-        guard !plan.operations.isEmpty else {
-            self.scan = plan.scan
-            if plan.isBusy { return self.settings.busyPause }
-            return plan.ledger.count.copiesPending > 0 ? self.settings.repairPause : nil
-        }
-        guard await self.lead.propose(plan.operations) != nil else { return nil }
+        if !plan.operations.isEmpty, await self.lead.propose(plan.operations) == nil { return nil }
         self.scan = plan.scan
-        return self.settings.busyPause
+        if let converting, plan.conversionScan == nil {
+            // Chunks are converted by twice their minimum age, unless scans would never rest.
+            let age = Duration.seconds(min(layout.coding?.policy.minAgeSeconds ?? 0, 86_400))
+            let pause = max(age, settings.period * (converting.steps + 1))
+            self.conversionsDue = (self.lead.now + pause, layout.version)
+        }
+        if converting != nil { self.conversionScan = plan.conversionScan ?? .init() }
+        if plan.isBusy || plan.conversionScan.map({ $0 != converting }) == true {
+            return settings.busyPause
+        }
+        let count = plan.ledger.count
+        return count.copiesPending > 0 || count.chunksConverting > 0 ? settings.repairPause : nil
+    }
+
+    /// A conversion needs all its stores, so none begins while one is down.
+    private mutating func dueConversionScan(by layout: Layout) -> PlacementPlan.ConversionScan? {
+        let due = self.conversionsDue.flatMap { $0.layout == layout.version ? $0.at : nil }
+        if due == nil {
+            (self.conversionsDue, self.conversionScan) = ((self.lead.now, layout.version), .init())
+        }
+        guard due ?? self.lead.now <= self.lead.now,
+            layout.nodes.allSatisfy({ $0.state != .active || self.lead.cluster.isLive($0.id) })
+        else { return nil }
+        return self.conversionScan
     }
 
     /// Rows don't name zones, so the ledger can't count the chunks that are in only one.
@@ -66,15 +89,22 @@ struct Placer: LeaderDuty {
             return
         }
         if let last = self.inOneZone, self.lead.now - last.at < self.settings.period { return }
+        let down = Set(stores.filter { !self.lead.cluster.isLive($0) })
         let found = try await self.lead.read { (view) throws(StoreError) -> [NodeID] in
             var found: [NodeID] = []
             let end = Timestamp(milliseconds: .max)
             for key in try view.oldest(
                 in: .underReplicated, through: end, limit: Self.zoneSampleSize)
             {
-                let holders = try view.chunk(key.name, in: key.slot)?.holders ?? []
-                if holders.count > 1, layout.zones(of: holders).count == 1 {
-                    found.append(holders[0])
+                guard let row = try view.chunk(key.name, in: key.slot), row.margin > 0 else {
+                    continue
+                }
+                // Fragments may depend on several zones. One that is down matters most.
+                let needed = row.records.flatMap(\.holders).filter { holder in
+                    row.margin(counting: { layout.zones(of: [$0, holder]).count > 1 }) < 0
+                }
+                if let node = needed.first(where: down.contains) ?? needed.first {
+                    found.append(node)
                 }
             }
             return found

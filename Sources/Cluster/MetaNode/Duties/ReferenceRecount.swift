@@ -13,14 +13,17 @@ import Telemetry
 /// as deltas, which stay valid if the state has changed since. A count that falls to zero leads to
 /// the usual deletion after the grace period. A count that rises also revives a chunk that was
 /// wrongly marked for deletion.
+///
+/// A large group takes hours, so elections must neither postpone nor end a recount. It is due at
+/// fixed times, and a deposed leader finishes it. That node logs what it finds, but can correct it
+/// only if it leads again by then.
 struct ReferenceRecount: LeaderDuty {
     static let name = "recount"
     private let lead: LeaderContext
-    private var periods: JitteredPeriods
 
-    /// The rows per step and the pause between steps: about 40 MB/s with 4 KiB manifests.
     private static let rowsPerStep = 1_024
-    private static let stepPause: Duration = .milliseconds(100)
+    /// A node rests this many times as long as a recount took, so large groups get fewer.
+    private static let restFactor = 3
     /// The number of chunks recounted at once, which takes a few megabytes.
     private static let chunksPerTally = 65_536
     /// The maximum number of corrections per recount. The next recount finds the rest.
@@ -31,24 +34,31 @@ struct ReferenceRecount: LeaderDuty {
 
     init(_ lead: LeaderContext) {
         self.lead = lead
-        self.periods = JitteredPeriods(lead.environment)
     }
 
     private enum RecountError: Error {
-        /// The leadership ended or the node is stopping.
+        /// The state was replaced or fenced, or the node is stopping.
         case over
         case store(StoreError)
     }
 
-    mutating func defaultPause() -> Duration {
-        self.periods.next(of: self.lead.settings.sweep.recountPeriod)
+    /// Returns the time until the group's next turn. Each group has its own offset in the period.
+    func defaultPause() -> Duration {
+        let period = UInt64(self.lead.settings.sweep.recountPeriod.wholeNanoseconds / 1_000_000)
+        let now = UInt64(clamping: self.lead.environment.wallClock.milliseconds)
+        let offset = StableHash.mix(UInt64(self.lead.group.rawValue))
+        return .milliseconds(period - (now &+ offset) % period)
     }
 
-    mutating func step() async throws(StoreError) -> Duration? {
+    func step() async throws(StoreError) -> Duration? {
+        let (lead, began) = (self.lead, self.lead.now)
+        guard lead.reports.recounting.withLock({ $0.insert(lead.group).inserted }) else {
+            return nil
+        }
+        defer { lead.reports.recounting.withLock { _ = $0.remove(lead.group) } }
         do throws(RecountError) {
-            if let state = self.lead.state {
-                self.lead.reports.recounted(try await self.recount(state))
-            }
+            if let state = lead.state { lead.reports.recounted(try await self.recount(state)) }
+            _ = await lead.isLeading(after: (lead.now - began) * Self.restFactor)
         } catch {
             if case .store(let failure) = error { throw failure }
         }
@@ -63,12 +73,12 @@ struct ReferenceRecount: LeaderDuty {
                 try view.applied()?.index ?? .zero
             }
         } catch { throw .store(error) }
-        let sums = try await self.scan(view, ReferenceSums())
+        let sums = try await self.scan(view, of: state, ReferenceSums())
         var result = RecountResult(
             asOf: asOf, chunks: sums.chunks, references: sums.references)
         var corrections: [CorrectReferences.Correction] = []
         for part in sums.differing where corrections.count < Self.correctionsPerRecount {
-            corrections += try await self.differences(in: part, of: view)
+            corrections += try await self.differences(in: part, view, of: state)
         }
         corrections = Array(corrections.prefix(Self.correctionsPerRecount))
         guard !corrections.isEmpty else { return result }
@@ -80,19 +90,19 @@ struct ReferenceRecount: LeaderDuty {
 
     /// Recounts a partition's chunks, narrowing it until the tally fits in memory.
     private func differences(
-        in part: ReferencePart, of view: CatalogView
+        in part: ReferencePart, _ view: CatalogView, of state: GroupState
     ) async throws(RecountError) -> [CorrectReferences.Correction] {
         var part = part
         while true {
             let tally = try await self.scan(
-                view, ReferenceTally(part, limit: Self.chunksPerTally))
+                view, of: state, ReferenceTally(part, limit: Self.chunksPerTally))
             guard tally.isOverfull, let narrowed = part.narrowed else { return tally.corrections }
             part = narrowed
         }
     }
 
     private func scan<Count: ReferenceCounting & Sendable>(
-        _ view: CatalogView, _ count: Count
+        _ view: CatalogView, of state: GroupState, _ count: Count
     ) async throws(RecountError) -> Count {
         var scan = ReferenceScan()
         var count = count
@@ -106,9 +116,14 @@ struct ReferenceRecount: LeaderDuty {
                     return (scan, count)
                 }
             } catch { throw .store(error) }
-            guard await self.lead.isLeading else { throw .over }
-            guard !scan.isFinished else { break }
-            guard await self.lead.isLeading(after: Self.stepPause) else { throw .over }
+            let (meta, pause) = (self.lead.meta, self.lead.settings.sweep.recountPause)
+            if !scan.isFinished, await !meta.isStopped {
+                do { try await meta.loop.sleep(for: pause) } catch { throw .over }
+            }
+            // The feed identifies the state even if the replica was removed and added again.
+            guard await !meta.isStopped, !meta.isFenced(state.group),
+                self.lead.state?.feed === state.feed
+            else { throw .over }
         }
         return count
     }

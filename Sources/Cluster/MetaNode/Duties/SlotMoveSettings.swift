@@ -4,6 +4,12 @@ import Telemetry
 
 /// The configuration of slot moves.
 package struct SlotMoveSettings: Sendable, Equatable {
+    /// The size of its slots' rows above which a group is split.
+    package var groupBytes: UInt64 = 16 << 30
+    /// How often the groups are measured.
+    package var sizePeriod: Duration = .seconds(30)
+    /// The number of replicas at which this node takes no further group.
+    package var maxReplicas = 16
     /// The time between checks for a move.
     package var period: Duration = .seconds(1)
     package var retryPause: Duration = .milliseconds(250)

@@ -10,6 +10,8 @@ import Telemetry
 struct SlotMover: LeaderDuty {
     static let name = "slot moves"
     private let lead: LeaderContext
+    /// Whether an attempt, perhaps the former leader's, may have left slots without an owner.
+    private var isInDoubt = true
 
     init(_ lead: LeaderContext) { self.lead = lead }
 
@@ -42,8 +44,13 @@ struct SlotMover: LeaderDuty {
 
     func defaultPause() -> Duration { self.settings.period }
 
-    func step() async throws(StoreError) -> Duration? {
+    mutating func step() async throws(StoreError) -> Duration? {
+        if self.isInDoubt, !self.lead.meta.followsSystemGroup {
+            await self.lead.meta.refreshTables()
+        }
+        self.isInDoubt = false
         guard let move = await self.nextMove() else { return nil }
+        self.isInDoubt = true
         do throws(MoveError) { try await self.perform(move) } catch {
             switch error {
             // The local group table may predate the end of the move.
@@ -239,13 +246,17 @@ struct SlotMover: LeaderDuty {
     }
 
     private func adopt(_ move: SlotMove, above floor: UInt64) async throws(MoveError) {
-        let clock: GroupClock?
+        let found: (GroupClock, BackupHold?)?
         do throws(StoreError) {
-            clock = try await self.lead.read { (view) throws(StoreError) in try view.clock() }
+            found = try await self.lead.read { (view) throws(StoreError) in
+                (try view.clock(), try view.backupHold())
+            }
         } catch { throw .unanswered }
-        guard clock != nil else { throw .over }
+        guard let (clock, hold) = found else { throw .over }
         let result = try await self.propose(
-            AdoptSlots(slots: move.slots, epoch: move.adoption, versionFloor: floor, clock: clock),
+            AdoptSlots(
+                slots: move.slots, epoch: move.adoption, versionFloor: floor, clock: clock,
+                hold: hold),
             in: move.to, timeout: self.settings.gapTimeout)
         guard result == .slotsAdopted(move.adoption) else { throw .refused(CommandResult(result)) }
     }

@@ -22,8 +22,10 @@ package struct SweepSettings: Sendable, Equatable {
     package var manifestsPerStep = 8
     /// The log time without a new part after which an upload is aborted.
     package var uploadTimeout: Duration = .seconds(7 * 86_400)
-    /// The time between recounts, which read all of a group's manifests. It varies by 25%.
+    /// The time between recounts, which read all of a group's manifests.
     package var recountPeriod: Duration = .seconds(6 * 3_600)
+    /// The pause between a recount's steps: about 40 MB/s with 4 KiB manifests.
+    package var recountPause: Duration = .milliseconds(100)
 
     package init() {}
 }

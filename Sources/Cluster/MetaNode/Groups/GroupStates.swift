@@ -47,6 +47,8 @@ package struct GroupState: Sendable {
 /// time; reads from it succeed until its store is closed, and then throw.
 package final class GroupStates: Sendable {
     private let states: Mutex<[GroupID: GroupState]>
+    /// Group 0's table as of an applied index. Every group's leader reads it each second.
+    let groupTable = Mutex<(applied: LogIndex?, table: GroupTable?)>((nil, nil))
 
     init(_ states: [GroupState]) {
         self.states = Mutex(

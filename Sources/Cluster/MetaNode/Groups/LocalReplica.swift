@@ -23,6 +23,11 @@ struct LocalReplica: ~Copyable {
         return self.raft.drain()
     }
 
+    mutating func startSurvey(of voters: [NodeID]) {
+        self.mayHaveEffects = true
+        self.raft.startSurvey(of: voters)
+    }
+
     mutating func loseState() {
         self.mayHaveEffects = true
         self.raft.loseState()

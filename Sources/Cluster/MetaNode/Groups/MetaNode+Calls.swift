@@ -41,8 +41,12 @@ extension MetaNode {
                 let answer = try await MayLeaveRequest(decoding: request.head).answer(
                     to: peer, on: self)
                 return .response(PeerResponse(head: answer.encoded))
+            case MetaCallKind.groupSizes:
+                return .response(PeerResponse(fitting: await GroupSizing.report(of: self).encoded))
             case MetaCallKind.query:
                 return try await request.serve { try await self.answer($0, askedBy: caller) }
+            case MetaCallKind.storeWork:
+                return try await request.serve { try await self.work($0, for: peer) }
             case MetaCallKind.follow:
                 let answer = await self.answer(try FollowRequest(decoding: request.head))
                 return .response(PeerResponse(fitting: answer.encoded))
@@ -63,19 +67,28 @@ extension MetaNode {
                 return try await request.serve {
                     try await self.snapshotSender.views.answer($0, on: self)
                 }
-            case MetaCallKind.snapshotManifest:
-                return self.snapshotSender.registry.answer(
-                    try SnapshotManifestRequest(decoding: request.head), from: peer)
-            case MetaCallKind.snapshotPiece:
-                return await self.snapshotSender.registry.answer(
-                    try SnapshotPieceRequest(decoding: request.head), from: peer)
-            case MetaCallKind.snapshotWanted:
-                return await self.snapshotSender.answer(
-                    try SnapshotWantedRequest(decoding: request.head), from: peer, on: self)
+            case MetaCallKind.snapshotManifest...MetaCallKind.snapshotWanted:
+                return try await self.answerSnapshotCall(request, from: peer)
             default:
                 return try await SecretCalls(self).answer(request, from: caller)
             }
         } catch { return CallFailure(error, serving: request.kind).reply }
+    }
+
+    private nonisolated func answerSnapshotCall(_ request: PeerRequest, from peer: NodeID)
+        async throws -> PeerReply
+    {
+        switch request.kind {
+        case MetaCallKind.snapshotManifest:
+            return self.snapshotSender.registry.answer(
+                try SnapshotManifestRequest(decoding: request.head), from: peer)
+        case MetaCallKind.snapshotPiece:
+            return await self.snapshotSender.registry.answer(
+                try SnapshotPieceRequest(decoding: request.head), from: peer)
+        default:
+            return await self.snapshotSender.answer(
+                try SnapshotWantedRequest(decoding: request.head), from: peer, on: self)
+        }
     }
 
     /// Receives a one-way envelope of Raft messages.
@@ -250,6 +263,28 @@ extension MetaNode {
                 current.feed.through ?? .zero >= reached
             else { throw error }
             return try await self.answer(query, from: current, reached: reached)
+        }
+    }
+
+    private func work(_ call: StoreWorkCall, for store: NodeID) async throws -> StoreWork {
+        try self.requireLeading(call.group)
+        self.activity.storeAsked(store, isDiskFull: call.isDiskFull, at: self.environment.now)
+        let states = self.groupOrder.filter { $0 != .system && self.leads($0) }.compactMap {
+            self.states[$0]
+        }
+        let list = ListDeletions(node: store, after: nil, limit: 1, isDiskFull: call.isDiskFull)
+        return await self.environment.blocking(.metadata) {
+            var hasWork: [GroupID: Bool] = [:]
+            for state in states {
+                do throws(StoreError) {
+                    let page = try CatalogView(state.store.snapshot()).deletions(list)
+                    hasWork[state.group] = page != DeletionPage(chunks: Page())
+                } catch {
+                    // The store's own query reports the error.
+                    hasWork[state.group] = true
+                }
+            }
+            return StoreWork(hasWork: hasWork)
         }
     }
 

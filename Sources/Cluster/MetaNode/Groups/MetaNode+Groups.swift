@@ -1,3 +1,4 @@
+import Catalog
 import Consensus
 import IORuntime
 import OrderedStorage
@@ -19,8 +20,9 @@ struct ReplicaChanges {
 extension MetaNode {
     /// Starts the group's replica from disk, or an empty one. Does nothing if it is running.
     ///
+    /// - Parameter founders: The first voters, if group 0 has just confirmed that the group is new.
     /// - Throws: `MetaError` if the replica is damaged beyond recovery or cannot be opened.
-    package func addGroup(_ group: GroupID) async throws(MetaError) {
+    package func addGroup(_ group: GroupID, founders: [NodeID] = []) async throws(MetaError) {
         guard !self.isStopped, self.groups[group] == nil,
             self.replicaChanges.opening.insert(group).inserted
         else { return }
@@ -32,12 +34,17 @@ extension MetaNode {
         }
         let (tables, settings, stores) = (self.tables, self.settings, self.stores)
         let files = self.environment.files
-        let opened = try await self.environment.blocking(.metadata) {
+        var opened = try await self.environment.blocking(.metadata) {
             () throws(MetaError) -> OpenedMeta.Group in
             try OpenedMeta.Group(group, tables, settings, stores, files)
         }
         guard !self.isStopped else { return }
+        if opened.members == .unknown { opened.members = Configuration(voters: founders) }
         self.groups[group] = GroupDriver(opened, settings, self.environment)
+        // The disk may have been restored from before this node first joined the group.
+        if opened.members == .unknown, let known = self.groupTable()?.descriptor(of: group) {
+            self.groups[group]?.replica.startSurvey(of: known.voters)
+        }
         self.groupOrder = self.groups.keys.sorted()
         if opened.metadata.isStateRejected {
             self.snapshotInstaller.requestState(of: group, on: self)

@@ -114,7 +114,7 @@ extension MetaNode {
         }
         let isDiskLow =
             self.disk.space != .ample
-            && self.disk.majorityHasFreeSpace(of: self.metaNodes, without: self.node)
+            && self.disk.majorityHasFreeSpace(of: driver.replica.members.voters, without: self.node)
         if isDiskLow, handOver(because: "low disk space") { return true }
         if self.links.mustYield, handOver(because: "packet loss", to: self.links.isWellConnected) {
             return true

@@ -145,13 +145,16 @@ final class DiskWatch {
 
     /// Returns why a leader lacks the disk space for a proposal, if it does.
     func refusal(of request: ProposeRequest, on meta: isolated MetaNode) -> GroupRefusal? {
-        let hasFreeSpace = self.space == .ample && self.majorityHasFreeSpace(of: meta.metaNodes)
+        let voters = meta.groups[request.group]?.replica.members.voters ?? []
+        // A replica that doesn't know the voters refuses anyway, and names the leader.
+        guard !voters.isEmpty else { return nil }
+        let hasFreeSpace = self.space == .ample && self.majorityHasFreeSpace(of: voters)
         guard !hasFreeSpace,
             self.space == .exhausted || Self.grows(request, in: meta.states[request.group])
         else { return nil }
         self.counters.refusedFull.add()
         // If only this leader's disk is full, it transfers leadership and a retry will succeed.
-        return self.majorityHasFreeSpace(of: meta.metaNodes, without: self.node)
+        return self.majorityHasFreeSpace(of: voters, without: self.node)
             ? .overloaded : .diskFull
     }
 

@@ -37,6 +37,8 @@ extension NodeReport.Repairs {
         self.holdersInOneZone = Set(progress.holdersInOneZone).map(\.rawValue).sorted()
         self.chunksWithOneCopy = count.chunksWithOneCopy
         self.chunksWithoutCopy = count.chunksWithoutCopy
+        (self.chunksConverting, self.chunksCoded) = (count.chunksConverting, count.chunksCoded)
+        (self.bytesCoded, self.codedDiskBytes) = (count.bytesCoded, count.codedDiskBytes)
         if progress.bytesPerSecond > 0 { self.bytesPerSecond = progress.bytesPerSecond }
     }
 }

@@ -17,7 +17,7 @@ struct OpenedMeta: Sendable {
         let log: RestoredLog
         let applied: LogIndex
         /// The configuration at the applied index.
-        let members: Configuration
+        var members: Configuration
         let finding: ReplicaFinding
         /// Whether the log's store has corrupt blocks.
         let isStoreCorrupt: Bool
@@ -73,7 +73,7 @@ extension OpenedMeta.Group {
             on: group, metadata.stateGeneration, settings, stores, files)
         openStore = state.store
         let members = try MetaError.of { () throws(RaftLogTables.Failure) in
-            try state.configuration() ?? settings.firstConfiguration
+            try state.configuration() ?? settings.firstConfiguration(of: group)
         }
         let position = try MetaError.of { () throws(RaftLogTables.Failure) in
             try state.durablePosition() ?? .start
@@ -112,7 +112,7 @@ private struct FoundState {
         }
         do throws(RaftLogTables.Failure) {
             let applied = try state.durablyApplied()
-            let members = try state.configuration() ?? settings.firstConfiguration
+            let members = try state.configuration() ?? settings.firstConfiguration(of: group)
             // Otherwise the replay would stop at the same corrupt block as the last process. A sole
             // voter keeps its state, because nothing could replace it.
             if settings.isAfterDiskFailure, members.voters != [settings.node] {
@@ -239,7 +239,7 @@ extension OpenedMeta {
         }
         // Replicas that were added or removed have metadata rows. A founding voter also has
         // replicas without one. A node that joined later learns its replicas from group 0.
-        let first = settings.firstConfiguration == .unknown ? [] : settings.groups
+        let first = settings.voters.contains(settings.node) ? settings.groups : []
         let groups = try Self.openGroups(
             Set(first).union(allMetadata.keys).filter { allMetadata[$0]?.isRemoved != true },
             tables, settings, stores, files)

@@ -33,7 +33,10 @@ package struct LocalMasterKeys: Sendable {
 
     /// Returns the local replica's key state, or an empty one if it cannot be read.
     func known(of group: GroupID) async -> MasterKeys {
-        await self.meta.query(MasterKeysQuery(), of: group, .local) ?? MasterKeys()
+        if group == .system, !self.meta.followsSystemGroup {
+            return self.meta.cluster.masterKeys ?? MasterKeys()
+        }
+        return await self.meta.query(MasterKeysQuery(), of: group, .local) ?? MasterKeys()
     }
 
     /// Replaces the process's keys with those from the key file. A key that is not retired is kept

@@ -45,7 +45,7 @@ struct MasterKeyRotation: Sendable {
     private func takeSteps() async {
         let system = await self.local.known(of: .system)
         self.local.warnOfMissingKeys(system)
-        for group in self.settings.groups.sorted() where await self.meta.leads(group) {
+        for group in self.meta.states.groups where await self.meta.leads(group) {
             // A local read suffices to detect work. Most clusters never rotate, and this check must
             // not cost a round trip.
             let own = await self.local.known(of: group)
@@ -167,10 +167,10 @@ struct MasterKeyRotation: Sendable {
         else { return }
         // Read the table before counting, since a concurrent slot move could hide a secret.
         guard let table = await self.meta.query(GroupTableQuery(), of: .system, .linearizable),
-            table.moves.isEmpty
+            table.moves.isEmpty, table.newGroup == nil
         else { return }
         var needed = Set(system.secrets.map(\.key))
-        for group in self.settings.groups where group != .system {
+        for group in table.groups.map(\.id) where group != .system {
             // A group that has not applied the rotation still accepts secrets under older keys.
             guard let keys = await self.masterKeysAnywhere(of: group),
                 keys.generation == system.generation
@@ -188,20 +188,11 @@ struct MasterKeyRotation: Sendable {
 
     /// Returns the key state from a group's leader, or `nil` if no leader answers.
     private func masterKeysAnywhere(of group: GroupID) async -> MasterKeys? {
-        if await self.meta.leads(group) {
-            return await self.meta.query(MasterKeysQuery(), of: group, .linearizable)
-        }
-        let call = QueryRequest(
-            group: group, freshness: .linearizable, query: AnyQuery(MasterKeysQuery()))
-        for node in self.meta.metaNodes where node != self.meta.node {
-            do {
-                let response = try await self.meta.peers.call(
-                    node, call.peerRequest, lane: .control,
-                    deadline: self.environment.now + Self.callTimeout)
-                let found = try QueryRequest.Response(decoding: response.fittedMessage).get()
-                if let keys = found.answer.found(by: MasterKeysQuery.self) { return keys }
-            } catch { continue }
-        }
-        return nil
+        do throws(ClusterError) {
+            return try await self.meta.cluster.query(
+                MasterKeysQuery(), in: group, freshness: .linearizable,
+                deadline: self.environment.now + Self.callTimeout
+            ).found
+        } catch { return nil }
     }
 }

@@ -37,7 +37,8 @@ struct FetchedSnapshot: Sendable {
             throw .otherState
         }
         do throws(RaftLogTables.Failure) {
-            return (state, applied, try state.configuration() ?? self.settings.firstConfiguration)
+            let first = self.settings.firstConfiguration(of: self.group)
+            return (state, applied, try state.configuration() ?? first)
         } catch {
             state.store.close()
             throw .log(error)

@@ -119,7 +119,7 @@ package enum LayoutPlan {
 
     /// Returns whether homes no longer count, so that copies are lost and the change cannot wait.
     package static func isUrgent(_ nodes: [NodeDescriptor], after layout: Layout) -> Bool {
-        let homes = Set(layout.homeSets.joined())
+        let homes = layout.allHomes
         return nodes.contains { !$0.state.isCounted && homes.contains($0.id) }
     }
 
@@ -132,6 +132,11 @@ package enum LayoutPlan {
         after layout: Layout, for nodes: [NodeDescriptor], restoring former: Layout? = nil
     ) throws(LayoutError) -> Layout {
         var table = former ?? layout
+        var coding = layout.coding
+        if let policy = coding?.policy {
+            let base = table.coding?.policy.code == policy.code ? table : layout
+            coding = try LayoutBuilder.coding(policy, on: nodes, after: base)
+        }
         if former == nil || nodes.contains(where: { $0.state == .silent }) {
             do throws(LayoutError) {
                 table = try LayoutBuilder.rebuild(from: table, nodes: nodes)
@@ -140,6 +145,20 @@ package enum LayoutPlan {
         return try Layout(
             version: layout.version.next, replicaCount: table.replicaCount,
             partitionBits: table.partitionBits, nodes: nodes, homeSets: table.homeSets,
-            assignment: table.assignment)
+            assignment: table.assignment, coding: coding)
+    }
+
+    /// Builds the layout that turns erasure coding on, changes it, or for `nil` turns it off.
+    ///
+    /// - Throws: `LayoutError` if the code has more fragments than there are stores.
+    package static func layout(after layout: Layout, coding policy: CodingPolicy?)
+        throws(LayoutError) -> Layout
+    {
+        var coding: Layout.Coding?
+        if let policy { coding = try LayoutBuilder.coding(policy, on: layout.nodes, after: layout) }
+        return try Layout(
+            version: layout.version.next, replicaCount: layout.replicaCount,
+            partitionBits: layout.partitionBits, nodes: layout.nodes, homeSets: layout.homeSets,
+            assignment: layout.assignment, coding: coding)
     }
 }

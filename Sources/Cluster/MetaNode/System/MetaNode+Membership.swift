@@ -4,6 +4,7 @@ import Consensus
 import IORuntime
 import OrderedStorage
 import Primitives
+import Synchronization
 import Telemetry
 
 /// Reconciles the groups' members with the group table. The leader of group 0 maintains the table
@@ -21,20 +22,44 @@ extension MetaNode {
         return table.descriptor(of: group)?.preferredLeader
     }
 
+    /// Whether group 0 keeps this node's replica up to date. Otherwise it uses the cached tables.
+    nonisolated var followsSystemGroup: Bool {
+        self.hasReplica(of: .system)
+            && self.groupTable()?.descriptor(of: .system)?.voters.contains(self.node) != false
+    }
+
+    /// Reads the current tables from group 0 into the cache, and returns whether that succeeded.
+    @discardableResult
+    nonisolated func refreshTables() async -> Bool {
+        let deadline = self.environment.now + self.cluster.settings.attemptTimeout
+        do throws(ClusterError) { try await self.cluster.refreshTables(by: deadline) } catch {
+            return false
+        }
+        return true
+    }
+
     /// Returns the group table from the local replica of group 0 or, without one, the cached table.
     package nonisolated func knownGroupTable() async -> GroupTable? {
-        guard let state = self.states[.system] else { return self.cluster.groupTable }
-        return await self.environment.blocking(.metadata) { () -> GroupTable? in
+        guard self.followsSystemGroup, let state = self.states[.system] else {
+            return self.cluster.groupTable
+        }
+        let (applied, known) = (state.feed.through, self.states.groupTable.withLock { $0 })
+        if known.applied == applied, let table = known.table { return table }
+        let table = await self.environment.blocking(.metadata) { () -> GroupTable? in
             do throws(StoreError) {
-                return try state.answer(AnyQuery(GroupTableQuery())).found(
-                    by: GroupTableQuery.self)
+                return try state.answer(AnyQuery(GroupTableQuery())).found(by: GroupTableQuery.self)
             } catch { return nil }
         }
+        self.states.groupTable.withLock { $0 = (applied, table) }
+        return table
     }
 
     /// The nodes that vote in any group, sorted.
     nonisolated var metaNodes: [NodeID] {
-        let voters = Set((self.groupTable()?.groups ?? []).flatMap(\.voters)).sorted()
+        let table = self.groupTable()
+        let voters = Set((table?.groups ?? []).flatMap(\.replicas)).union(
+            table?.newGroup?.voters ?? []
+        ).sorted()
         return voters.isEmpty ? self.settings.voters : voters
     }
 
@@ -96,8 +121,16 @@ extension MetaNode {
         where descriptor.voters.contains(self.node) && self.groups[descriptor.id] == nil {
             self.loop.spawn { await self.beginReplica(of: descriptor.id) }
         }
+        if let new = table.newGroup, new.voters.contains(self.node), self.groups[new.id] == nil {
+            self.loop.spawn {
+                // By an outdated table, late and restored founders could start a second history.
+                guard await self.refreshTables(), self.groupTable()?.newGroup == new else { return }
+                await self.beginReplica(of: new.id, founders: new.voters)
+            }
+        }
         for group in self.groupOrder {
             guard let driver = self.groups[group], !driver.isHalted else { continue }
+            if table.hasAbandoned(group) { self.loop.spawn { await self.removeGroup(group) } }
             let isWanted = table.descriptor(of: group)?.voters.contains(self.node) ?? true
             guard !isWanted, driver.replica.leader == nil else {
                 driver.membership.leaderlessSince = nil
@@ -115,8 +148,8 @@ extension MetaNode {
         }
     }
 
-    func beginReplica(of group: GroupID) async {
-        do throws(MetaError) { try await self.addGroup(group) } catch {
+    func beginReplica(of group: GroupID, founders: [NodeID] = []) async {
+        do throws(MetaError) { try await self.addGroup(group, founders: founders) } catch {
             self.logger.error(
                 "cannot start a replica", ["group": "\(group)", "reason": "\(error)"])
         }

@@ -142,8 +142,7 @@ final class SystemPlanner {
                 "voter assignment changed",
                 [
                     "table": "\(version)", "unreachable": "\(silent.sorted())",
-                    "voters": next.groups.map { "\($0.id): \($0.voters)" }
-                        .joined(separator: ", "),
+                    "voters": "\(next.voterSets)",
                 ])
         }
     }

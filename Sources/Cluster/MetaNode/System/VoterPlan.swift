@@ -11,6 +11,9 @@ import Primitives
 ///
 /// A spare replaces a voter whose zone has two more than its own, which gives three zones 2, 2 and
 /// 1. A *witness*, the only voter in a zone without stores, is never a preferred leader.
+///
+/// The groups with the same voters form a *set*, and change together. Without a spare, a set
+/// borrows a node of another for one that was drained or removed, until a spare appears.
 package enum VoterPlan {
     /// Five voters tolerate two failures. More would slow down every write.
     package static let maxVoters = 5
@@ -33,8 +36,11 @@ package enum VoterPlan {
         for leader in table.groups.compactMap(\.preferredLeader) {
             leaderships[leader, default: 0] += 1
         }
-        let groups = table.groups.map { group in
-            let voters = Self.voters(after: group.voters, of: able, silent, seen)
+        let sets = Self.sets(after: table, of: able, silent, seen)
+        var next = table
+        next.version += 1
+        next.groups = table.groups.map { group in
+            let voters = sets[group.voters] ?? group.voters
             let remote = able.filter {
                 voters.contains($0.id) && !sites.contains($0.descriptor.zone)
             }
@@ -45,20 +51,64 @@ package enum VoterPlan {
             }
             if let former = leader, let idlest {
                 let surplus = leaderships[former, default: 0] - leaderships[idlest, default: 0]
-                if !leaders.contains(former) || (voters.count > group.voters.count && surplus > 1) {
+                let maySpread = voters.count > group.voters.count || sets.count > 1
+                if !leaders.contains(former) || (maySpread && surplus > 1) {
                     leader = idlest
                     leaderships[former, default: 0] -= 1
                     leaderships[idlest, default: 0] += 1
                 }
             }
-            return GroupDescriptor(id: group.id, voters: voters, preferredLeader: leader)
+            return GroupDescriptor(
+                id: group.id, voters: voters, preferredLeader: leader,
+                formerVoters: group.formerVoters)
         }
-        guard groups != table.groups else { return nil }
-        return GroupTable(version: table.version + 1, groups: groups, slots: table.slots)
+        return next.groups == table.groups ? nil : next
+    }
+
+    /// Returns five standbys whose zones are spread at least as well as those of group 0, if any.
+    static func newSet(
+        in table: GroupTable, for nodes: [NodeRecord], seen: Set<NodeID>, mayTakeLast: Bool
+    ) -> [NodeID]? {
+        func largestZone(of voters: [NodeID]) -> Int {
+            Dictionary(grouping: nodes.filter { voters.contains($0.id) }, by: \.descriptor.zone)
+                .values.map(\.count).max() ?? 0
+        }
+        let free = seen.subtracting(table.groups.flatMap(\.replicas))
+        let standbys = nodes.filter { free.contains($0.id) && $0.descriptor.state == .active }
+        guard mayTakeLast || standbys.count > Self.maxVoters else { return nil }
+        let voters = Self.voters(after: [], of: standbys, [], [])
+        // The loss of a zone with two voters leaves a quorum.
+        let limit = max(largestZone(of: table.voterSets.first ?? []), Self.maxVoters / 2)
+        return voters.count == Self.maxVoters && largestZone(of: voters) <= limit ? voters : nil
+    }
+
+    private static func sets(
+        after table: GroupTable, of able: [NodeRecord], _ silent: Set<NodeID>, _ seen: Set<NodeID>
+    ) -> [[NodeID]: [NodeID]] {
+        let (former, groups) = (table.voterSets, Dictionary(grouping: table.groups, by: \.voters))
+        var sets = former
+        for (place, own) in former.enumerated() {
+            let taken = Set(sets.joined()).subtracting(own)
+            let shared = Set(sets[..<place].joined()).intersection(own)
+            // A spare replaces a silent voter before a shared one.
+            let unwanted = own.contains(where: silent.contains) ? silent : silent.union(shared)
+            sets[place] = Self.voters(
+                after: own, of: able.filter { !taken.contains($0.id) }, unwanted, seen)
+            guard former.count > 1 else { continue }
+            var replicas: [NodeID: Int] = [:]
+            for (old, new) in zip(former, sets) {
+                for node in new { replicas[node, default: 0] += groups[old]?.count ?? 0 }
+            }
+            sets[place] = Self.voters(
+                after: sets[place], of: able, silent.subtracting(sets[place]), [],
+                replicas: replicas)
+        }
+        return Dictionary(uniqueKeysWithValues: zip(former, sets))
     }
 
     private static func voters(
-        after voters: [NodeID], of able: [NodeRecord], _ silent: Set<NodeID>, _ seen: Set<NodeID>
+        after voters: [NodeID], of able: [NodeRecord], _ silent: Set<NodeID>, _ seen: Set<NodeID>,
+        replicas: [NodeID: Int] = [:]
     ) -> [NodeID] {
         var chosen = able.filter { voters.contains($0.id) }
         let spares = able.filter { !voters.contains($0.id) && !silent.contains($0.id) }
@@ -70,11 +120,12 @@ package enum VoterPlan {
         while chosen.count < count {
             let inZone = Dictionary(grouping: chosen, by: \.descriptor.zone).mapValues(\.count)
             let waiting = spares.filter { node in !chosen.contains { $0.id == node.id } }
-            let next = waiting.min {
-                (inZone[$0.descriptor.zone, default: 0], $0.id)
-                    < (inZone[$1.descriptor.zone, default: 0], $1.id)
+            // A zone may have two voters, so up to there the node with the fewest replicas wins.
+            func rank(_ node: NodeRecord) -> (Int, Int, Int, NodeID) {
+                let votes = inZone[node.descriptor.zone, default: 0]
+                return (max(1, votes), replicas[node.id, default: 0], votes, node.id)
             }
-            guard let next else { break }
+            guard let next = waiting.min(by: { rank($0) < rank($1) }) else { break }
             chosen.append(next)
         }
         let candidates = able.filter { seen.contains($0.id) && !silent.contains($0.id) }

@@ -33,9 +33,15 @@ import Wire
                     }
                     var row = before
                     row.lifecycle = .authorized(
-                        Set(self.chunks[position].homes + before.nodes).sorted())
+                        Set(self.chunks[position].homes + before[nil].nodes).sorted())
                     row.holders = []
                     row.repair = nil
+                    row.coding = nil
+                    for var record in before.fragments {
+                        record.holders += record.formerHolders.map(\.node)
+                        record.retire(at: entry.instructionTime)
+                        row[record.fragment] = record
+                    }
                     try entry.chunks.setRow(of: key, to: row, from: before)
                     return .done
                 }

@@ -1,4 +1,5 @@
 import OrderedStorage
+import Placement
 import Primitives
 import Wire
 
@@ -67,12 +68,14 @@ extension CatalogView {
                 let row = try self.chunk(place.key.name, in: place.key.slot)
             else { return (nil, place) }
             // Rotate the sources by chunk, to spread the load over all holders.
-            let turn = Int(place.key.name.low % UInt64(max(1, row.holders.count)))
-            let others = (row.repair?.pendingCopies ?? []).filter { $0 != list.node }
+            let record = row[key.name.fragment]
+            let turn = Int(key.name.low % UInt64(max(1, record.holders.count)))
+            let others = record.pendingCopies.filter { $0 != list.node }
             let copy = PendingCopy(
-                key: place.key, sealedLength: row.sealedLength,
-                sources: row.holders[turn...] + row.holders[..<turn] + others,
-                heldUntil: row.formerHolders.first { $0.node == list.node }?.until)
+                key: key, sealedLength: row.sealedLength,
+                sources: record.holders[turn...] + record.holders[..<turn] + others,
+                heldUntil: record.formerHolders.first { $0.node == list.node }?.until,
+                checksum: row.checksum, coded: row.fragments.isEmpty ? nil : row)
             return (copy, place)
         }
         return PendingCopyPage(asOf: asOf, copies: copies)
@@ -100,11 +103,18 @@ extension CatalogView {
     func holdings(_ list: ListHoldings) throws(StoreError) -> HoldingsPage {
         let page = try self.chunkRows(
             after: list.after, limit: min(max(1, list.limit), CatalogLimits.chunksPerSweep))
-        let held = page.filter {
-            let nodes = $0.row.holders.isEmpty ? $0.row.formerHolders.map(\.node) : $0.row.holders
-            return $0.row.isLive && nodes.contains(list.node)
+        var held: [ChunkKey] = []
+        for (key, row) in page where row.isLive {
+            let records = row.records.filter {
+                $0.holders.contains(list.node)
+                    || row.margin < 0 && $0.formerHolders.contains { $0.node == list.node }
+            }
+            guard held.count + records.count <= CatalogLimits.chunksPerSweep else {
+                return Page(held, next: held.last?.with(nil))
+            }
+            held += records.map { key.with($0.fragment) }
         }
-        return Page(held.map(\.key), next: page.next)
+        return Page(held, next: page.next)
     }
 
     /// Returns the last hold, which may have expired.

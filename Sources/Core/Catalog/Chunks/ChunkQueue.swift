@@ -12,35 +12,47 @@ public enum ChunkQueue: UInt8, CaseIterable, Sendable {
     case unplaced = 4
     /// Chunks with pending copies, ordered by when their repair began.
     case underReplicated = 5
+    /// Chunks between copies and fragments, ordered by when their conversion began.
+    case converting = 6
 }
 
 extension ChunkRow {
     /// Returns the keys of the row's index entries, which are empty rows in the `rows` family.
     func indexKeys(of key: ChunkKey) -> [RowKey<Void>] {
-        switch self.lifecycle {
-        case .referenced where self.repair == nil: []
-        case .referenced: self.repairIndexKeys(of: key)
-        case .unreferenced(let since):
-            [Tables.chunkQueues[.unreferenced, since.time, key]] + self.repairIndexKeys(of: key)
-        case .markedForDeletion(let since):
-            [Tables.chunkQueues[.markedForDeletion, since.time, key]]
-                + self.repairIndexKeys(of: key)
-        case .authorized(let holders): holders.map { Tables.deletions[$0, key] }
-        case .deleted(let time): [Tables.chunkQueues[.deleted, time, key]]
-        }
+        let keys: [RowKey<Void>] =
+            switch self.lifecycle {
+            case .referenced: []
+            case .unreferenced(let since): [Tables.chunkQueues[.unreferenced, since.time, key]]
+            case .markedForDeletion(let since):
+                [Tables.chunkQueues[.markedForDeletion, since.time, key]]
+            case .authorized(let holders): holders.map { Tables.deletions[$0, key] }
+            case .deleted(let time):
+                self.fragments.isEmpty ? [Tables.chunkQueues[.deleted, time, key]] : []
+            }
+        return self.repair == nil && self.fragments.isEmpty
+            ? keys : keys + self.repairIndexKeys(of: key)
     }
 
     /// A chunk that is marked for deletion needs no new copies, but its pending deletions remain.
     private func repairIndexKeys(of key: ChunkKey) -> [RowKey<Void>] {
-        guard let repair = self.repair else { return [] }
-        var keys = repair.pendingDeletions.map { Tables.deletions[$0, key] }
+        var keys: [RowKey<Void>] = []
+        for record in self.records {
+            let own = key.with(record.fragment)
+            keys += record.pendingDeletions.map { Tables.deletions[$0, own] }
+            guard self.isLive, self.isWanted(record.fragment) else { continue }
+            // A node must delete its old copy before it creates a new one.
+            for node in record.pendingCopies where !record.pendingDeletions.contains(node) {
+                keys.append(Tables.pendingCopies[node, PendingCopyCursor(self, own).copyCount, own])
+            }
+        }
         guard self.isLive else { return keys }
-        if repair.isUnplaced { keys.append(Tables.chunkQueues[.unplaced, repair.since, key]) }
-        guard !repair.pendingCopies.isEmpty else { return keys }
-        keys.append(Tables.chunkQueues[.underReplicated, repair.since, key])
-        // A node must delete its old copy before it creates a new one.
-        for node in repair.pendingCopies where !repair.pendingDeletions.contains(node) {
-            keys.append(Tables.pendingCopies[node, PendingCopyCursor(self, key).copyCount, key])
+        let queues: [(ChunkQueue, Timestamp?)] = [
+            (.unplaced, self.records.compactMap(\.repair).filter(\.isUnplaced).map(\.since).min()),
+            (.underReplicated, self.shortRecords.compactMap(\.repair?.since).min()),
+            (.converting, self.coding?.since),
+        ]
+        for case (let queue, let since?) in queues {
+            keys.append(Tables.chunkQueues[queue, since, key])
         }
         return keys
     }

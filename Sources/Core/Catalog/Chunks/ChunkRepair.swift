@@ -1,3 +1,4 @@
+import Placement
 import Primitives
 import Wire
 
@@ -48,67 +49,74 @@ import Wire
     }
 }
 
-extension ChunkRow {
-    /// Whether the chunk is referenced, or can still gain a reference.
-    public var isLive: Bool {
-        switch self.lifecycle {
-        case .referenced, .unreferenced: true
-        case .markedForDeletion, .authorized, .deleted: false
-        }
-    }
+/// The nodes that have, or must create or delete, one *record*: a whole chunk or one fragment.
+@Wire public struct RecordCopies: WireMessage, Equatable {
+    /// The fragment, or `nil` for the whole chunk.
+    public let fragment: FragmentID?
+    @Limit(CatalogLimits.nodesPerChunk) public var holders: [NodeID] = []
+    public var repair: ChunkRepair?
+    @Limit(CatalogLimits.nodesPerChunk) public var formerHolders: [FormerHolder] = []
 
-    /// Whether its last known copy is gone. An upload of the same content must not rely on it.
-    var isLost: Bool { self.holders.isEmpty && self.repair?.pendingCopies.isEmpty == false }
+    public var pendingCopies: [NodeID] { self.repair?.pendingCopies ?? [] }
+    public var pendingDeletions: [NodeID] { self.repair?.pendingDeletions ?? [] }
 
-    /// Every node that may have a copy according to this row, in ascending order.
+    /// The holders and the nodes with an instruction, in ascending order.
     public var nodes: [NodeID] {
-        Set(
-            self.holders + (self.repair?.pendingCopies ?? [])
-                + (self.repair?.pendingDeletions ?? [])
-        ).sorted()
+        Set(self.holders + self.pendingCopies + self.pendingDeletions).sorted()
     }
 
-    /// Returns the row after reconciling its copies with the chunk's homes; it is unchanged if they
-    /// already match. The leader calls this to select chunks for `PlaceChunks`, which calls it
-    /// again to update the rows.
-    ///
-    /// - Parameters:
-    ///   - uncounted: Nodes whose copies don't count, because they were removed or have long been
-    ///     unreachable.
-    ///   - index: The log index of the change.
-    ///   - time: The log time of the change.
-    public func placed(
-        at homes: [NodeID], without uncounted: [NodeID], index: LogIndex, time: Timestamp
-    ) -> ChunkRow {
-        var row = self
-        var repair = self.repair ?? ChunkRepair(since: time)
-        let counted = self.holders.filter { !uncounted.contains($0) }
-        for node in self.holders where uncounted.contains(node) {
-            row.formerHolders = Array(row.formerHolders.suffix(FormerHolder.maxCount - 1))
-            row.formerHolders.append(FormerHolder(node: node, until: time))
+    /// Edits the repair, which exists only while it has work, and dates any new instruction.
+    mutating func instruct(at time: InstructionTime, _ edit: (inout ChunkRepair) -> Void) {
+        var repair = self.repair ?? ChunkRepair(since: time.date)
+        edit(&repair)
+        repair.pendingCopies = Set(repair.pendingCopies).sorted()
+        repair.pendingDeletions = Set(repair.pendingDeletions).sorted()
+        if repair.pendingCopies != self.pendingCopies
+            || repair.pendingDeletions != self.pendingDeletions
+        {
+            repair.instructedAt = time.index
         }
-        let pendingCopies = homes.filter { !counted.contains($0) }.sorted()
-        var pendingDeletions = repair.pendingDeletions
-        if pendingCopies.isEmpty {
-            pendingDeletions = Set(pendingDeletions + counted.filter { !homes.contains($0) })
-                .sorted()
-            row.holders = homes.sorted()
-        } else {
-            row.holders = counted
+        self.repair = repair.isComplete ? nil : repair
+    }
+
+    /// Asks a node to verify its copy, and removes it from the holders until it has.
+    mutating func requestVerification(from node: NodeID, at time: InstructionTime) {
+        self.holders.removeAll { $0 == node }
+        self.instruct(at: time) { $0.pendingCopies.append(node) }
+    }
+
+    /// Remembers that a node may have a copy, which was verified if it was written before `until`.
+    mutating func remember(_ node: NodeID, until: Timestamp = Timestamp(milliseconds: 0)) {
+        guard !self.formerHolders.contains(where: { $0.node == node }) else { return }
+        self.formerHolders = Array(self.formerHolders.suffix(FormerHolder.maxCount - 1))
+        self.formerHolders.append(FormerHolder(node: node, until: until))
+    }
+
+    /// Asks the homes for their missing copies. If none is missing, asks all other holders to
+    /// delete theirs.
+    mutating func place(at homes: [NodeID], _ time: InstructionTime) {
+        let missing = homes.filter { !self.holders.contains($0) }
+        let surplus = missing.isEmpty ? self.holders.filter { !homes.contains($0) } : []
+        self.holders.removeAll(where: surplus.contains)
+        self.instruct(at: time) {
+            $0.pendingCopies = missing
+            $0.pendingDeletions += surplus
         }
-        if pendingCopies != repair.pendingCopies || pendingDeletions != repair.pendingDeletions {
-            repair.instructedAt = index
+    }
+
+    /// Asks all nodes to delete their copies. Former holders will report theirs as strays.
+    mutating func retire(at time: InstructionTime) {
+        let nodes = self.nodes
+        (self.holders, self.formerHolders) = ([], [])
+        self.instruct(at: time) {
+            ($0.pendingCopies, $0.pendingDeletions, $0.isUnplaced) = ([], nodes, false)
         }
-        repair.pendingCopies = pendingCopies
-        repair.pendingDeletions = pendingDeletions
-        repair.isUnplaced = false
-        row.repair = repair.isComplete ? nil : repair
-        return row
     }
 }
 
-/// A chunk and its homes according to the proposer's layout.
-@Wire public struct PlacedChunk: WireMessage, Equatable {
-    public let key: ChunkKey
-    @Limit(1...CatalogLimits.homesPerChunk) public let homes: [NodeID]
+/// The log index and log time of an instruction to a store.
+typealias InstructionTime = (index: LogIndex, date: Timestamp)
+
+extension OpenEntry {
+    var instructionTime: InstructionTime { (self.index, self.now) }
 }

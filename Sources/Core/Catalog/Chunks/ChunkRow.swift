@@ -1,3 +1,4 @@
+import Placement
 import Primitives
 import Wire
 
@@ -9,6 +10,11 @@ import Wire
 
     public static func < (a: Self, b: Self) -> Bool { (a.slot, a.name) < (b.slot, b.name) }
     public var description: String { "\(self.slot)/\(self.name)" }
+
+    /// Returns the key of one of the chunk's fragments, or for `nil`, that of the whole chunk.
+    public func with(_ fragment: FragmentID?) -> ChunkKey {
+        ChunkKey(slot: self.slot, name: self.name.with(fragment))
+    }
 }
 
 /// A chunk's metadata.
@@ -31,6 +37,13 @@ import Wire
     public var fingerprint: ChunkFingerprint?
     /// The last nodes whose verified copies stopped counting only because they were unreachable.
     @Limit(CatalogLimits.nodesPerChunk) public var formerHolders: [FormerHolder] = []
+    /// The state of erasure coding, or `nil` if only whole copies count.
+    public var coding: ChunkCoding?
+    /// The fragments that any node may have, in ascending order. Those that don't belong to
+    /// `coding` wait for their deletion.
+    @Limit(CatalogLimits.fragmentsPerChunk) public internal(set) var fragments: [RecordCopies] = []
+
+    private var isWellFormed: Bool { self.fragments.allSatisfy { $0.fragment != nil } }
 
     /// The reference count. A manifest that lists the chunk twice counts twice.
     public var references: UInt64 {

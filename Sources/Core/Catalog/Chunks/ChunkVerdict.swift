@@ -24,4 +24,8 @@ public enum ChunkVerdict: UInt8, WireMessage {
     case outdated = 10
     /// A manifest references the chunk, but its deletion was already authorized. Data may be lost.
     case lost = 11
+    /// The change would break an invariant of `ChunkCoding`.
+    case unsafe = 12
+    /// The store's digests differ from those in the chunk's row.
+    case disputed = 13
 }

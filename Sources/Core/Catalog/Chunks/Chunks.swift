@@ -81,7 +81,8 @@ struct Chunks {
                 row.repair = repair
             }
             self.indexFingerprint(fingerprint, of: chunk, in: slot, &row)
-            return try self.setRow(of: key, to: row, from: nil)
+            try self.setRow(of: key, to: row, from: nil)
+            return
         }
         var row = before
         switch row.lifecycle {
@@ -136,11 +137,23 @@ struct Chunks {
     }
 
     /// Writes or deletes a chunk's row, and updates its index entries and the repair ledger.
-    func setRow(of key: ChunkKey, to row: ChunkRow?, from before: ChunkRow?) throws(StoreError) {
+    ///
+    /// - Parameters:
+    ///   - key: The chunk, or any of its fragments.
+    ///   - lost: The nodes whose records the command reports as lost or damaged.
+    /// - Returns: `.done`, or why the row's copies may not change in this way.
+    @discardableResult
+    func setRow(
+        of key: ChunkKey, to row: ChunkRow?, from before: ChunkRow?, lost: [NodeID] = []
+    ) throws(StoreError) -> ChunkVerdict {
+        guard row != before else { return .done }
+        if let row, let before, !row.maySucceed(before, lost: lost) { return .unsafe }
+        let key = key.with(nil)
         self.entry.put(Tables.chunks[key], row)
         self.entry.replace(before?.indexKeys(of: key) ?? [], with: row?.indexKeys(of: key) ?? [])
         try self.countRepairs(before.map { RepairCount($0) } ?? RepairCount(), isAdded: false)
         try self.countRepairs(row.map { RepairCount($0) } ?? RepairCount(), isAdded: true)
+        return .done
     }
 
     /// Returns a verdict for each chunk, in order. `verdict` is called only for chunks in slots
@@ -179,18 +192,6 @@ struct Chunks {
         self.entry.setRepairLedger(ledger)
     }
 
-    /// Asks a node to verify its copy, and removes it from the holders until it has.
-    func requestVerification(
-        of key: ChunkKey, from node: NodeID, _ before: ChunkRow
-    ) throws(StoreError) {
-        var row = before
-        row.holders.removeAll { $0 == node }
-        var repair = before.repair ?? ChunkRepair(since: self.entry.now)
-        repair.pendingCopies = (repair.pendingCopies + [node]).sorted()
-        repair.instructedAt = self.entry.index
-        row.repair = repair
-        try self.setRow(of: key, to: row, from: before)
-    }
 }
 
 /// The outcome of a command that handles each of its chunks separately.

@@ -1,4 +1,5 @@
 import OrderedStorage
+import Placement
 import Primitives
 import Wire
 
@@ -21,14 +22,14 @@ import Wire
                     return .done
                 }
                 var row = before
-                if case .authorized(let holders) = before.lifecycle {
+                let fragment = key.name.fragment
+                if fragment == nil, case .authorized(let holders) = before.lifecycle {
                     let rest = holders.filter { $0 != self.node }
                     row.lifecycle = rest.isEmpty ? .deleted(at: entry.now) : .authorized(rest)
                 }
-                row.repair?.deleted(by: self.node, at: entry.index)
-                if row.repair?.isComplete ?? false { row.repair = nil }
-                if row != before { try entry.chunks.setRow(of: key, to: row, from: before) }
-                return .done
+                row[fragment].repair?.deleted(by: self.node, at: entry.index)
+                if row[fragment].repair?.isComplete ?? false { row[fragment].repair = nil }
+                return try entry.chunks.setRow(of: key, to: row, from: before)
             })
     }
 }

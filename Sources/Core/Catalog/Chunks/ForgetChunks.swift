@@ -15,7 +15,9 @@ import Wire
         .chunks(
             try entry.chunks.decide(self.chunks) { (_, key) throws(StoreError) in
                 guard let row = try entry.view.chunk(key.name, in: key.slot) else { return .done }
-                guard case .deleted(let time) = row.lifecycle else { return .notMarked }
+                guard case .deleted(let time) = row.lifecycle, row.fragments.isEmpty else {
+                    return .notMarked
+                }
                 guard entry.clock.age(of: time) >= CatalogLimits.tombstoneLifetime else {
                     return .tooEarly
                 }

@@ -2,8 +2,8 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// A request for one page of the live chunks that list a node as a holder, or have none and list
-/// it as a `FormerHolder`.
+/// A request for one page of the live chunks and fragments that list a node as a holder, or can't
+/// be read and list it as a `FormerHolder`.
 @Wire public struct ListHoldings: WireMessage, Equatable {
     public let node: NodeID
     /// The previous page's `next`, or `nil` for the first page.
@@ -25,5 +25,6 @@ public typealias HoldingsPage = Page<ChunkKey, ChunkKey>
     public let after: ChunkKey?
     /// The last row that was scanned, or `nil` for the last batch.
     public let next: ChunkKey?
-    @Limit(HoldingsBatch.maxChunks) public let chunks: [ChunkKey]
+    /// During a conversion, a store may hold both a chunk and one of its fragments.
+    @Limit(2 * HoldingsBatch.maxChunks) public let chunks: [ChunkKey]
 }

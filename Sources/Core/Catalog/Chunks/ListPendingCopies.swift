@@ -1,17 +1,22 @@
 import OrderedStorage
+import Placement
 import Primitives
 import Wire
 
 /// A position in a node's pending copies. Chunks with the fewest copies come first. Those with none
-/// come last, because there may be no source to copy from.
+/// come later, because there may be no source to copy from, and conversions last.
 @Wire @Memberwise public struct PendingCopyCursor: WireMessage, Equatable {
-    /// The chunk's number of verified copies, or `.max` if it has none.
+    /// The position before the first conversion.
+    public static let conversions = Self(
+        copyCount: .max, key: ChunkKey(slot: Slot(rawValue: 0), name: ChunkName(high: 0, low: 0)))
+
+    /// The chunk's margin plus one, 254 if it can't be read, or 255 for a conversion.
     public let copyCount: UInt8
     public let key: ChunkKey
 
     init(_ row: ChunkRow, _ key: ChunkKey) {
-        self.init(
-            copyCount: row.holders.isEmpty ? .max : UInt8(clamping: row.holders.count), key: key)
+        let count = row.margin < 0 ? 254 : UInt8(clamping: row.margin + 1)
+        self.init(copyCount: row.isConversion(key.name.fragment) ? .max : count, key: key)
     }
 }
 
@@ -32,6 +37,12 @@ import Wire
     /// If the node is a `FormerHolder`, the time until which its copy counted. A record that it
     /// wrote later may be torn.
     public private(set) var heldUntil: Timestamp?
+    /// See `ChunkReference.checksum`.
+    public private(set) var checksum: UInt32 = 0
+    /// The chunk's row, if it has any fragments.
+    public private(set) var coded: ChunkRow?
+
+    public var isConversion: Bool { self.coded?.isConversion(self.key.name.fragment) ?? false }
 }
 
 /// One page of a node's pending copies.

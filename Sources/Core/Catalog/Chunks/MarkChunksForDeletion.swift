@@ -1,4 +1,5 @@
 import OrderedStorage
+import Placement
 import Primitives
 import Wire
 
@@ -43,65 +44,55 @@ import Wire
         }
     }
 
-    /// Handles a stray copy. A chunk without a row is marked. If the chunk is already marked or
-    /// deleted, the store is added to the nodes that must delete it.
+    /// Handles a stray copy or fragment. If its chunk is marked or deleted, the store is added to
+    /// the nodes that must delete it.
     private func mark(
         _ key: ChunkKey, heldBy holder: NodeID, in entry: OpenEntry
     ) throws(StoreError) -> ChunkVerdict {
-        guard let before = try entry.view.chunk(key.name, in: key.slot) else {
-            return try self.markOrphan(key, heldBy: holder, in: entry)
-        }
-        var row = before
-        switch before.lifecycle {
-        case .referenced, .unreferenced:
-            return try self.addHolder(holder, ofLive: key, before, in: entry)
-        case .markedForDeletion:
-            guard !row.nodes.contains(holder) else { return .done }
-            guard row.nodes.count < CatalogLimits.nodesPerChunk else { return .limitReached }
-            row.holders = (row.holders + [holder]).sorted()
-        case .authorized(let holders):
+        let (before, fragment) = (try entry.view.chunk(key.name, in: key.slot), key.name.fragment)
+        // No manifest can reference a chunk without a row, because a group adopts a slot only after
+        // importing all its rows.
+        let since = ChunkLifecycle.Unreferenced(index: entry.index, time: entry.now)
+        var row =
+            before ?? ChunkRow(lifecycle: .markedForDeletion(since), sealedLength: 0, holders: [])
+        let isListed = row[fragment].nodes.contains(holder)
+        switch (row.lifecycle, fragment) {
+        case (.referenced, _), (.unreferenced, _):
+            if !isListed { row.addStray(fragment, on: holder, at: entry.instructionTime) }
+            if row == before { return row.references > 0 ? .referenced : .unreferenced }
+        case (.markedForDeletion, nil):
+            if !isListed { row.holders = (row.holders + [holder]).sorted() }
+        case (.markedForDeletion, _?): if !isListed { row[fragment].remember(holder) }
+        case (.authorized(let holders), nil):
             guard !holders.contains(holder) else { return .done }
             guard holders.count < CatalogLimits.holdersPerChunk else { return .limitReached }
             row.lifecycle = .authorized((holders + [holder]).sorted())
         // No command can reference the chunk any more, so this copy is deleted like the others.
-        case .deleted: row.lifecycle = .authorized([holder])
+        case (.deleted, nil): row.lifecycle = .authorized([holder])
+        case (.authorized, _?), (.deleted, _?):
+            row[fragment].instruct(at: entry.instructionTime) { $0.pendingDeletions.append(holder) }
         }
-        try entry.chunks.setRow(of: key, to: row, from: before)
-        return .done
+        return row.isOverfull
+            ? .limitReached : try entry.chunks.setRow(of: key, to: row, from: before)
     }
+}
 
-    /// Marks a chunk without a row. No manifest can reference it, because a group adopts a slot
-    /// only after importing all its rows.
-    private func markOrphan(
-        _ key: ChunkKey, heldBy holder: NodeID, in entry: OpenEntry
-    ) throws(StoreError) -> ChunkVerdict {
-        let since = ChunkLifecycle.Unreferenced(index: entry.index, time: entry.now)
-        let row = ChunkRow(lifecycle: .markedForDeletion(since), sealedLength: 0, holders: [holder])
-        try entry.chunks.setRow(of: key, to: row, from: nil)
-        return .done
-    }
-
-    /// Handles a stray copy of a live chunk. The store must delete it if the chunk is fully
-    /// replicated, and verify it if there is no verified copy.
-    private func addHolder(
-        _ holder: NodeID, ofLive key: ChunkKey, _ before: ChunkRow, in entry: OpenEntry
-    ) throws(StoreError) -> ChunkVerdict {
-        let isRescue = before.holders.isEmpty && before.repair != nil
-        let isSettled = !before.holders.isEmpty && before.repair == nil
-        guard !before.nodes.contains(holder), isRescue || isSettled else {
-            return before.references > 0 ? .referenced : .unreferenced
+extension ChunkRow {
+    /// Handles a stray record of a live chunk. The store must delete it if the chunk lacks nothing.
+    /// If the chunk can't be read, it becomes a source for the repair.
+    fileprivate mutating func addStray(
+        _ fragment: FragmentID?, on node: NodeID, at time: InstructionTime
+    ) {
+        let isSettled =
+            self.keptRecords.allSatisfy { $0.repair == nil } && self.coding?.since == nil
+        if self.margin >= 0, isSettled {
+            self[fragment].formerHolders.removeAll { $0.node == node }
+            self[fragment].instruct(at: time) { $0.pendingDeletions.append(node) }
+        } else if self.margin < 0, !isSettled {
+            guard fragment == nil, self.verifiedCoding == nil else {
+                return self[fragment].remember(node)
+            }
+            self[nil].requestVerification(from: node, at: time)
         }
-        guard before.nodes.count < CatalogLimits.nodesPerChunk else { return .limitReached }
-        if isRescue {
-            try entry.chunks.requestVerification(of: key, from: holder, before)
-        } else {
-            var repair = ChunkRepair(since: entry.now)
-            repair.pendingDeletions = [holder]
-            repair.instructedAt = entry.index
-            var row = before
-            row.repair = repair
-            try entry.chunks.setRow(of: key, to: row, from: before)
-        }
-        return .done
     }
 }

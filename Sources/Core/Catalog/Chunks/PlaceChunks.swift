@@ -33,11 +33,10 @@ import Wire
                 // A chunk that is being deleted needs no placement.
                 guard before.isLive else { return .done }
                 let row = before.placed(
-                    at: self.chunks[position].homes, without: self.uncounted,
+                    as: self.chunks[position], without: self.uncounted,
                     index: entry.index, time: entry.now)
-                guard row.nodes.count <= CatalogLimits.nodesPerChunk else { return .limitReached }
-                if row != before { try entry.chunks.setRow(of: key, to: row, from: before) }
-                return .done
+                guard !row.isOverfull else { return .limitReached }
+                return try entry.chunks.setRow(of: key, to: row, from: before, lost: self.uncounted)
             })
     }
 }

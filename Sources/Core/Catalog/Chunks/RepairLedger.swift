@@ -28,29 +28,50 @@ import Wire
 @Wire public struct RepairCount: WireMessage, Equatable {
     /// The number of chunks that the leader must check against the layout.
     public var chunksUnplaced: UInt64 = 0
-    /// The number of pending copies of chunks that have at least one verified copy.
+    /// The number of pending copies and fragments of readable chunks, without conversions.
     public var copiesPending: UInt64 = 0
     public var bytesPending: UInt64 = 0
-    /// The number of under-replicated chunks with a single copy.
+    /// The number of under-replicated chunks with a margin of 0, such as a single copy.
     public var chunksWithOneCopy: UInt64 = 0
     /// The number of referenced chunks without a verified copy. They are lost unless a node with a
     /// pending copy turns out to have one.
     public var chunksWithoutCopy: UInt64 = 0
+    /// The number of chunks on their way to fragments, or back.
+    public var chunksConverting: UInt64 = 0
+    /// The number of chunks whose fragments count, and the size of one whole copy of each.
+    public var chunksCoded: UInt64 = 0
+    public var bytesCoded: UInt64 = 0
+    /// The disk space of all fragments, and of the copies that coded chunks still have.
+    public var codedDiskBytes: UInt64 = 0
 
     public init() {}
 
     /// Counts the repairs of one chunk.
     init(_ row: ChunkRow) {
-        guard row.isLive, let repair = row.repair else { return }
-        if repair.isUnplaced { self.chunksUnplaced = 1 }
-        guard !repair.pendingCopies.isEmpty else { return }
-        guard !row.holders.isEmpty else {
-            self.chunksWithoutCopy = min(row.references, 1)
-            return
+        guard row.isLive, row.repair != nil || !row.fragments.isEmpty else { return }
+        if row.records.contains(where: { $0.repair?.isUnplaced == true }) {
+            self.chunksUnplaced = 1
         }
-        self.copiesPending = UInt64(repair.pendingCopies.count)
-        self.bytesPending = self.copiesPending * UInt64(row.sealedLength)
-        if row.holders.count == 1 { self.chunksWithOneCopy = 1 }
+        // The old records take space until they are deleted. The last may be on a lost node.
+        let deletions = row.fragments.isEmpty ? [] : row.records.flatMap(\.pendingDeletions)
+        if row.coding?.since != nil || deletions.count > 1 { self.chunksConverting = 1 }
+        if row.verifiedCoding != nil {
+            (self.chunksCoded, self.bytesCoded) = (1, row.sizeBytes(of: nil))
+        }
+        for record in row.verifiedCoding == nil ? row.fragments : row.records {
+            let count = UInt64(record.holders.count + record.pendingDeletions.count)
+            self.codedDiskBytes += count * row.sizeBytes(of: record.fragment)
+        }
+        for record in row.shortRecords {
+            guard row.margin >= 0 else {
+                self.chunksWithoutCopy = min(row.references, 1)
+                return
+            }
+            let count = UInt64(record.pendingCopies.count)
+            self.copiesPending += count
+            self.bytesPending += count * row.sizeBytes(of: record.fragment)
+            if row.margin == 0 { self.chunksWithOneCopy = 1 }
+        }
     }
 
     public static func += (a: inout Self, b: Self) { a.combine(b) { $0 &+ $1 } }
@@ -64,5 +85,9 @@ import Wire
         self.bytesPending = combined(self.bytesPending, other.bytesPending)
         self.chunksWithOneCopy = combined(self.chunksWithOneCopy, other.chunksWithOneCopy)
         self.chunksWithoutCopy = combined(self.chunksWithoutCopy, other.chunksWithoutCopy)
+        self.chunksConverting = combined(self.chunksConverting, other.chunksConverting)
+        self.chunksCoded = combined(self.chunksCoded, other.chunksCoded)
+        self.bytesCoded = combined(self.bytesCoded, other.bytesCoded)
+        self.codedDiskBytes = combined(self.codedDiskBytes, other.codedDiskBytes)
     }
 }

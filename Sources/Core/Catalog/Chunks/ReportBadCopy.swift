@@ -1,4 +1,5 @@
 import OrderedStorage
+import Placement
 import Primitives
 import Wire
 
@@ -24,17 +25,16 @@ import Wire
                 guard let before = try entry.view.chunk(key.name, in: key.slot) else {
                     return .absent
                 }
-                guard before.isLive, before.holders.contains(self.node) else {
-                    var row = before
-                    row.formerHolders.removeAll { $0.node == self.node }
-                    guard row != before else { return .done }
+                var (row, record) = (before, before[key.name.fragment])
+                if before.isLive, record.holders.contains(self.node) {
+                    record.requestVerification(from: self.node, at: entry.instructionTime)
+                } else if record.formerHolders.contains(where: { $0.node == self.node }) {
+                    record.formerHolders.removeAll { $0.node == self.node }
                     // The node may be about to confirm the copy without reading it.
-                    row.repair?.instructedAt = entry.index
-                    try entry.chunks.setRow(of: key, to: row, from: before)
-                    return .done
+                    record.repair?.instructedAt = entry.index
                 }
-                try entry.chunks.requestVerification(of: key, from: self.node, before)
-                return .done
+                row[record.fragment] = record
+                return try entry.chunks.setRow(of: key, to: row, from: before, lost: [self.node])
             })
     }
 }

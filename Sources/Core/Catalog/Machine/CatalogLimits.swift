@@ -206,6 +206,10 @@ public enum CatalogLimits {
     /// The maximum number of nodes in a live chunk's row: holders, pending copies and pending
     /// deletions.
     public static let nodesPerChunk = 24
+    /// The maximum number of fragments in a chunk's row, which is all fragments of all codes.
+    public static let fragmentsPerChunk = 24
+    /// The maximum number of nodes in a chunk's row, summed over its fragments.
+    public static let fragmentNodesPerChunk = 64
     /// The maximum number of nodes that can be instructed to delete a chunk.
     public static let holdersPerChunk = homesPerChunk + nodesPerChunk
     /// The maximum number of chunks in one command, query or page.

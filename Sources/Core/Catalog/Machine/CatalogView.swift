@@ -191,8 +191,9 @@ public struct CatalogView: Sendable {
         try self.get(Tables.manifestReferences[bucket, id])?.value ?? 1
     }
 
+    /// Returns the row of a chunk, given its name or that of any of its fragments.
     public func chunk(_ name: ChunkName, in slot: Slot) throws(StoreError) -> ChunkRow? {
-        try self.get(Tables.chunks[ChunkKey(slot: slot, name: name)])
+        try self.get(Tables.chunks[ChunkKey(slot: slot, name: name.whole)])
     }
 
     /// Returns the result of decoding a file's content, or `nil` if it hasn't been decoded yet.

@@ -88,6 +88,7 @@ public enum QueryTable {
         PendingCopiesQuery.self,
         HoldingsQuery.self,
         RepairLedgerQuery.self,
+        ChunkSizesQuery.self,
 
         // Keys.
         AccessKeyQuery.self,

@@ -1,4 +1,5 @@
 import OrderedStorage
+import Placement
 import Primitives
 import Wire
 
@@ -143,14 +144,11 @@ public struct RestorePlan: Sendable {
 
     private func content(of old: ChunkRow, _ key: ChunkKey) -> RestoredRow.Content? {
         guard old.references > 0 else { return nil }
-        return .chunk(key, old) { holders in
-            // A group checks all chunks against the layout when it adopts slots.
-            ChunkRow(
-                lifecycle: old.lifecycle, sealedLength: old.sealedLength, checksum: old.checksum,
-                holders: holders.sorted(),
-                fingerprint: old.fingerprint
-            ).encoded
-        }
+        // A group checks all chunks against the layout when it adopts slots.
+        let row = ChunkRow(
+            lifecycle: old.lifecycle, sealedLength: old.sealedLength, checksum: old.checksum,
+            holders: [], fingerprint: old.fingerprint)
+        return .chunk(key, row, formerCode: old.coding?.code)
     }
 
     // MARK: Memberships and shares
@@ -208,8 +206,8 @@ public struct RestoredRow: Sendable {
         case value([UInt8])
         /// The closure returns the value, given the secret wrapped by the new master key.
         case secret(StoredSecret, @Sendable (_ envelope: [UInt8]) -> [UInt8])
-        /// The closure returns the value, given the new nodes that have stored the chunk.
-        case chunk(ChunkKey, ChunkRow, @Sendable (_ holders: [NodeID]) -> [UInt8])
+        /// The row lacks the new nodes that store the chunk.
+        case chunk(ChunkKey, ChunkRow, formerCode: ErasureCode?)
     }
 }
 

@@ -15,6 +15,8 @@ import Wire
     public private(set) var versionFloor: UInt64 = 0
     /// The clock of the group that the rows come from, so that they keep their ages.
     public private(set) var clock: GroupClock?
+    /// That group's hold, because a running backup may not know this group yet.
+    public private(set) var hold: BackupHold?
 
     @Wire public enum Outcome: CommandOutcome {
         @Tag(7) case slotsAdopted(Epoch)
@@ -38,6 +40,13 @@ import Wire
             }
         }
         entry.delete(Tables.slotImports[self.slots.first])
+        if let hold = self.hold,
+            try entry.view.backupHold().map({
+                $0.holder != hold.holder && $0.expires < hold.expires
+            }) ?? true
+        {
+            entry.put(Tables.backupHold.key, hold)
+        }
         if let source = self.clock {
             var clock = entry.clock
             clock.adopt(source)

@@ -29,7 +29,7 @@ import Wire
         @Tag(9) case staleEpoch(Epoch)
         /// A `ClearImport` or an earlier batch is missing.
         @Tag(10) case slotsNotImported
-        /// A row can't be decoded, or belongs to another slot.
+        /// A row can't be decoded, belongs to another slot, or has two fragments on one node.
         @Tag(1) case malformed
         /// The group would have secrets under more than `CatalogLimits.masterKeys` keys.
         @Tag(5) case limitReached
@@ -52,6 +52,11 @@ import Wire
                 guard let value = row.value else {
                     indexes.append(nil)
                     continue
+                }
+                if row.name.section == Tables.chunks.section,
+                    try ChunkRow(decoding: value).colocatesFragments
+                {
+                    return .malformed
                 }
                 indexes.append(try row.name.section.kind.indexEntries(of: row.name.key, value))
             }

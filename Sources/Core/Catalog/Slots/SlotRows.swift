@@ -102,7 +102,9 @@ struct SlotRows {
     ) throws(StoreError) -> [UInt8] {
         guard var chunk = try row.key(in: Tables.chunks)?.decode(value) else { return value }
         chunk.corrected = self.entry.index
-        chunk.repair?.instructedAt = self.entry.index
+        for record in chunk.records {
+            chunk[record.fragment].repair?.instructedAt = self.entry.index
+        }
         return chunk.row
     }
 

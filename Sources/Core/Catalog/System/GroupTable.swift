@@ -6,13 +6,17 @@ import Wire
 @Wire public struct GroupTable: WireMessage, Equatable {
     public var version: UInt64
     /// The groups in ID order.
-    @Limit(CatalogLimits.groups) public let groups: [GroupDescriptor]
+    @Limit(CatalogLimits.groups) public var groups: [GroupDescriptor]
     /// The non-overlapping slot ranges, in ascending order.
     @Limit(Slot.count) public private(set) var slots: [SlotAssignment]
     /// The highest slot epoch allocated so far.
     public var epoch: Epoch
     /// The slot moves in progress, in the order they were requested.
     @Limit(CatalogLimits.slotMoves) public var moves: [SlotMove]
+    /// The group that its voters are founding. It joins `groups` once it works, or is abandoned.
+    public var newGroup: GroupDescriptor?
+    /// The ID of the latest `newGroup`. IDs are never reused.
+    public var lastFounded: GroupID?
 
     public init(
         version: UInt64, groups: [GroupDescriptor], slots: [SlotAssignment],
@@ -89,6 +93,23 @@ import Wire
         self.slots.reduce(SlotTally()) { $0 + SlotTally($1.slots) }
     }
 
+    /// The groups' distinct lists of voters, starting with that of group 0.
+    public var voterSets: [[NodeID]] {
+        var seen: Set<[NodeID]> = []
+        return self.groups.map(\.voters).filter { seen.insert($0).inserted }
+    }
+
+    /// Returns the ranges of slots that a group owns, in order.
+    public func ranges(of group: GroupID) -> [SlotRange] {
+        self.slots.filter { $0.group == group }.map(\.slots)
+    }
+
+    /// Returns whether a group's founding was given up, so that it never had slots, and never will.
+    public func hasAbandoned(_ group: GroupID) -> Bool {
+        self.lastFounded.map { group <= $0 } == true && group != self.newGroup?.id
+            && self.descriptor(of: group) == nil
+    }
+
     public func descriptor(of group: GroupID) -> GroupDescriptor? {
         self.groups.first { $0.id == group }
     }
@@ -102,9 +123,16 @@ import Wire
 /// A group's membership.
 @Wire public struct GroupDescriptor: WireMessage, Equatable {
     public let id: GroupID
-    @Limit(CatalogLimits.votersPerGroup) public let voters: [NodeID]
+    @Limit(CatalogLimits.votersPerGroup) public var voters: [NodeID]
     /// The node that should lead the group, to spread leaders across nodes.
-    public private(set) var preferredLeader: NodeID?
+    public var preferredLeader: NodeID?
+    /// The set that the group is leaving. It serves until `voters` have caught up.
+    @Limit(CatalogLimits.votersPerGroup) public var formerVoters: [NodeID] = []
+
+    /// The nodes that may have a current replica.
+    public var replicas: [NodeID] {
+        self.formerVoters.filter { !self.voters.contains($0) } + self.voters
+    }
 }
 
 /// An inclusive range of slots.

@@ -13,19 +13,25 @@ import Wire
     public func answer(
         from view: CatalogView
     ) throws(StoreError) -> QueryResult<ClusterTables> {
-        guard let layout = try view.layout(), let table = try view.groupTable() else {
-            return .absent
-        }
+        let key = Tables.layout.key
+        guard let layout = try view.value(key.kind.family, key.bytes),
+            let table = try view.groupTable()
+        else { return .absent }
+        // Every node asks every few seconds, and the layout grows with their number.
+        let isKnown = (try? Layout.version(ofEncoded: layout) <= self.known.layout) ?? false
+        let versions = try VersionTable.stored(in: view)
         // Reading the nodes needs a scan, so do it only if they have changed.
         let version = try view.nodesVersion()
         return .found(
             ClusterTables(
-                layout: layout.version > self.known.layout ? layout : nil,
+                layout: isKnown ? nil : try key.decode(layout),
                 groupTable: table.version > self.known.groupTable ? table : nil,
                 nodes: version > self.known.nodes
                     ? ClusterTables.Nodes(version: version, records: try view.nodes()) : nil,
-                backup: try view.backupStatus(), versions: try VersionTable.stored(in: view),
+                backup: try view.backupStatus(),
+                versions: versions?.revision == self.known.versions ? nil : versions,
                 isRestoring: try view.restore()?.isFinished == false,
-                acmeRevision: try view.acmeState().revision))
+                acmeRevision: try view.acmeState().revision,
+                masterKeys: try view.get(Tables.masterKeys.key)))
     }
 }

@@ -29,6 +29,10 @@ final class HeadCache: Sendable {
     /// How often a group is confirmed while it serves reads with bounded staleness.
     private static let refreshAge: Duration = .milliseconds(500)
 
+    /// How long an edge of a large cluster lets invalidations accumulate while no reader waits for
+    /// them. Otherwise every write would cost a call from every edge.
+    private static let batchTime: Duration = .milliseconds(250)
+
     private typealias Observer = @Sendable (InvalidationUpdate, GroupID) -> Void
     private typealias RoundWaiter = UnsafeContinuation<Result<LogIndex, ClusterError>, Never>
 
@@ -36,6 +40,8 @@ final class HeadCache: Sendable {
         var rounds = RequestCoalescer<RoundWaiter>()
         var source: StreamSource
         var waiters = IndexWaiters()
+        /// The highest read index, which the stream must reach without a pause.
+        var wanted = IndexWaiters()
         /// The ID of the task that follows the group, or 0 if there is none. Older tasks exit.
         var follower: UInt64 = 0
         var lastUsed: Instant
@@ -226,6 +232,7 @@ final class HeadCache: Sendable {
                 let index = try await self.cluster.readIndex(
                     of: group, for: replica, deadline: asked + Self.roundTimeout)
                 self.forgetIfInDoubt(group, wentBack: index < committed)
+                self.state.withLock { $0.groups[group]?.wanted }?.reached(index)
                 answer = .success(index)
             } catch { answer = .failure(error) }
             let served = self.state.withLock { state -> [RoundWaiter] in
@@ -246,6 +253,7 @@ final class HeadCache: Sendable {
             state.cache.forget(group)
             state.groups[group]?.wasInterrupted = false
             state.groups[group]?.waiters = IndexWaiters()
+            state.groups[group]?.wanted = IndexWaiters()
             self.startFollowing(group, &state)
             return state.observers
         }
@@ -339,7 +347,16 @@ final class HeadCache: Sendable {
                 }
             }
             if isAnswered {
-                self.state.withLock { $0.groups[group]?.connected = node }
+                let (wanted, through) = self.state.withLock { state in
+                    state.groups[group]?.connected = node
+                    return (state.groups[group]?.wanted, state.cache.through(group))
+                }
+                if through > after, node != self.cluster.node,
+                    self.cluster.nodes.count > PeerLimits.maxMeshNodes
+                {
+                    _ = await wanted?.wait(
+                        for: through.next, atMost: Self.batchTime, on: self.cluster.loop)
+                }
                 continue
             }
             let now = self.environment.now

@@ -37,8 +37,10 @@ struct BlockCursor: Sendable {
         /// Returns a request for frames of the chunk, or `nil` if it lacks one. This may derive a
         /// key, which a cache hit should avoid.
         func request(_ frames: Range<Int>) -> FrameRequest? {
-            FrameRequest(
+            var request = FrameRequest(
                 frames, of: self.chunk, at: self.chunkStart, key: self.run.key(ofChunk: self.index))
+            request?.following = self.run.chunks.dropFirst(self.index + 1)
+            return request
         }
 
         /// Returns a request for the frames that cover a range of the block.

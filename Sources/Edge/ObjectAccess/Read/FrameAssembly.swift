@@ -9,10 +9,9 @@ package struct FrameAssembly {
     private var plain: [UInt8] = []
     /// Whether each frame has been received and authenticated. Empty until the first response.
     private var isVerified: [Bool] = []
-    /// The response that had all frames intact, which is the usual case and needs no copy.
-    private var whole: SealedFrames?
-    /// Otherwise a copy of each verified frame.
-    private var copies: [Int: [UInt8]] = [:]
+    /// The verified frames, by the first of each run. A response whose frames are all new and
+    /// intact, as is usual, is kept without a copy.
+    private var runs: [Int: SealedFrames] = [:]
 
     package init(_ request: FrameRequest) {
         self.targets = FrameTargets(
@@ -53,23 +52,25 @@ package struct FrameAssembly {
         } else {
             self.plain.withUnsafeMutableBytes { bad = targets.fill($0, with: sent, &verified) }
         }
-        if self.isVerified.isEmpty, bad.isEmpty, asked == targets.frames {
-            self.whole = SealedFrames(lengths: lengths, body: body)
+        let added = asked.filter { frame in
+            let index = frame - targets.frames.lowerBound
+            return verified[index] && (self.isVerified.isEmpty || !self.isVerified[index])
+        }
+        if added.count == asked.count {
+            self.runs[asked.lowerBound] = SealedFrames(lengths: lengths, body: body)
         } else {
-            self.copyFrames(of: sent, verified)
+            self.copy(added, of: sent)
         }
         self.isVerified = verified
         return bad
     }
 
     /// Keeps the frames that this response was the first to have intact.
-    private mutating func copyFrames(of sent: SentFrames, _ verified: [Bool]) {
+    private mutating func copy(_ added: [Int], of sent: SentFrames) {
         var cursor = PieceCursor(sent.body)
         for (frame, length) in zip(sent.frames, sent.lengths) where length > 0 {
-            let isNew =
-                verified[frame - self.targets.frames.lowerBound] && self.copies[frame] == nil
-            if let copy = cursor.withNext(length, { isNew ? Array($0) : nil }) {
-                self.copies[frame] = copy
+            if let copy = cursor.withNext(length, { added.contains(frame) ? Array($0) : nil }) {
+                self.runs[frame] = SealedFrames(lengths: [length], body: [copy])
             }
         }
     }
@@ -78,11 +79,10 @@ package struct FrameAssembly {
     package consuming func finish() -> VerifiedFrames {
         invariant(
             self.isVerified.allSatisfy(\.self), "all frames are verified before they are returned")
-        if let whole = self.whole { return VerifiedFrames(plain: self.plain, sealed: whole) }
-        let copies = self.copies
-        let body = self.targets.frames.compactMap { copies[$0] }
+        let runs = self.runs.sorted { $0.key < $1.key }.map(\.value)
         return VerifiedFrames(
-            plain: self.plain, sealed: SealedFrames(lengths: body.map(\.count), body: body))
+            plain: self.plain,
+            sealed: SealedFrames(lengths: runs.flatMap(\.lengths), body: runs.flatMap(\.body)))
     }
 }
 

@@ -14,6 +14,8 @@ package struct FrameRequest: Sendable {
     let layout: SealedLayout
     /// The chunk's own key, not the bucket's.
     let key: SymmetricKey
+    /// The chunks that a sequential read wants next.
+    var following: ArraySlice<ChunkReference> = []
 
     /// Returns `nil` if `frames` is empty or the chunk lacks one of them.
     package init?(

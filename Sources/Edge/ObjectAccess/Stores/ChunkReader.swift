@@ -11,14 +11,16 @@ import Wire
 
 /// Fetches frames from stores. This is the I/O shell of the `ChunkRead` state machine.
 ///
-/// Each chunk has its own state machine. The requests that are due at one store share a call.
+/// Each chunk or data fragment has its own state machine. The requests that are due at one store
+/// share a call.
 final class ChunkReader: Sendable {
     private let environment: any Environment
     private let cluster: ClusterClient
     private let badCopies: BadCopyReporter
-    private let counters: StoreCounters
+    private let locator: ChunkLocator
+    let counters: StoreCounters
     /// The read latency of each store. Batches have their own, or they would all seem late.
-    private let scores = (single: StoreScores(), batches: StoreScores())
+    let scores = (single: StoreScores(), batches: StoreScores())
     private let hedges = Mutex(HedgeBudget())
     let localStore = Mutex(LocalStore())
 
@@ -28,11 +30,12 @@ final class ChunkReader: Sendable {
         self.environment = environment
         self.cluster = cluster
         self.badCopies = BadCopyReporter(cluster: cluster, counters: counters)
+        self.locator = ChunkLocator(cluster: cluster, environment: environment)
         self.counters = counters
     }
 
     /// A store's response for one chunk, and the frames.
-    private typealias Answer = (ReadChunkResponse, [[UInt8]])
+    typealias Answer = (ReadChunkResponse, [[UInt8]])
 
     private enum Event: Sendable {
         case answered(call: Int, Result<[Answer], any Error>)
@@ -41,18 +44,50 @@ final class ChunkReader: Sendable {
         case overdue(call: Int)
     }
 
+    /// Where one attempt looks for a chunk.
+    private enum ReadPlan: Equatable {
+        case copies(Set<NodeID>)
+        /// A node that forges checksums spoils decoding, so the last attempts each leave one out.
+        case fragments(ErasureCode, ChunkRow, without: NodeID? = nil)
+    }
+
+    /// Enough for all plans, even if the chunk's row changes in between.
+    private static let maxAttempts = 4 + ErasureCode.maxFragments
+
     private struct RunningRead {
-        let chunk: ChunkReference
+        /// The position of the request that this read is a part of.
+        let request: Int
+        let target: ReadTarget
         var read: ChunkRead
-        var assembly: FrameAssembly
         var unsent: ChunkRead.Request?
+        var isAbandoned = false
+
+        init(_ frames: Range<Int>, of target: ReadTarget, from copies: [NodeID], for request: Int) {
+            (self.request, self.target) = (request, target)
+            self.read = ChunkRead(frames, copies: copies)
+            self.unsent = self.read.start()
+        }
+    }
+
+    private struct ReadResult {
+        var frames: Result<VerifiedFrames, any Error>
+        var bad: [BadCopyReporter.BadCopy]
+
+        var isAbandoned = false
+
+        var isUnreadable: Bool {
+            guard case .failure(let error) = self.frames, case AccessError.unreadable = error else {
+                return false
+            }
+            return true
+        }
     }
 
     private struct Call: Sendable {
         let node: NodeID
         let began: Instant
         /// What is asked, and the position of each part's read.
-        var parts: [(place: Int, chunk: ChunkReference, frames: Range<Int>)] = []
+        var parts: [(place: Int, target: ReadTarget, frames: Range<Int>)] = []
         var isAnswered = false
 
         /// Returns the positions of the reads that still wait for this call.
@@ -64,7 +99,8 @@ final class ChunkReader: Sendable {
     }
 
     /// Reads and authenticates consecutive frames, each from the first copy that responds. Tries
-    /// the chunk's homes and the manifest's holders first, and then the holders in the chunk's row.
+    /// the chunk's homes and the manifest's holders first, unless it is probably coded, and then
+    /// what the chunk's row lists.
     ///
     /// - Parameter slot: The slot of the chunk's bucket.
     func read(
@@ -78,45 +114,95 @@ final class ChunkReader: Sendable {
         all wanted: [FrameRequest], in slot: Slot, on loop: any EventLoop, deadline: Instant
     ) async -> [Result<VerifiedFrames, any Error>] {
         let scores = wanted.count > 1 ? self.scores.batches : self.scores.single
-        let copies = wanted.map { self.rankedCopies(of: $0.chunk, by: scores) }
-        var results = await self.run(wanted, from: copies, in: slot, scores, loop, deadline)
-        for (index, result) in results.enumerated() {
-            guard case .failure(let error) = result, case AccessError.unreadable = error else {
-                continue
+        var rows = await self.locator.rows(of: wanted, in: slot, deadline: deadline)
+        let plans = zip(wanted, rows).map { self.plans(for: $0.chunk, $1)[0] }
+        var results = await self.run(wanted, plans, isFirst: true, in: slot, scores, loop, deadline)
+        for (index, request) in wanted.enumerated() {
+            var tried = results[index].isAbandoned ? [] : [plans[index]]
+            while results[index].isUnreadable, tried.count < Self.maxAttempts {
+                let key = ChunkKey(slot: slot, name: request.chunk.name)
+                rows[index] = await self.locator.currentRow(of: key, deadline: deadline)
+                let untried = self.plans(for: request.chunk, rows[index]).filter {
+                    !tried.contains($0)
+                }
+                guard let plan = untried.first else { break }
+                tried.append(plan)
+                self.counters.chunksFoundByRow.add()
+                let again = await self.run([request], [plan], in: slot, scores, loop, deadline)[0]
+                results[index] = ReadResult(
+                    frames: again.frames, bad: results[index].bad + again.bad)
             }
-            let key = ChunkKey(slot: slot, name: wanted[index].chunk.name)
-            let others = await self.holders(of: key, deadline: deadline)
-                .filter { !copies[index].contains($0) }
-            guard !others.isEmpty else { continue }
-            self.counters.chunksFoundByRow.add()
-            let all = self.ranked(others, by: scores) + copies[index]
-            let again = await self.run(
-                [wanted[index]], from: [all], in: slot, scores, loop, deadline)
-            results[index] = again[0]
+            // The copies of a coded chunk are missing on purpose.
+            for copy in results[index].bad
+            where copy.chunk.name.fragment != nil || rows[index]?.coding?.phase != .coded {
+                self.report(copy, on: loop)
+            }
         }
-        return results
+        return results.map(\.frames)
     }
 
-    /// Returns the holders in the chunk's row, or none if metadata is unavailable.
-    private func holders(of key: ChunkKey, deadline: Instant) async -> [NodeID] {
-        do throws(ClusterError) {
-            guard case .present(let row) = try await self.cluster.state(of: key, deadline: deadline)
-            else { return [] }
-            return row.nodes
-        } catch { return [] }
+    func report(_ copy: BadCopyReporter.BadCopy, on loop: any EventLoop) {
+        self.counters.copiesNeedingRepair.add()
+        self.badCopies.report(copy, on: loop)
+    }
+
+    /// Returns the ways to read a chunk, the likeliest first. There is at least one.
+    private func plans(for chunk: ChunkReference, _ row: ChunkRow?) -> [ReadPlan] {
+        let homes = self.cluster.layout?.homes(of: chunk.name) ?? []
+        let copies = ReadPlan.copies(Set(homes + chunk.holders + (row?[nil].nodes ?? [])))
+        guard let row, let coding = row.coding else { return [copies] }
+        let fragments = ReadPlan.fragments(coding.code, row)
+        guard coding.phase != .encoding else { return [copies, fragments] }
+        let holders =
+            row.margin(counting: self.cluster.isLive) > 0 ? row.fragments.flatMap(\.holders) : []
+        return [fragments, copies] + holders.map { .fragments(coding.code, row, without: $0) }
+    }
+
+    /// Starts a read of the whole chunk, or one of each data fragment that has wanted frames.
+    private func start(
+        _ wanted: FrameRequest, _ plan: ReadPlan, as index: Int, in slot: Slot,
+        _ scores: StoreScores
+    ) -> [RunningRead] {
+        let (chunk, key) = (wanted.chunk, ChunkKey(slot: slot, name: wanted.chunk.name))
+        switch plan {
+        case .copies(let nodes):
+            let homes = self.cluster.layout?.homes(of: chunk.name) ?? []
+            let copies = self.ranked(Array(nodes), by: scores) {
+                homes.contains($0) && chunk.holders.contains($0)
+            }
+            let target = ReadTarget(chunk: chunk, key: key, frames: 0..<wanted.layout.frameCount)
+            return [RunningRead(wanted.frames, of: target, from: copies, for: index)]
+        case .fragments(let code, let row, let suspect):
+            let all = row.locations.filter { $0.fragment?.code == code && $0.node != suspect }
+            let holders = row.fragments.flatMap(\.holders)
+            let nodes = self.ranked(
+                Array(Set(all.map(\.node))) + [Self.decoder], by: scores, isLikely: holders.contains
+            )
+            let ranked = nodes.flatMap { node in all.filter { $0.node == node } }
+            let runs = zip(code.fragments, code.runs(frameCount: wanted.layout.frameCount))
+            return runs.filter { $1.overlaps(wanted.frames) }.map { id, run in
+                let target = ReadTarget(
+                    chunk: chunk, key: key.with(id), frames: run,
+                    others: ranked.filter { $0.fragment != id })
+                let copies = nodes.filter {
+                    $0 == Self.decoder || all.contains(RecordLocation(node: $0, fragment: id))
+                }
+                return RunningRead(
+                    wanted.frames.clamped(to: run), of: target, from: copies, for: index)
+            }
+        }
     }
 
     /// Makes calls until every read is decided.
     private func run(
-        _ wanted: [FrameRequest], from copies: [[NodeID]], in slot: Slot, _ scores: StoreScores,
+        _ wanted: [FrameRequest], _ plans: [ReadPlan], isFirst: Bool = false, in slot: Slot,
+        _ scores: StoreScores,
         _ loop: any EventLoop, _ deadline: Instant
-    ) async -> [Result<VerifiedFrames, any Error>] {
-        var reads = zip(wanted, copies).map { request, nodes -> RunningRead in
-            var read = ChunkRead(request.frames, copies: nodes)
-            let first = read.start()
-            return RunningRead(
-                chunk: request.chunk, read: read, assembly: FrameAssembly(request), unsent: first)
+    ) async -> [ReadResult] {
+        var reads = wanted.indices.flatMap {
+            self.start(wanted[$0], plans[$0], as: $0, in: slot, scores)
         }
+        var assemblies = wanted.map { FrameAssembly($0) }
         var calls: [Call] = []
         self.hedges.withLock { $0.requestBegan() }
         await withTaskGroup(of: Event.self) { group in
@@ -142,20 +228,17 @@ final class ChunkReader: Sendable {
                 switch event {
                 case .answered(let number, let answers):
                     calls[number].isAnswered = true
-                    self.take(answers, to: calls[number], &reads, scores)
+                    self.take(answers, to: calls[number], &reads, &assemblies, scores)
                 case .late(let number):
                     let (node, waiting) = (calls[number].node, calls[number].waiting(among: reads))
                     guard !waiting.isEmpty else { continue }
                     self.hedge(node, for: waiting, &reads)
                     let timeout = scores.readTimeout(with: node)
                     schedule(.overdue(call: number), after: timeout.overdue - timeout.hedge)
-                case .overdue(let number):
-                    let node = calls[number].node
-                    for place in calls[number].waiting(among: reads) {
-                        scores.markSuspect(by: node, at: self.environment.now)
-                        self.counters.copiesOverdue.add()
-                        reads[place].unsent = reads[place].read.markOverdue(node)
-                    }
+                case .overdue(let number): self.markOverdue(calls[number], &reads, scores)
+                }
+                for place in reads.indices where isFirst && reads[place].read.abandonIfMoved() {
+                    reads[place].isAbandoned = true
                 }
             }
             group.cancelAll()
@@ -164,7 +247,16 @@ final class ChunkReader: Sendable {
         for call in calls where !call.isAnswered {
             scores.outpaced(call.node, after: now - call.began, at: now)
         }
-        return reads.map { self.conclude($0, in: slot, on: loop) }
+        let parts = Dictionary(grouping: reads, by: \.request)
+        return wanted.indices.map { Self.conclude(parts[$0] ?? [], assemblies[$0]) }
+    }
+
+    private func markOverdue(_ call: Call, _ reads: inout [RunningRead], _ scores: StoreScores) {
+        for place in call.waiting(among: reads) {
+            scores.markSuspect(by: call.node, at: self.environment.now)
+            self.counters.copiesOverdue.add()
+            reads[place].unsent = reads[place].read.markOverdue(call.node)
+        }
     }
 
     /// Groups the unsent requests by store.
@@ -172,33 +264,38 @@ final class ChunkReader: Sendable {
         var calls: [Call] = []
         for place in reads.indices {
             guard let ask = reads[place].unsent.take() else { continue }
-            let call = calls.firstIndex { $0.node == ask.node } ?? calls.count
+            let shared = calls.firstIndex {
+                $0.node == ask.node && $0.node != Self.decoder
+                    && $0.parts.count < ReadChunksRequest.maxChunks
+            }
+            let call = shared ?? calls.count
             if call == calls.count {
                 calls.append(Call(node: ask.node, began: self.environment.now))
             }
-            calls[call].parts.append((place, reads[place].chunk, ask.frames))
+            calls[call].parts.append((place, reads[place].target, ask.frames))
         }
         return calls
     }
 
     private func take(
         _ answers: Result<[Answer], any Error>, to call: Call, _ reads: inout [RunningRead],
+        _ assemblies: inout [FrameAssembly],
         _ scores: StoreScores
     ) {
         let (node, now) = (call.node, self.environment.now)
         var isObserved = false
         for (index, part) in call.parts.enumerated() {
-            let (place, chunk, frames) = part
+            let (place, chunk, frames) = (part.place, part.target.chunk, part.frames)
             guard reads[place].read.outcome == .undecided else { continue }
             let failure: ChunkError
             switch answers.map({ $0[index] }) {
             case .success((.found(let size, let lengths), let body))
-            where size == chunk.sealedLength:
+            where size == chunk.sealedLength || part.target.key.name != chunk.name:
                 if !isObserved { scores.observe(node, now - call.began, at: now) }
                 isObserved = true
                 let sizes = lengths.map { Int($0) }
-                let bad = reads[place].assembly.take(frames, lengths: sizes, body: body)
-                self.note(bad)
+                let bad = assemblies[reads[place].request].take(frames, lengths: sizes, body: body)
+                if node != Self.decoder { self.note(bad) }
                 reads[place].unsent = reads[place].read.answered(by: node, bad: bad)
                 continue
             case .success((.found, _)):
@@ -216,26 +313,32 @@ final class ChunkReader: Sendable {
         }
     }
 
-    /// Reports a read's bad copies, and returns its frames if all have arrived.
-    private func conclude(
-        _ state: RunningRead, in slot: Slot, on loop: any EventLoop
-    ) -> Result<VerifiedFrames, any Error> {
-        let name = state.chunk.name
-        for node in state.read.badCopies {
-            self.counters.copiesNeedingRepair.add()
-            let key = ChunkKey(slot: slot, name: name)
-            self.badCopies.report(.init(chunk: key, node: node), on: loop)
+    /// Returns a request's frames if all its parts have arrived, and their bad copies.
+    private static func conclude(_ parts: [RunningRead], _ assembly: FrameAssembly) -> ReadResult {
+        var bad: [BadCopyReporter.BadCopy] = []
+        var failure: AccessError?
+        for part in parts {
+            let name = part.target.chunk.name
+            for node in part.read.badCopies where node != Self.decoder {
+                bad.append(.init(chunk: part.target.key, node: node))
+            }
+            switch part.read.outcome {
+            case .complete: break
+            case .undecided: failure = .unavailable("the read of chunk \(name) was cancelled")
+            case .unreadable(let errors):
+                let reasons = errors.sorted { $0.key < $1.key }.map {
+                    $0 == Self.decoder ? "too few other fragments" : "node \($0): \($1)"
+                }
+                failure = .unreadable(
+                    "no copy of chunk \(name) can be read: " + reasons.joined(separator: "; "))
+            }
         }
-        switch state.read.outcome {
-        case .complete: return .success(state.assembly.finish())
-        case .undecided:
-            return .failure(AccessError.unavailable("the read of chunk \(name) was cancelled"))
-        case .unreadable(let errors):
-            let reasons = errors.sorted { $0.key < $1.key }.map { "node \($0): \($1)" }
-            return .failure(
-                AccessError.unreadable(
-                    "no copy of chunk \(name) can be read: " + reasons.joined(separator: "; ")))
+        if let failure {
+            return ReadResult(
+                frames: .failure(failure), bad: bad,
+                isAbandoned: parts.contains(where: \.isAbandoned))
         }
+        return ReadResult(frames: .success(assembly.finish()), bad: bad)
     }
 
     /// Asks other copies for what a late call lacks, unless the hedge budget is exhausted.
@@ -267,8 +370,24 @@ final class ChunkReader: Sendable {
     private func send(_ call: Call, on loop: any EventLoop, by deadline: Instant) async throws
         -> [Answer]
     {
-        let node = call.node
-        let requests = call.parts.map { ReadChunkRequest(name: $0.chunk.name, frames: $0.frames) }
+        guard call.node != Self.decoder else {
+            return [
+                await self.decode(
+                    call.parts[0].frames, of: call.parts[0].target, on: loop, by: deadline)
+            ]
+        }
+        let requests = call.parts.map {
+            $0.target.request($0.frames, to: $0.target.key.name.fragment)
+        }
+        let (heads, body) = try await self.send(requests, to: call.node, on: loop, by: deadline)
+        return Array(zip(heads, body.divided(into: heads.map { $0.sealedBytes })))
+    }
+
+    /// Returns a store's response to each request, and the frames of all.
+    func send(
+        _ requests: [ReadChunkRequest], to node: NodeID, on loop: any EventLoop,
+        by deadline: Instant
+    ) async throws -> (heads: [ReadChunkResponse], body: [[UInt8]]) {
         self.counters.calls.add()
         guard node == self.cluster.node, let read = self.localStore.withLock({ $0.read }) else {
             let head = ReadChunksRequest(chunks: requests).encoded
@@ -279,7 +398,7 @@ final class ChunkReader: Sendable {
             guard answers.count == requests.count else {
                 throw CallError.malformed(.invalid(field: "chunks", offset: 0))
             }
-            return Array(zip(answers, response.body.divided(into: answers.map { $0.sealedBytes })))
+            return (answers, response.body)
         }
         // A system call can't be interrupted, so it runs in a task that a hedge can leave behind.
         let result = OneShot<[(ReadChunkResponse, [UInt8])]>()
@@ -289,21 +408,11 @@ final class ChunkReader: Sendable {
             throw Task.isCancelled
                 ? CallError.cancelled(mayHaveRun: true) : .deadlineExceeded(mayHaveRun: true)
         }
-        return found.map { ($0.0, [$0.1]) }
-    }
-
-    /// Returns the nodes that should have a copy according to the layout and the manifest, best
-    /// first.
-    private func rankedCopies(of chunk: ChunkReference, by scores: StoreScores) -> [NodeID] {
-        let homes = self.cluster.layout?.homes(of: chunk.name) ?? []
-        let candidates = homes + chunk.holders.filter { !homes.contains($0) }
-        return self.ranked(candidates, by: scores) {
-            homes.contains($0) && chunk.holders.contains($0)
-        }
+        return (found.map { $0.0 }, found.map { $0.1 })
     }
 
     private func ranked(
-        _ candidates: [NodeID], by scores: StoreScores, isLikely: (NodeID) -> Bool = { _ in true }
+        _ candidates: [NodeID], by scores: StoreScores, isLikely: (NodeID) -> Bool
     ) -> [NodeID] {
         var standings = scores.standings(of: candidates, at: self.environment.now)
         for place in standings.indices {
@@ -311,6 +420,8 @@ final class ChunkReader: Sendable {
             standings[place].isLocal = node == self.cluster.node
             standings[place].isLive = self.cluster.isLive(node) && !self.cluster.isSuspect(node)
             standings[place].isLikely = isLikely(node)
+            // Decoding is slow only because of its sources, and stays ahead of a suspect holder.
+            if node == Self.decoder { standings[place].isSuspect = false }
         }
         return ChunkRead.ranked(standings)
     }

@@ -75,6 +75,7 @@ package final class ChunkWriter: Sendable {
         let index: Int
         let homes: [NodeID]
         let zones: ZoneRule
+        let spares: @Sendable () -> [NodeID]
         var write: ChunkWrite
         var attempt: ExtraCopies.Attempt
         var unsent: ChunkWrite.Sends = []
@@ -116,7 +117,7 @@ package final class ChunkWriter: Sendable {
     }
 
     private func zones(of layout: Layout) -> ZoneRule {
-        ZoneRule(layout, down: Set(self.cluster.nodes.lazy.filter(\.isZoneDown).map(\.id)))
+        ZoneRule(layout, down: self.cluster.storesInDownZones)
     }
 
     /// Fetches group 0's tables in the background, once for all waiting writes.
@@ -152,6 +153,11 @@ package final class ChunkWriter: Sendable {
                 guard zones.allows(set.nodes) else { continue }
                 var state = RunningWrite(
                     index: index, homes: homes, zones: zones,
+                    spares: { [cluster, name = chunk.request.name] in
+                        layout.handoffOrder(for: layout.partition(of: name)) {
+                            cluster.isLive($0) && !zones.down.contains($0)
+                        }
+                    },
                     write: ChunkWrite(set, homes: homes, zones: zones),
                     attempt: .init(at: self.environment.now))
                 state.unsent = state.write.start()
@@ -272,6 +278,8 @@ package final class ChunkWriter: Sendable {
     }
 
     private func apply(_ outcome: SendOutcome, to state: inout RunningWrite) -> ChunkWrite.Sends {
+        let spares = state.spares
+        if case .stored = outcome {} else { state.write.offer(spares: spares()) }
         switch outcome {
         case .stored(let node):
             state.holders.append(node)

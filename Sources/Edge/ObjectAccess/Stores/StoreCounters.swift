@@ -11,6 +11,7 @@ package struct StoreCounters: Sendable {
     package let copiesFailed: Counter
     package let copiesNeedingRepair: Counter
     package let chunksFoundByRow: Counter
+    package let degradedReads: Counter
     package let framesRefused: Counter
     package let framesCorrupt: Counter
     package let badCopiesReported: Counter
@@ -41,6 +42,9 @@ package struct StoreCounters: Sendable {
         self.chunksFoundByRow = registry.counter(
             "holdfast_access_chunks_found_by_row_total",
             help: "Chunks looked up in the catalog because their copies had moved.")
+        self.degradedReads = registry.counter(
+            "holdfast_access_degraded_reads_total",
+            help: "Reads that were decoded from other fragments, because one was bad or slow.")
         self.framesRefused = registry.counter(
             "holdfast_access_frames_refused_total",
             help: "Frames with an invalid authentication tag.")

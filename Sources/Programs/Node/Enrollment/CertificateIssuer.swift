@@ -146,7 +146,9 @@ struct CertificateIssuer: Sendable {
                 peers[other.id] = SocketAddress(other.address)
             }
         }
-        let groups = self.cluster.groupTable?.groups ?? []
+        // The set of group 0 is enough to find the others.
+        let all = self.cluster.groupTable?.groups ?? []
+        let groups = all.filter { $0.voters == all.first?.voters }
         // The node itself isn't listed as a voter: the groups add it through their logs.
         let voters = Set(groups.flatMap(\.voters)).filter { !isCache && peers[$0] != nil }
         return NodeConfiguration(

@@ -94,6 +94,9 @@ package struct MachineScenario: Sendable {
         Self(
             name: "clone", summary: "a copy of a node runs beside it",
             faults: [.clonedNode, .clonedNode]),
+        Self(
+            name: "erasure-coding", summary: "chunks are coded, and each pair of nodes is killed",
+            faults: [.killEachPairWhileCoded, .returnToCopies]),
     ]
 
     package var needsRoot: Bool {

@@ -112,10 +112,16 @@ actor ChaosWorkload {
     }
 
     /// Reads every file of the history, each through a single edge, using `edges` in turn.
-    func readEverything(through edges: [NodeID]) async {
+    ///
+    /// - Parameter count: Limits it to the files of that many requests.
+    /// - Returns: Whether every read was served.
+    @discardableResult
+    func readEverything(through edges: [NodeID], ofFirst count: Int = .max) async -> Bool {
         var paths: Set<String> = []
-        let files = self.history.entries.map(\.request).filter { paths.insert($0.path).inserted }
-        await withDiscardingTaskGroup { group in
+        let files = self.history.entries.prefix(count).map(\.request).filter {
+            paths.insert($0.path).inserted
+        }
+        return await withTaskGroup(of: Int.self) { group in
             for (index, edge) in edges.enumerated() {
                 group.addTask {
                     let client = self.cluster.client(edgesOf: [edge])
@@ -125,8 +131,12 @@ actor ChaosWorkload {
                         let read = files[position].read(through: edge)
                         if await !self.record(read, with: client).isServed { failures += 1 }
                     }
+                    return failures
                 }
             }
+            var total = 0
+            for await failures in group { total += failures }
+            return total == 0
         }
     }
 

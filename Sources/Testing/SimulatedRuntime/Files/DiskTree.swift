@@ -381,12 +381,12 @@ extension DiskTree {
 // MARK: - Traversal in name order
 
 extension DiskTree {
-    func filePaths() -> [String] {
-        var paths: [String] = []
+    func files() -> [DurableFile] {
+        var files: [DurableFile] = []
         Self.walk(self.root, "") { path, entry in
-            if case .file = entry { paths.append(path) }
+            if case .file(let file) = entry { files.append(DurableFile(path: path, file: file)) }
         }
-        return paths
+        return files
     }
 
     private static func walk(

@@ -22,7 +22,8 @@ struct PagedContent {
     private(set) var allocatedPages = 0
 
     private var pages: [[UInt8]?] = []
-    private var durableSize = 0
+    private(set) var durableSize = 0
+    private(set) var syncCount = 0
     /// The durable versions of modified pages; an inner `nil` is a hole.
     private var durablePages: [Int: [UInt8]?] = [:]
     private var unsynced: [Change] = []
@@ -64,6 +65,11 @@ extension PagedContent {
             }
         }
         return count
+    }
+
+    func durablePage(_ page: Int) -> [UInt8]? {
+        if let saved = self.durablePages[page] { return saved }
+        return page < self.pages.count ? self.pages[page] : nil
     }
 
     /// Returns the number of pages that a write to the range would allocate.
@@ -110,6 +116,7 @@ extension PagedContent {
 extension PagedContent {
     /// Makes all unsynced changes durable.
     mutating func synced() {
+        self.syncCount += 1
         for page in self.touchedPages() { self.durablePages[page] = nil }
         self.durableSize = Int(self.sizeBytes)
         self.unsynced = []

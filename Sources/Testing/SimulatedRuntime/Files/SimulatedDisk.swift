@@ -56,6 +56,8 @@ package final class SimulatedDisk: @unchecked Sendable {
     /// Whether the current process has met one.
     package private(set) var hasFailedProcess = false
 
+    /// The number of injected faults that may have destroyed durable data.
+    package var damageCount = 0
     /// Called with a line for the trace at each such error.
     var onError: (String) -> Void = { _ in }
     var onCrashPoint: (CrashKind) -> Void = { _ in }
@@ -65,7 +67,7 @@ package final class SimulatedDisk: @unchecked Sendable {
     var generator: SeededGenerator
 
     /// Incremented when a process dies, which invalidates the files that it had open.
-    private(set) var processGeneration = 0
+    package private(set) var processGeneration = 0
 
     /// The time of the running blocking work's operations, and of those that need the head.
     private var metered: (cost: Duration, headTime: Duration)?
@@ -89,6 +91,7 @@ package final class SimulatedDisk: @unchecked Sendable {
         self.beforeFolderCall = {}
         (self.hungWork, self.head.file) = ([], nil)
         self.tree.discard()
+        self.damageCount += 1
     }
 
     package func snapshot() -> DiskSnapshot { DiskSnapshot(tree: self.tree.copy()) }
@@ -98,6 +101,7 @@ package final class SimulatedDisk: @unchecked Sendable {
         let depth = self.tree.mountDepth
         self.tree = snapshot.tree.copy()
         self.tree.mountDepth = depth
+        self.damageCount += 1
         self.processDied()
     }
 
@@ -201,6 +205,7 @@ extension SimulatedDisk {
 
     func record(_ error: DiskError, in path: String) {
         self.errorCount += 1
+        if error == .misdirectedWrite { self.damageCount += 1 }
         self.hasFailedProcess = true
         self.onError("disk error: \(error) in \(path)")
     }
@@ -259,7 +264,12 @@ extension SimulatedDisk {
 
 extension SimulatedDisk {
     /// The paths of all files, sorted.
-    package var filePaths: [String] { self.tree.filePaths().map { (self.mountPoint ?? "") + $0 } }
+    package var filePaths: [String] { self.tree.files().map { (self.mountPoint ?? "") + $0.path } }
+
+    /// Returns the files whose names end in `suffix`, sorted by path, even of an unplugged disk.
+    package func durableFiles(suffix: String) -> [DurableFile] {
+        self.tree.files().filter { $0.path.hasByteSuffix(suffix) }
+    }
 
     /// Removes a file durably, as `fsck` might. Returns `false` if it doesn't exist.
     @discardableResult
@@ -269,6 +279,7 @@ extension SimulatedDisk {
         }
         self.tree.setName(name, in: directory, to: nil)
         self.tree.sync(directory)
+        self.damageCount += 1
         return true
     }
 
@@ -279,6 +290,7 @@ extension SimulatedDisk {
             return false
         }
         file.content.flip(mask, at: offset)
+        self.damageCount += 1
         return true
     }
 
@@ -299,6 +311,7 @@ extension SimulatedDisk {
         guard let file = self.tree.file(path), file.content.sizeBytes > 0 else { return nil }
         let offset = UInt64(self.generator.below(Int(file.content.sizeBytes)))
         file.content.flip(1 << UInt8(self.generator.below(8)), at: offset)
+        self.damageCount += 1
         return offset
     }
 }

@@ -122,6 +122,9 @@ package final class SimulatedFile: File, @unchecked Sendable {
             throw SimulatedFileSystem.deviceError("fdatasync", self.path)
         }
         self.file.content.synced()
+        for observer in self.fileSystem.simulator.observers {
+            observer.synced(self.path, on: self.disk)
+        }
     }
 
     package func startWriteback(_ range: Range<UInt64>) throws(FileError) {

@@ -24,6 +24,9 @@ package final class SimulatedNetwork: @unchecked Sendable {
     /// The maximum length of a listener's accept queue. Further SYNs are dropped.
     package static let backlogLimit = 1024
 
+    /// The packets sent so far. Each write to a stream is one, whatever its size.
+    package private(set) var packetCount = 0
+
     unowned let simulator: Simulator
     var generator: SeededGenerator
 
@@ -216,6 +219,7 @@ extension SimulatedNetwork {
         time = time + self.generator.duration(in: conditions.delay)
         if let delay = self.delays[path.from] ?? self.delays[path.to] { time = time + delay }
         self.received[path.to, default: 0] += sizeBytes
+        self.packetCount += 1
         var pause = Duration.milliseconds(200)
         for _ in 0..<5 where self.generator.chance(conditions.lossProbability) {
             time = time + pause

@@ -20,6 +20,7 @@ package final class SimulatedStore: OrderedStore, @unchecked Sendable {
     fileprivate var views = 0
     /// Set after an I/O error. The disk's state is then unknown, so all later writes fail.
     private var isBroken = false
+    private var isInspected = false
 
     init(
         _ files: SimulatedFileSystem, _ directory: String, _ medium: StoreMedium,
@@ -53,6 +54,16 @@ package final class SimulatedStore: OrderedStore, @unchecked Sendable {
             self.medium.corruptPairs[key] = value
         }
         if durability == .synced { try self.sync(sizeBytes: batch.sizeBytes) }
+        for observer in self.files.simulator.observers {
+            observer.wrote(batch, to: self, in: self.directory, on: self.files.disk)
+        }
+    }
+
+    /// Runs a checker's reads, which take no time, meet no faults and don't count as operations.
+    package func inspect(_ read: (any OrderedSnapshot) throws -> Void) rethrows {
+        self.isInspected = true
+        defer { self.isInspected = false }
+        try read(self.snapshot())
     }
 
     private func sync(sizeBytes: Int) throws(StoreError) {
@@ -139,6 +150,7 @@ extension SimulatedStore {
     }
 
     func beginRead() throws(StoreError) {
+        if self.isInspected { return }
         try self.begin(.read(sizeBytes: Self.blockBytes))
         let disk = self.files.disk
         guard disk.isInBlockingWork else { return }
@@ -149,7 +161,8 @@ extension SimulatedStore {
     /// Returns a value that was read, unless its block is corrupt.
     func verified(_ key: [UInt8], _ value: [UInt8]?) throws(StoreError) -> [UInt8]? {
         let disk = self.files.disk
-        guard let corrupt = self.medium.corruptPairs[key], corrupt == value, disk.isInBlockingWork
+        guard let corrupt = self.medium.corruptPairs[key], corrupt == value, disk.isInBlockingWork,
+            !self.isInspected
         else { return value }
         disk.record(.misdirectedWrite, in: self.directory)
         throw .corrupt("block checksum mismatch")

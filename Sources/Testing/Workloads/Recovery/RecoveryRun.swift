@@ -89,6 +89,11 @@ package final class RecoveryRun: @unchecked Sendable {
         try await self.objects.setUp()
         try await drive.upload(through: self.machines)
         try await self.simulator.expect("a file's history") { await drive.addHistory() }
+        if self.machines.count == 5, self.simulator.seed.isMultiple(of: 2) {
+            // Later uploads are converted during the fault and the backups.
+            try await self.cluster.codeEverything()
+            try await self.cluster.waitForConversions()
+        }
         await self.check {
             switch self.fault {
             case .restoreOne: try await self.restoreOne(drive)

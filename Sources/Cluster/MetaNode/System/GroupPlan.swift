@@ -1,0 +1,225 @@
+import Catalog
+import Placement
+import Primitives
+
+/// Decides when to split a group, and which set of voters has it. `Design/groups.md` has the rules.
+///
+/// It ends: a split takes at least an eighth of the limit out of a group that exceeds the limit,
+/// and each move between sets lowers the sum of the squares of the sets' loads.
+package struct GroupPlan {
+    /// The next table, and the moves that start in the same log entry.
+    package struct Step: Sendable {
+        package var table: GroupTable
+        package var moves: [MoveSlots] = []
+        package var summary = ""
+    }
+
+    /// A set with more data groups than this is worth the last standbys.
+    private static let crowdedCount = 16
+
+    private let table: GroupTable
+    private let nodes: [NodeRecord]
+    private let reports: [NodeID: GroupSizes]
+    private let limitBytes: UInt64
+    private let maySplit: Bool
+    /// The measurements that agree with the table.
+    private var sizes: [GroupID: GroupSize] = [:]
+    private var loads: [[NodeID]: UInt64] = [:]
+    /// The sets, the least loaded first. One may consist of standbys.
+    private var sets: [[NodeID]] = []
+
+    /// - Parameter reports: The answers of the meta nodes that are up.
+    package init(
+        _ table: GroupTable, _ nodes: [NodeRecord], _ reports: [NodeID: GroupSizes],
+        limitBytes: UInt64, maySplit: Bool = true
+    ) {
+        self.maySplit = maySplit
+        (self.table, self.nodes, self.reports, self.limitBytes) = (
+            table, nodes, reports, limitBytes
+        )
+        for (_, report) in reports.sorted(by: { $0.key < $1.key }) {
+            for size in report.groups where size.isCurrent(in: table) {
+                self.sizes[size.group] = size
+            }
+        }
+        for group in table.groups {
+            let weight = self.weight(of: group)
+            self.loads[group.voters, default: 0] &+= weight
+        }
+        self.sets = table.voterSets
+        let standbys = VoterPlan.newSet(
+            in: table, for: nodes, seen: Set(reports.keys),
+            mayTakeLast: self.problem != nil || self.sets.contains(where: self.isCrowded))
+        self.sets = (self.sets + [standbys].compactMap { $0 }).sorted {
+            self.load(of: $0) < self.load(of: $1)
+        }
+    }
+
+    /// Returns the next step, or `nil` if there is nothing to do now.
+    ///
+    /// - Parameter isOverdue: Whether to give up waiting for `awaited`.
+    package func next(isOverdue: Bool = false) -> Step? {
+        var step = Step(table: self.table)
+        step.table.version += 1
+        let groups = self.table.groups
+        if let new = self.table.newGroup {
+            step.table.newGroup = nil
+            if self.sizes[new.id] != nil, self.table.moves.isEmpty,
+                let split = self.split(among: [new.voters])
+            {
+                step.table.groups.append(new)
+                step.moves = split.slots.map { MoveSlots(slots: $0, to: new.id) }
+                step.summary = "moving half of group \(split.group) to group \(new.id)"
+                return step
+            }
+            step.summary = "abandoning the empty group \(new.id)"
+            return isOverdue ? step : nil
+        }
+        if let place = groups.firstIndex(where: { !$0.formerVoters.isEmpty && self.isSettled($0) })
+        {
+            step.table.groups[place].formerVoters = []
+            step.summary = "group \(groups[place].id) has moved"
+            return step
+        }
+        if isOverdue, let (place, home) = self.stranded {
+            let group = groups[place]
+            step.table.groups[place] = self.descriptor(group.id, on: home)
+            // The leader may still complete the move before it learns of this.
+            step.table.groups[place].formerVoters =
+                home == group.formerVoters ? group.voters : group.formerVoters
+            step.summary = "returning group \(group.id) to nodes \(home)"
+            return step
+        }
+        // A move that waits for a node to come back doesn't hold up splits.
+        guard self.table.moves.isEmpty,
+            !groups.contains(where: { !$0.formerVoters.isEmpty && self.isComplete($0.voters) })
+        else { return nil }
+        if let split = self.split(among: self.sets), let last = groups.last?.id {
+            let id = GroupID(max(last, self.table.lastFounded ?? last).rawValue + 1)
+            (step.table.newGroup, step.table.lastFounded) = (
+                self.descriptor(id, on: split.voters), id
+            )
+            step.summary = "founding group \(id) on nodes \(split.voters)"
+            return step
+        }
+        guard let (place, voters) = self.relocation else { return nil }
+        step.table.groups[place] = self.descriptor(groups[place].id, on: voters)
+        step.table.groups[place].formerVoters = groups[place].voters
+        step.summary = "moving group \(groups[place].id) to nodes \(voters)"
+        return step
+    }
+
+    /// The group that is being founded, or else one that is moving to an incomplete set.
+    package var awaited: GroupID? {
+        self.table.newGroup?.id ?? self.stranded.map { self.table.groups[$0.place].id }
+    }
+
+    /// Why the largest group that should be split isn't, if no set can take a half of any.
+    package var problem: String? {
+        guard self.split(among: self.sets) == nil, let group = self.oversized.first?.group
+        else { return nil }
+        return self.obstacle(to: group, on: group.voters).map { "\($0) to split group \(group.id)" }
+    }
+
+    /// A group that can't finish its move, and its former set, which may have changed since.
+    private var stranded: (place: Int, home: [NodeID])? {
+        for (place, group) in self.table.groups.enumerated() where !group.formerVoters.isEmpty {
+            let former = group.formerVoters
+            let home = self.sets.first { $0.count(where: former.contains) > former.count / 2 }
+            guard self.sizes[group.id]?.voters == former, !self.isComplete(group.voters),
+                home != group.voters
+            else { continue }
+            return (place, home ?? former)
+        }
+        return nil
+    }
+
+    /// The groups that should be split, the largest first, and the slots that would leave them.
+    private var oversized: [(group: GroupDescriptor, slots: [SlotRange])] {
+        self.table.groups
+            .filter { self.maySplit && self.isSettled($0) && self.weight(of: $0) > self.limitBytes }
+            .sorted { self.weight(of: $0) > self.weight(of: $1) }
+            .compactMap { group in
+                let slots = self.sizes[group.id]?.half(minBytes: self.limitBytes / 8) ?? []
+                return slots.isEmpty ? nil : (group, slots)
+            }
+    }
+
+    /// Returns the largest group that can be split, and the first set that can take its half.
+    private func split(among sets: [[NodeID]]) -> (
+        group: GroupID, slots: [SlotRange], voters: [NodeID]
+    )? {
+        for (group, slots) in self.oversized {
+            let voters = sets.first {
+                ($0 == group.voters || self.isComplete($0)) && self.fits(group, on: $0)
+            }
+            if let voters { return (group.id, slots, voters) }
+        }
+        return nil
+    }
+
+    /// A group whose set would still have at least the load of the set to which it moves.
+    private var relocation: (place: Int, voters: [NodeID])? {
+        let groups = self.table.groups.enumerated().filter { $0.element.id != .system }
+        guard groups.allSatisfy({ self.isSettled($0.element) }),
+            !self.sizes.values.contains(where: \.isBackingUp)
+        else { return nil }
+        func rank(_ group: GroupDescriptor) -> (UInt64, UInt64) {
+            (self.load(of: group.voters), self.weight(of: group))
+        }
+        let sets = self.sets.filter(self.isComplete)
+        for (place, group) in groups.sorted(by: { rank($0.element) > rank($1.element) }) {
+            guard let voters = sets.first(where: { self.fits(group, on: $0) }),
+                self.load(of: group.voters) >= self.load(of: voters) &+ 2 &* self.weight(of: group)
+            else { continue }
+            return (place, voters)
+        }
+        return nil
+    }
+
+    /// A small group counts as a quarter of the limit, and one of unknown size as a full one.
+    private func weight(of group: GroupDescriptor) -> UInt64 {
+        let size = group.id == .system ? 0 : self.sizes[group.id]?.sizeBytes ?? self.limitBytes
+        return max(size, self.limitBytes / 4, 1)
+    }
+
+    private func load(of voters: [NodeID]) -> UInt64 { self.loads[voters] ?? 0 }
+
+    private func isSettled(_ group: GroupDescriptor) -> Bool {
+        self.sizes[group.id]?.voters == group.voters
+    }
+
+    private func isComplete(_ voters: [NodeID]) -> Bool {
+        self.nodes.count {
+            voters.contains($0.id) && $0.descriptor.state == .active && self.reports[$0.id] != nil
+        } >= VoterPlan.maxVoters
+    }
+
+    /// Returns whether a set has many groups, or more bytes than one of its disks has left.
+    private func isCrowded(_ voters: [NodeID]) -> Bool {
+        let sizes = self.sizes.values.filter { $0.voters == voters }.map(\.sizeBytes)
+        let free = voters.compactMap { self.reports[$0]?.freeBytes }.min() ?? .max
+        return sizes.count > Self.crowdedCount || sizes.reduce(0, &+) > free
+    }
+
+    private func fits(_ group: GroupDescriptor, on voters: [NodeID]) -> Bool {
+        self.obstacle(to: group, on: voters) == nil
+    }
+
+    /// Twice the size of the rows leaves space for their indexes and for compaction.
+    private func obstacle(to group: GroupDescriptor, on voters: [NodeID]) -> String? {
+        let size = self.sizes[group.id]?.sizeBytes ?? .max
+        for node in voters {
+            guard let report = self.reports[node] else { continue }
+            let shortage = report.freeBytes / 2 > size ? report.shortage : "metadata disk space"
+            if let shortage { return "node \(node) lacks \(shortage)" }
+        }
+        return nil
+    }
+
+    private func descriptor(_ id: GroupID, on voters: [NodeID]) -> GroupDescriptor {
+        func led(by node: NodeID) -> Int { self.table.groups.count { $0.preferredLeader == node } }
+        return GroupDescriptor(
+            id: id, voters: voters, preferredLeader: voters.min { led(by: $0) < led(by: $1) })
+    }
+}

@@ -1,0 +1,82 @@
+import Catalog
+import ChunkProtocol
+import ChunkStore
+import ClusterClient
+import IORuntime
+import PeerTransport
+import Placement
+import Primitives
+import Synchronization
+import Telemetry
+import Wire
+
+/// Deletion. See `GarbagePlan.deletion` for why it asks other stores first.
+extension StoreMaintenance {
+    /// A holder that takes longer only postpones the deletion, and doesn't delay repairs.
+    private static let lookupTimeout = Duration.seconds(2)
+
+    /// Durably deletes those of a group's records that may go now, and returns the ones to confirm.
+    func delete(_ keys: [ChunkKey], in group: GroupID) async throws(MaintenanceError) -> [ChunkKey]
+    {
+        let plans = zip(keys, try await self.query(ChunkStatesQuery(keys), in: group)).map {
+            ($0, GarbagePlan.deletion($1, fragment: $0.name.fragment, on: self.node))
+        }
+        var asked: [NodeID: [ChunkKey]] = [:]
+        for case (let key, .after(let holders)) in plans {
+            for holder in holders {
+                asked[holder.node, default: []].append(key.with(holder.fragment))
+            }
+        }
+        let doubtful = await withTaskGroup(of: [ChunkKey].self) { calls in
+            for (node, records) in asked.sorted(by: { $0.key < $1.key }) {
+                calls.addTask { await self.unconfirmed(records, in: group, on: node) }
+            }
+            return await calls.reduce(into: Set<ChunkKey>()) {
+                $0.formUnion($1.map { $0.with(nil) })
+            }
+        }
+        let done = plans.filter {
+            $1 == .keep || $1 != .postpone && !doubtful.contains($0.with(nil))
+        }
+        let names = done.filter { $0.1 != .keep }.map { $0.0.name }
+        do throws(ChunkStoreError) {
+            if !names.isEmpty { try await self.store.delete(names) }
+        } catch { throw .store(error) }
+        self.counters.deleted.add(UInt64(names.count))
+        return done.map { $0.0 }
+    }
+
+    /// Returns the records of which a node doesn't say that it has them.
+    private func unconfirmed(_ records: [ChunkKey], in group: GroupID, on node: NodeID) async
+        -> [ChunkKey]
+    {
+        let now = self.environment.now
+        guard self.unresponsive.withLock({ $0[node] ?? now <= now }) else { return records }
+        let batch = HoldingsBatch(group: group, after: nil, next: nil, chunks: records)
+        do throws(CallError) {
+            let answers = try await self.cluster.peers.call(
+                node, PeerRequest(kind: StoreCallKind.hasRecords, head: batch.encoded),
+                deadline: now + Self.lookupTimeout
+            ).head
+            return records.indices.filter { answers.dropFirst($0).first != 1 }.map { records[$0] }
+        } catch {
+            let end = now + (self.environment.now - now) * 10
+            self.unresponsive.withLock { $0[node] = end }
+            return records
+        }
+    }
+
+    /// Answers `StoreCallKind.hasRecords`, and reports the records that turn out to be lost.
+    func lookUp(_ batch: HoldingsBatch) async -> [UInt8] {
+        do throws(MaintenanceError) {
+            let lost = Set(try await self.missing(among: batch.chunks))
+            // The caller isn't trusted, so only the group decides whether these are losses.
+            let keys = Array(lost.sorted().prefix(CatalogLimits.chunksPerSweep))
+            if !keys.isEmpty {
+                _ = try await self.propose(
+                    ReportBadCopy(chunks: keys, node: self.node), in: batch.group)
+            }
+            return batch.chunks.map { lost.contains($0) ? 0 : 1 }
+        } catch { return [] }
+    }
+}

@@ -1,0 +1,149 @@
+import Catalog
+import FileClient
+import Health
+import Node
+import Placement
+import Primitives
+import Settings
+
+/// `holdfast coding`: turns erasure coding on and off.
+enum CodingCommand {
+    static let subcommand = Subcommand(
+        name: "coding", summary: LayoutCommand.subcommand.summary,
+        help: """
+            \(Self.verbs.usage(of: "coding"))
+
+            Erasure coding saves disk space. Every write is still three copies. With the
+            code K+M, a large, cold chunk then becomes K+M fragments on different stores,
+            of which any M may be lost. CODE is 2+2, 3+2, 4+2 or 6+3.
+
+            \(Self.verbs.summaries)
+
+              --dir DIR     the cluster directory created by holdfast init
+              --after TIME  the age from which a chunk is cold (default 1d)
+
+            """,
+        verbs: Self.verbs)
+
+    private static let verbs: [Verb] = [
+        Verb(
+            "plan", "[CODE] [--after TIME] [--dir DIR]",
+            help: "show the savings and conditions; without CODE, suggest one"
+        ) { try await Self.turnOn($0, applies: false) },
+        Verb(
+            "on", "[CODE] [--after TIME] [--dir DIR]",
+            help: "start converting in the background, or change the code or the age"
+        ) { try await Self.turnOn($0, applies: true) },
+        Verb("off", "[--dir DIR]", help: "convert back to three copies, if they fit") { call in
+            let cluster = try await call.cluster()
+            let layout = try await cluster.currentLayout()
+            guard let old = layout.coding else { return OutputLine.write("coding is already off") }
+            try await Self.requireSpace(for: try await cluster.chunkSizes(for: old.policy), cluster)
+            try await cluster.replace(
+                layout, with: try ClusterOperator.layout(after: layout, coding: nil))
+            OutputLine.write("coding is off; see `holdfast coding status` for the progress")
+        },
+        Verb("status", "[--dir DIR]", help: "show the progress, and why conversion waits") { call in
+            let cluster = try await call.cluster()
+            let layout = try await cluster.currentLayout()
+            var status = try await StatusCommand.fetch(from: cluster)
+            let lines = StatusTable(status).codingLines
+            let off = "coding: off" + (status.uncountedGroups.isEmpty ? "" : ", still counting")
+            for line in lines.isEmpty ? [off] : lines { OutputLine.write(line) }
+            // Nothing waits for a store that has lost its share.
+            status.nodes.removeAll {
+                $0.state == .down && layout.descriptor(of: NodeID($0.id))?.state != .active
+            }
+            if !lines.isEmpty, let obstacle = status.conversionObstacle {
+                OutputLine.write("conversion waits: " + obstacle)
+            }
+            if let policy = layout.coding?.policy { _ = try await Self.describe(policy, cluster) }
+        },
+    ]
+
+    private static func turnOn(_ call: Invocation, applies: Bool) async throws {
+        let given = call.operands.first.flatMap { ErasureCode($0) }
+        if given == nil, let text = call.operands.first {
+            throw CommandError.usage("invalid code '\(text)': expected 2+2, 3+2, 4+2 or 6+3")
+        }
+        let age = try call.settings.seconds("after", in: 1...3_650 * 86_400)
+        let cluster = try await call.cluster()
+        let layout = try await cluster.currentLayout()
+        let (old, stores) = (layout.coding?.policy, layout.nodes.count { $0.state == .active })
+        // The widest code that leaves a spare store to repair onto.
+        let possible = ErasureCode.allCases.filter { $0.obstacle(on: layout.nodes) == nil }
+        let suggested = possible.last { $0.fragmentCount < stores } ?? possible.last ?? .twoPlusTwo
+        let code = given ?? (applies ? old?.code : nil) ?? suggested
+        var policy = old ?? CodingPolicy(code: code)
+        (policy.code, policy.minAgeSeconds) = (code, age.map { UInt32($0) } ?? policy.minAgeSeconds)
+        let next = try ClusterOperator.layout(after: layout, coding: policy)
+
+        let sizes = try await Self.describe(policy, cluster)
+        let before = sizes.totalBytes * 3
+        let saved =
+            sizes.largeBytes * 3 - sizes.largeBytes * UInt64(code.fragmentCount)
+            / UInt64(code.dataCount)
+        OutputLine.write(
+            "saves about \(TransferText.size(saved)) of the \(TransferText.size(before)) "
+                + "that three copies take")
+        OutputLine.write("a coded chunk survives the loss of any \(code.parityCount) stores")
+        OutputLine.write("before: " + ClusterOperator.odds(layout.statistics))
+        OutputLine.write("after: " + ClusterOperator.odds(next.statistics))
+        if code.fragmentCount == stores {
+            OutputLine.write(
+                """
+                with \(stores) fragments on \(stores) stores:
+                  - a lost node can't be repaired until another joins
+                  - no store can be drained until another joins
+                  - the smallest store sets the capacity
+                """)
+        }
+        if let old, old.code != code {
+            OutputLine.write(
+                "chunks return to three copies on their way from \(old.code) to \(code)")
+            try await Self.requireSpace(for: sizes, cluster)
+        }
+        guard applies, given != nil || old != nil else {
+            let others = possible.filter { $0 != code }.map(\.description).joined(separator: ", ")
+            if !others.isEmpty { OutputLine.write("other possible codes: " + others) }
+            let option = age.map { " --after " + DurationText.format($0) } ?? ""
+            let advice = "to start, run `holdfast coding on \(code)\(option)`"
+            if applies { throw CommandError.usage("missing CODE; " + advice) }
+            return OutputLine.write(advice)
+        }
+        if policy != old { try await cluster.replace(layout, with: next) }
+        OutputLine.write("coding is on; see `holdfast coding status` for the progress")
+    }
+
+    /// Prints which chunks a policy selects, and returns their sizes.
+    private static func describe(_ policy: CodingPolicy, _ cluster: ClusterOperator) async throws
+        -> ChunkSizes
+    {
+        let size = TransferText.size(UInt64(policy.minChunkBytes))
+        let age = DurationText.format(Int64(policy.minAgeSeconds))
+        OutputLine.write("\(policy.code) codes chunks of \(size) or more, once they are \(age) old")
+        let sizes = try await cluster.chunkSizes(for: policy)
+        OutputLine.write(
+            "about \(TransferText.size(sizes.largeBytes)) are in such chunks; "
+                + "\(TransferText.size(sizes.totalBytes - sizes.largeBytes)) in smaller ones keep "
+                + "three copies")
+        return sizes
+    }
+
+    /// Prints the space that decoding all chunks needs, and throws if the stores lack it.
+    private static func requireSpace(for sizes: ChunkSizes, _ cluster: ClusterOperator) async throws
+    {
+        let status = try await StatusCommand.fetch(from: cluster)
+        guard status.uncountedGroups.isEmpty else {
+            throw CommandError.failed("the chunks are still being counted; try again shortly")
+        }
+        // The stores' figures lack those that are down, and the sample lacks deleted files.
+        let used = max(status.capacity?.usedBytes ?? 0, sizes.totalBytes)
+        let (more, fitting) = (status.repairs.bytesSaved, status.maxBytesAsCopies)
+        OutputLine.write("three copies need \(TransferText.size(more)) more disk space")
+        guard used > fitting, status.repairs.chunksCoded > 0 else { return }
+        throw CommandError.failed(
+            "the running stores can hold three copies of \(TransferText.size(fitting)), but "
+                + "there are \(TransferText.size(used)); add disks or nodes first")
+    }
+}
