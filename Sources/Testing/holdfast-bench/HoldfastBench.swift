@@ -1,7 +1,6 @@
 // holdfast-bench generates load on the metadata groups of a running cluster, bypassing edges and
 // stores. Start with `HoldfastBench`, which dispatches to `MetaCommand` (throughput and latency of
-// `MetaWorkload`) and `ScaleCommand` (latency by bucket size, in `ScaleWorkload`).
-// ops/bench/README.md explains how to run them.
+// `MetaWorkload`). ops/bench/README.md explains how to run it.
 
 import IORuntime
 
@@ -11,10 +10,9 @@ enum HoldfastBench {
         usage: holdfast-bench COMMAND [OPTIONS]
 
           meta    measure puts and reads of small objects on the metadata groups; prints JSON
-          scale   compare the latencies of a small and a very large bucket; prints a table
 
         Run `holdfast-bench COMMAND --help` for details. Exits with 0 on success, 1 if the workload
-        failed or missed its bound, and 2 for a usage error.
+        failed, and 2 for a usage error.
 
         """
 
@@ -29,7 +27,6 @@ enum HoldfastBench {
             let command = words.removeFirst()
             switch command {
             case "meta": return await MetaCommand.run(words, in: environment)
-            case "scale": return await ScaleCommand.run(words, in: environment)
             case "--help", "-h", "help":
                 Terminal.write(Self.usage, to: .output)
                 return 0
