@@ -10,6 +10,9 @@ let swiftSettings: [SwiftSetting] = [
     .enableUpcomingFeature("NonisolatedNonsendingByDefault"),
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("MemberImportVisibility"),
+    // Turns off LLVM's dead store elimination. In Swift 6.3, it drops a store to the result of an
+    // async function if only one branch overwrites it, which returns uninitialized memory.
+    .unsafeFlags(["-Xllvm", "-dse-memoryssa-scanlimit=0"]),
 ]
 
 /// `ops/test` sets this variable, because SwiftPM always builds every test target of a package.

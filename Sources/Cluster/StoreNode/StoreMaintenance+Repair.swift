@@ -169,5 +169,4 @@ extension StoreMaintenance {
         }
         return times
     }
-
 }
