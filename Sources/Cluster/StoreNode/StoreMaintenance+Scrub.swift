@@ -14,8 +14,6 @@ import Wire
 extension StoreMaintenance {
     /// The longest that the scrub sleeps, and so the delay of an operator's request.
     private static let scrubPollInterval: Duration = .seconds(1)
-    /// The most progress that a crash loses.
-    private static let scrubSaveInterval: Duration = .seconds(60)
     private static let chunksPerScrubPage = 32
 
     package var scrubStatus: ScrubStatus { self.scrubs.withLock { $0 } }
@@ -31,7 +29,10 @@ extension StoreMaintenance {
 
     /// Runs scrubs until it is cancelled.
     func scrub() async {
-        await self.loadScrubStatus()
+        let loaded: ScrubStatus? = await self.progress(of: "scrub")
+        self.scrubs.withLock {
+            ($0.current, $0.last) = ($0.current ?? loaded?.current, loaded?.last)
+        }
         var (saved, savedAt) = (self.scrubStatus, self.environment.now)
         var notBefore: [String: Instant] = [:]
         while !Task.isCancelled {
@@ -52,14 +53,14 @@ extension StoreMaintenance {
             }
             let status = self.scrubStatus
             if status.current?.started != saved.current?.started || status.last != saved.last
-                || status != saved && self.environment.now - savedAt >= Self.scrubSaveInterval
+                || status != saved && self.environment.now - savedAt >= Self.saveInterval
             {
-                await self.save(status)
+                await self.save(status, of: "scrub")
                 (saved, savedAt) = (status, self.environment.now)
             }
             guard await self.wait(until: next) else { break }
         }
-        if self.scrubStatus != saved { await self.save(self.scrubStatus) }
+        if self.scrubStatus != saved { await self.save(self.scrubStatus, of: "scrub") }
     }
 
     /// Returns the scrub in progress, after starting one if it is due.
@@ -162,42 +163,5 @@ extension StoreMaintenance {
         }
         guard let pass = finished, pass.checkedChunks > 0 else { return }
         self.logger.info("scrub finished", ["chunks": pass.checkedChunks, "bad": pass.badChunks])
-    }
-
-    // MARK: The file, which is the encoded status and its CRC-32C
-
-    private var scrubPath: String { self.store.directory + "/scrub" }
-
-    private static func contents(for encoded: [UInt8]) -> [UInt8] {
-        var writer = ByteWriter()
-        writer.writeRaw(encoded)
-        writer.write(CRC32C.of(encoded))
-        return writer.bytes
-    }
-
-    /// A missing or damaged file only makes a scrub due.
-    private func loadScrubStatus() async {
-        let (files, path) = (self.environment.files, self.scrubPath)
-        let loaded = await self.environment.blocking(.disk) { () -> ScrubStatus? in
-            do {
-                let bytes = try files.contents(of: path, limit: 1 << 20)
-                let encoded = Array(bytes.dropLast(4))
-                return bytes == Self.contents(for: encoded) ? try .init(decoding: encoded) : nil
-            } catch { return nil }
-        }
-        self.scrubs.withLock {
-            ($0.current, $0.last) = ($0.current ?? loaded?.current, loaded?.last)
-        }
-    }
-
-    private func save(_ status: ScrubStatus) async {
-        let (files, path) = (self.environment.files, self.scrubPath)
-        do throws(FileError) {
-            try await self.environment.blocking(.disk) { () throws(FileError) in
-                try files.replace(path, with: Self.contents(for: status.encoded))
-            }
-        } catch {
-            self.logger.warning("cannot save the scrub's progress", ["reason": "\(error)"])
-        }
     }
 }

@@ -210,9 +210,10 @@ package final class StoreMaintenance: Sendable {
         }
     }
 
-    /// Scans all chunks once. Returns `false` if cancelled.
+    /// Runs or continues a scan, which takes weeks on a large store. Returns `false` if cancelled.
     private func scanOnce() async -> Bool {
-        var after: ChunkName?
+        var saved: ScanProgress = await self.progress(of: "scan") ?? ScanProgress(after: nil)
+        var (after, savedAt) = (saved.after, self.environment.now)
         var surplus = 0
         while true {
             do throws(MaintenanceError) {
@@ -224,8 +225,13 @@ package final class StoreMaintenance: Sendable {
                 // Retry the page instead of skipping it.
                 self.failed("chunk scan postponed", "\(error)")
             }
+            if self.environment.now - savedAt >= Self.saveInterval {
+                (saved.after, savedAt) = (after, self.environment.now)
+                await self.save(saved, of: "scan")
+            }
             do { try await self.loop.sleep(for: self.settings.stepPause) } catch { return false }
         }
+        if saved.after != nil { await self.save(ScanProgress(after: nil), of: "scan") }
         self.counters.scans.add()
         self.counters.surplus.set(Int64(surplus))
         return true

@@ -107,6 +107,29 @@ struct GarbageScenarioTests {
         }
     }
 
+    @Test func `a scan that takes longer than the store's uptime still finishes`() throws {
+        var settings = SimulatedClusterSettings()
+        settings.nodeCount = 1
+        settings.maintenance.chunksPerStep = 1
+        settings.maintenance.stepPause = .seconds(10)
+        try Testbed(seed: 63, settings).run { testbed in
+            for number in 0..<12 as Range<UInt64> {
+                let name = try key("file \(number)")
+                try await testbed.retry {
+                    await $0.put(name, bytes(20_000, number), through: testbed[0])
+                }
+            }
+            try await testbed.simulator.loop.sleep(for: .seconds(90))
+            // The first run finishes the scan, and the second starts the next one.
+            for scans in [1, 0] as [UInt64] {
+                testbed[0].crash()
+                testbed.cluster.restart(testbed[0])
+                try await testbed.simulator.loop.sleep(for: .seconds(90))
+                #expect(testbed.total { $0.maintenance?.counters.scans.value ?? 0 } == scans)
+            }
+        }
+    }
+
     @Test func `an upload that exceeds its lifetime is aborted`() throws {
         try Testbed.withShortGracePeriods(seed: 72, orphanGrace: .seconds(3_600)).run { testbed in
             let result = testbed.put(try key("slow"), pausing: .seconds(31), through: testbed[2])
