@@ -253,6 +253,27 @@ import Testing
         }
     }
 
+    @Test func `passwords stay off while the set that has the configuration is down`() throws {
+        let names = (0..<99).lazy.compactMap { BucketName("user\($0)") }
+        let name = try #require(names.first { $0.slot.rawValue >= 1 << 15 })
+        var settings = Testbed.splitting(nodes: 11)
+        settings.dataGroups = 2
+        settings.buckets += [name, try #require(BucketName("ada"))]
+        try Testbed(settings).run(within: .seconds(900)) { testbed in
+            let table = try await testbed.awaitTable("the configuration's group moves") {
+                $0.groups[1].voters != $0.groups[2].voters && $0.groups[1].formerVoters.isEmpty
+            }
+            let user = try await APIClient(testbed, name.text)
+            try await user.wait(.seconds(90))
+            _ = try await ForgingProvider(APIClient(testbed, "ada"), ["passwords": "off"])
+            for node in table.groups[1].voters.suffix(3) { testbed[Int(node.rawValue) - 1].crash() }
+            let body: JSONValue = [
+                "username": .text(name.text), "password": "\(APIClient.password)",
+            ]
+            try await user.anonymous.expect(503, "POST sessions", body)
+        }
+    }
+
     @Test func `a reset link sets no password once that is ruled out`() throws {
         try MailFixture.run { world in
             let (ada, ben) = (world.ada, world.ben)

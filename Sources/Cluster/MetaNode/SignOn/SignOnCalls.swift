@@ -21,24 +21,23 @@ final class SignOnCalls: Sendable {
     let discovery = Mutex<IdentityProvider.Cached?>(nil)
     /// Anybody can make a node call the provider, which may hang.
     private let budget = FairBudget(capacity: 16, reserve: 8, maxWaiting: 64)
-    private let lastAllowedPasswords = Atomic(true)
 
-    /// Returns whether a user may set or use a password. While the configuration is unavailable,
-    /// its last known value counts, so that a sign-in still depends only on the user's group.
-    func allowsPassword(of user: User, on meta: MetaNode) async -> Bool {
+    /// Returns whether a user may set or use a password. While the configuration's group is down,
+    /// this node's replica of it counts, so that a sign-in still depends only on the user's group.
+    ///
+    /// - Throws: `CallFailure` if that group is down and belongs to another set.
+    func allowsPassword(of user: User, on meta: MetaNode) async throws -> Bool {
         guard !user.mayUsePassword(whenAllowed: false) else { return true }
         let config: ClusterConfig? = await TenantContext.system.run {
-            let deadline = meta.environment.now + Self.configTimeout
-            do { return try await meta.cluster.config(deadline: deadline) } catch {
-                // No sign-in may have read it since it was changed, or since a restart.
-                guard let group = meta.cluster.group(owning: AccountPolicy.slot) else { return nil }
-                return await meta.query(ConfigQuery(), of: group, .local)
+            guard let group = meta.cluster.group(owning: AccountPolicy.slot) else { return nil }
+            let local = await meta.query(ConfigQuery(), of: group, .local)
+            let timeout = local == nil ? meta.cluster.settings.attemptTimeout : Self.configTimeout
+            do { return try await meta.cluster.config(deadline: meta.loop.now + timeout) } catch {
+                return local
             }
         }
-        if let config {
-            self.lastAllowedPasswords.store(config.allowsPasswords, ordering: .relaxed)
-        }
-        return user.mayUsePassword(whenAllowed: self.lastAllowedPasswords.load(ordering: .relaxed))
+        guard let config else { throw CallFailure("cannot read whether passwords are allowed") }
+        return user.mayUsePassword(whenAllowed: config.allowsPasswords)
     }
 
     func answer(_ request: SignOnRequest, on meta: MetaNode) async -> SignOnAnswer {

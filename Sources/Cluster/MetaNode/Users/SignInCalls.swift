@@ -34,18 +34,18 @@ final class SignInCalls: Sendable {
         guard let password = account?.password, ConstantTime.equal(proof, password.sha256) else {
             return .wrongPassword
         }
-        if let account, !account.isDisabled,
-            await !meta.secrets.signOns.allowsPassword(of: account, on: meta)
-        {
-            forgive()
-            return .passwordsOff
-        }
         var options = SessionOptions()
         options.scope = request.scope
         options.purpose = request.purpose
         options.origin = RequestOrigin(address: address, label: request.label)
         let factor: TwoFactor?
         do {
+            if let account, !account.isDisabled,
+                try await !meta.secrets.signOns.allowsPassword(of: account, on: meta)
+            {
+                forgive()
+                return .passwordsOff
+            }
             factor = try await meta.read(TwoFactorQuery(of: user), of: request.group)
             if let factor, let code = request.code {
                 options.proof = try meta.secrets.proof(
@@ -54,7 +54,7 @@ final class SignInCalls: Sendable {
         } catch {
             forgive()
             if error as? GroupRefusal == .busy { throw error }
-            throw CallFailure("cannot read the user's two-factor settings: \(error)")
+            throw CallFailure("cannot read the user's sign-in settings: \(error)")
         }
         if factor != nil, options.proof == nil {
             // A client that does not know yet that it needs a code is not guessing.

@@ -28,7 +28,7 @@ struct UserCommandCalls: Sendable {
         }
         if let name = (command.operation.command as? any PasswordCommand)?.name,
             let user = try await self.meta.read(UserQuery(name), of: request.group),
-            await !self.meta.secrets.signOns.allowsPassword(of: user, on: self.meta)
+            try await !self.meta.secrets.signOns.allowsPassword(of: user, on: self.meta)
         {
             return .forbidden
         }
