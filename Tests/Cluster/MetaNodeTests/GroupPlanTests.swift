@@ -18,6 +18,7 @@ struct GroupPlanTests {
     private var nodes = Self.records("aabbc")
     private var down: Set<NodeID> = []
     private var freeBytes = UInt64.max
+    private var full: NodeID?
     private var shortages: [NodeID: String] = [:]
     private var maySplit = true
     private var measure: (SlotRange) -> UInt64 = { UInt64($0.count) }
@@ -53,7 +54,8 @@ struct GroupPlanTests {
         var reports: [NodeID: GroupSizes] = [:]
         for node in self.nodes where !self.down.contains(node.id) {
             reports[node.id] = GroupSizes(
-                freeBytes: self.freeBytes, groups: reports.isEmpty ? sizes ?? self.sizes : [],
+                freeBytes: node.id == self.full ? 0 : self.freeBytes,
+                groups: reports.isEmpty ? sizes ?? self.sizes : [],
                 shortage: self.shortages[node.id])
         }
         return GroupPlan(
@@ -103,6 +105,29 @@ struct GroupPlanTests {
         self.settle()
         #expect(self.sizes.map(\.sizeBytes) == Array(repeating: 8_192, count: 8))
         #expect(self.steps[1].moves.map(\.slots.count) == Array(repeating: 2_048, count: 16))
+    }
+
+    @Test mutating func `a split that runs out of space says so, and lets a new set take groups`() {
+        self.grow(to: "aabbcaabbc")
+        let (from, to, epoch) = (GroupID(1), GroupID(2), self.table.epoch)
+        self.table.moves = [
+            SlotMove(
+                id: epoch, slots: self.table.ranges(of: from)[0], from: from, to: to, attempt: epoch
+            )
+        ]
+        #expect(self.plan().problem == nil && self.plan().next() == nil)
+        self.full = NodeID(3)
+        #expect(self.plan().problem == "node 3 lacks metadata disk space to split group 1")
+        #expect(self.plan().next()?.table.voterSets.count == 2)
+    }
+
+    @Test mutating func `a voter that is replaced during a founding leaves one set`() throws {
+        self.nodes = Self.records("aabbcc")
+        self.table = try #require(self.plan().next()).table
+        self.table = try #require(
+            VoterPlan.next(after: self.table, for: self.nodes, silent: [NodeID(5)]))
+        self.settle()
+        #expect(self.sets == [[1, 2, 3, 4, 6]] && self.sizes.count == 8)
     }
 
     @Test mutating func `halves are equal in bytes, not in slots`() {

@@ -32,7 +32,6 @@ struct GroupGrowth: LeaderDuty {
     mutating func step() async -> Duration? {
         let meta = self.lead.meta
         guard let table = await meta.query(GroupTableQuery(), of: .system, .local),
-            table.moves.isEmpty || table.newGroup != nil,
             let nodes = await meta.query(NodesQuery(), of: .system, .local)
         else { return nil }
         let restore = await meta.query(RestoreQuery(), of: .system, .local)

@@ -33,7 +33,7 @@ package struct GroupPlan {
         _ table: GroupTable, _ nodes: [NodeRecord], _ reports: [NodeID: GroupSizes],
         limitBytes: UInt64, maySplit: Bool = true
     ) {
-        self.maySplit = maySplit
+        self.maySplit = maySplit && table.moves.isEmpty
         (self.table, self.nodes, self.reports, self.limitBytes) = (
             table, nodes, reports, limitBytes
         )
@@ -64,16 +64,17 @@ package struct GroupPlan {
         let groups = self.table.groups
         if let new = self.table.newGroup {
             step.table.newGroup = nil
-            if self.sizes[new.id] != nil, self.table.moves.isEmpty,
-                let split = self.split(among: [new.voters])
-            {
+            // If their set has changed meanwhile, the founders would become one that overlaps it.
+            let sets = self.table.voterSets
+            let isSet = sets.contains(new.voters) || Set(sets.joined()).isDisjoint(with: new.voters)
+            if isSet, self.sizes[new.id] != nil, let split = self.split(among: [new.voters]) {
                 step.table.groups.append(new)
                 step.moves = split.slots.map { MoveSlots(slots: $0, to: new.id) }
                 step.summary = "moving half of group \(split.group) to group \(new.id)"
                 return step
             }
             step.summary = "abandoning the empty group \(new.id)"
-            return isOverdue ? step : nil
+            return isOverdue || !isSet ? step : nil
         }
         if let place = groups.firstIndex(where: { !$0.formerVoters.isEmpty && self.isSettled($0) })
         {
@@ -91,7 +92,7 @@ package struct GroupPlan {
             return step
         }
         // A move that waits for a node to come back doesn't hold up splits.
-        guard self.table.moves.isEmpty,
+        guard self.table.moves.isEmpty || self.blockedMove != nil,
             !groups.contains(where: { !$0.formerVoters.isEmpty && self.isComplete($0.voters) })
         else { return nil }
         if let split = self.split(among: self.sets), let last = groups.last?.id {
@@ -116,9 +117,21 @@ package struct GroupPlan {
 
     /// Why the largest group that should be split isn't, if no set can take a half of any.
     package var problem: String? {
+        guard self.table.moves.isEmpty else { return self.blockedMove }
         guard self.split(among: self.sets) == nil, let group = self.oversized.first?.group
         else { return nil }
         return self.obstacle(to: group, on: group.voters).map { "\($0) to split group \(group.id)" }
+    }
+
+    /// Why slots can't move on. Only relocating a group frees space then, so that doesn't wait.
+    private var blockedMove: String? {
+        for move in self.table.moves {
+            for node in self.table.descriptor(of: move.to)?.voters ?? []
+            where self.reports[node]?.freeBytes == 0 {
+                return "node \(node) lacks metadata disk space to split group \(move.from)"
+            }
+        }
+        return nil
     }
 
     /// A group that can't finish its move, and its former set, which may have changed since.
