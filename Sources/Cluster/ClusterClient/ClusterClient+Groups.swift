@@ -228,17 +228,20 @@ extension ClusterClient {
     package func slotMoved(deadline: Instant) async throws(ClusterError) {
         self.counters.staleSlots.add()
         try await self.pause(before: deadline)
+        if self.claimRefresh(every: .milliseconds(10)) {
+            try await self.refreshTables(by: deadline)
+        }
+    }
+
+    /// Returns whether the caller should refresh the tables, because no other has just done so.
+    func claimRefresh(every interval: Duration) -> Bool {
         let now = self.environment.now
-        let mustRefresh = self.state.withLock { state in
-            if let last = state.lastRefresh, now - last < Self.minRefreshInterval { return false }
+        return self.state.withLock { state in
+            if let last = state.lastRefresh, now - last < interval { return false }
             state.lastRefresh = now
             return true
         }
-        if mustRefresh { try await self.refreshTables(by: deadline) }
     }
-
-    /// The minimum time between refreshes caused by slot moves.
-    private static let minRefreshInterval: Duration = .milliseconds(10)
 
     /// Sends a type-erased query to a given group.
     package func query(

@@ -231,7 +231,11 @@ extension ClusterClient {
         case .notLeader(let hint):
             return self.state.withLock { $0.routes.refused(route, for: group, hint: hint) }
         case .split: return true
-        case .noSuchGroup: self.state.withLock { $0.routes.failed(route, for: group) }
+        case .noSuchGroup:
+            self.state.withLock { $0.routes.failed(route, for: group) }
+            // The group may have moved to another set, and an operator's client doesn't poll.
+            guard group != .system, self.claimRefresh(every: .seconds(1)) else { break }
+            self.loop.spawn { do { try await self.refreshTables(by: self.callDeadline) } catch {} }
         case .diskFull: throw .diskFull("group \(group) is out of disk space")
         case .overBudget: throw .malformed("\(refusal)")
         case .overloaded, .busy, .timedOut, .slotNotOwned: break

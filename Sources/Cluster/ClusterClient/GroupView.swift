@@ -10,6 +10,7 @@ import Wire
 @Wire package struct GroupView: WireMessage, Equatable {
     /// How long one read may take.
     private static let readTimeout = Duration.seconds(30)
+    private static let retrySpan = Duration.seconds(10)
 
     package let group: GroupID
     package let node: NodeID
@@ -40,15 +41,28 @@ import Wire
     ) async throws(ClusterError) -> [KeyValue] {
         let call = ViewCall(group: self.group, action: .read(self.id, family, start: start))
         do {
-            let response = try await cluster.peers.call(
-                self.node, call.peerRequest, lane: .bulk,
-                deadline: cluster.environment.now + Self.readTimeout)
+            let response = try await self.read(call.peerRequest, cluster)
             let decoded = try ViewCall.Response(decoding: response.fittedMessage)
             if case .answer(.rows(let rows)) = decoded { return rows }
         } catch {
             throw .unavailable("cannot read group \(self.group) from node \(self.node): \(error)")
         }
         throw .unavailable("node \(self.node) has lost its view of group \(self.group)")
+    }
+
+    /// Retries, so that a broken connection or a new address doesn't end a backup of hours.
+    private func read(_ request: PeerRequest, _ cluster: ClusterClient) async throws -> PeerResponse
+    {
+        let lastTry = cluster.environment.now + Self.retrySpan
+        while true {
+            do throws(CallError) {
+                return try await cluster.peers.call(
+                    self.node, request, lane: .bulk,
+                    deadline: cluster.environment.now + Self.readTimeout)
+            } catch { guard cluster.environment.now < lastTry else { throw error } }
+            try await cluster.loop.sleep(for: .seconds(1))
+            try await cluster.refreshTables(by: cluster.environment.now + Self.retrySpan)
+        }
     }
 
     /// Returns the first rows of a range from the leader's current state, without a view or a hold.

@@ -146,6 +146,26 @@ struct SplitScenarioTests {
         }
     }
 
+    @Test(.long) func `an operator's client finds a group that has left its set`() throws {
+        var settings = Testbed.splitting(nodes: 11)
+        settings.slotMoves.sizePeriod = .seconds(20)
+        try Testbed(settings).run(within: .seconds(900)) { testbed in
+            let admin = testbed.cluster.makeOperator()
+            _ = try await testbed.cluster.operate { () async throws(OperatorError) in
+                try await admin.memberships()
+            }
+            #expect(admin.cluster.groupTable?.voterSets.count == 1)
+            try await testbed.simulator.loop.sleep(for: .seconds(150))
+            #expect(try testbed.node(0).meta?.hasReplica(of: GroupID(1)) == false)
+            let machine = testbed.cluster.clientMachine
+            let isFound = await testbed.cluster.run(on: machine) {
+                let deadline = machine.environment.now + .seconds(10)
+                return (try? await admin.cluster.config(deadline: deadline)) != nil
+            }
+            #expect(isFound == true)
+        }
+    }
+
     @Test(.long) func `a group returns if its new set loses two nodes`() throws {
         try Testbed(Testbed.splitting(nodes: 11)).run(within: .seconds(900)) { testbed in
             let sets = try await testbed.awaitTable("a move begins") { $0.voterSets.count == 2 }
