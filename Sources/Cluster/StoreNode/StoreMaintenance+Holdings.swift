@@ -52,11 +52,11 @@ extension StoreMaintenance {
     func reportLosses() async {
         var rest: [(group: GroupID, after: ChunkKey?)] = []
         var (losses, count) = (0, 0)
-        var slots: [SlotAssignment]?
+        var table: GroupTable?
         while await self.wait(until: self.environment.now + .seconds(1)) {
             guard self.cluster.isStarted, self.store.hasUnreportedLosses else { continue }
             if losses != self.store.losses {
-                slots = self.cluster.groupTable?.slots
+                table = self.cluster.groupTable
                 (losses, rest) = (self.store.losses, self.cluster.dataGroups.map { ($0, nil) })
             }
             let groups = rest
@@ -85,8 +85,9 @@ extension StoreMaintenance {
             guard await self.wait(until: self.environment.now + lag) else { return }
             self.store.lossesReported(upTo: losses)
             self.holdings.withLock { $0.lossReported(at: self.environment.now) }
-            // The pass misses slots that moved to a new group, or to one that it had read.
-            if slots != self.cluster.groupTable?.slots { self.checkHoldingsSoon() }
+            if self.cluster.groupTable?.hasSameOwners(since: table) != true {
+                self.checkHoldingsSoon()
+            }
             count = 0
         }
     }

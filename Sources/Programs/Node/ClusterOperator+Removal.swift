@@ -31,12 +31,11 @@ extension ClusterOperator {
         } else {
             try await self.checkIsDrained(member)
         }
-        let slots = self.cluster.groupTable?.slots
+        let table = self.cluster.groupTable
         let loss = try await self.countLastCopies(on: node)
         _ = try await self.nodes()
-        // The count misses slots that moved to a new group, or to one that it had passed.
-        guard self.cluster.groupTable?.slots == slots else {
-            throw .refused("slots were moved meanwhile; run this again")
+        guard self.cluster.groupTable?.hasSameOwners(since: table) == true else {
+            throw .refused("slots are being moved; run this again when that has finished")
         }
         guard loss == acceptedLoss || loss == 0 else {
             throw .refused(

@@ -67,7 +67,7 @@ extension ClusterOperator {
                 next = try await self.submit(mark).next
             } while next != nil
         }
-        guard table.moves.isEmpty, try await self.groupTable().epoch == table.epoch else {
+        guard try await self.groupTable().hasSameOwners(since: table) else {
             throw .refused("slots are being moved; run this again when that has finished")
         }
     }

@@ -56,6 +56,12 @@ import Wire
         return self.slots[low].group
     }
 
+    /// Returns whether no slot has been in transit since an earlier table. Otherwise a pass over
+    /// all groups in that time may have missed rows.
+    public func hasSameOwners(since earlier: GroupTable?) -> Bool {
+        earlier?.moves.isEmpty == true && earlier?.epoch == self.epoch
+    }
+
     /// Assigns slots to a group, merging its adjacent ranges.
     mutating func assign(_ slots: SlotRange, to group: GroupID) {
         var runs: [SlotAssignment] = []
