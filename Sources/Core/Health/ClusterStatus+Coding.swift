@@ -18,6 +18,9 @@ extension ClusterStatus {
             if store.report?.store?.isFull == true { return "node \(store.id) is full" }
         }
         if self.repairs.copiesPending > 0 { return "repairs come first" }
+        if self.coding == nil, self.repairs.chunksWithoutCopy > 0 {
+            return "lost chunks can't be decoded; see `holdfast damage`"
+        }
         return self.hasCountedCopies ? nil : "the chunks are being counted"
     }
 

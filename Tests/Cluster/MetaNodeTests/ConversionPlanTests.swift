@@ -92,7 +92,10 @@ final class ConversionPlanTests {
             #expect(row.records.allSatisfy { $0.repair == nil })
         }
         var count = RepairCount()
-        if self.layout.coding != nil { (count.chunksCoded, count.bytesCoded) = (4, 36) }
+        if self.layout.coding != nil {
+            (count.chunksCoded, count.bytesCoded) = (4, 36)
+            count.codedDiskBytes = self.layout.coding?.policy == Self.policy ? 60 : 64
+        }
         #expect(try self.group.ledger.count == count)
     }
 
@@ -155,6 +158,19 @@ final class ConversionPlanTests {
         for node in self.layout.nodes { try self.work(node.id) }
         try self.plan()
         #expect(try self.rows.map(\.row.coding?.phase) == [.coded, nil, nil, nil])
+    }
+
+    @Test func `a lost chunk doesn't keep the others from being decoded`() throws {
+        try self.settle()
+        let (key, row) = try self.rows[0]
+        for id in Self.ids.prefix(3) {
+            try self.group.apply(
+                AnyCommand(ReportBadCopy(chunk: key.with(id), node: row[id].holders[0])))
+        }
+        self.settings.maxConversions = 1
+        self.layout = try LayoutPlan.layout(after: self.layout, coding: nil)
+        try self.plan()
+        #expect(try self.rows.map { $0.row.coding?.since != nil } == [true, true, false, false])
     }
 
     @Test func `a row that breaks an invariant is refused`() throws {

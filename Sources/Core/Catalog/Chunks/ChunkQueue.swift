@@ -17,6 +17,11 @@ public enum ChunkQueue: UInt8, CaseIterable, Sendable {
 }
 
 extension ChunkRow {
+    /// When the conversion began. A lost chunk's can't finish, so it must not hold up the others.
+    var convertingSince: Timestamp? {
+        self.verifiedCoding != nil && self.margin < 0 ? nil : self.coding?.since
+    }
+
     /// Returns the keys of the row's index entries, which are empty rows in the `rows` family.
     func indexKeys(of key: ChunkKey) -> [RowKey<Void>] {
         let keys: [RowKey<Void>] =
@@ -49,7 +54,7 @@ extension ChunkRow {
         let queues: [(ChunkQueue, Timestamp?)] = [
             (.unplaced, self.records.compactMap(\.repair).filter(\.isUnplaced).map(\.since).min()),
             (.underReplicated, self.shortRecords.compactMap(\.repair?.since).min()),
-            (.converting, self.coding?.since),
+            (.converting, self.convertingSince),
         ]
         for case (let queue, let since?) in queues {
             keys.append(Tables.chunkQueues[queue, since, key])

@@ -54,7 +54,7 @@ import Wire
         }
         // The old records take space until they are deleted. The last may be on a lost node.
         let deletions = row.fragments.isEmpty ? [] : row.records.flatMap(\.pendingDeletions)
-        if row.coding?.since != nil || deletions.count > 1 { self.chunksConverting = 1 }
+        if row.convertingSince != nil || deletions.count > 1 { self.chunksConverting = 1 }
         if row.verifiedCoding != nil {
             (self.chunksCoded, self.bytesCoded) = (1, row.sizeBytes(of: nil))
         }
