@@ -104,10 +104,8 @@ extension ClusterOperator {
 
     package static func odds(_ statistics: LayoutStatistics) -> String {
         let odds = statistics.threeNodeLossProbability
-        return odds == 0
-            ? "risk of data loss if three stores fail at once: none"
-            : "risk of data loss if three stores fail at once: 1 in "
-                + "\(Int((1 / odds).rounded(.up)))"
+        return "risk of data loss if three stores fail at once: "
+            + (odds == 0 ? "none" : odds >= 1 ? "certain" : "1 in \(Int((1 / odds).rounded(.up)))")
     }
 
     // MARK: - Changes

@@ -48,11 +48,11 @@ enum ScrubCommand {
             throw CommandError.failed(
                 "node \(partial.node) has an offline disk; see `holdfast status`")
         }
-        guard starts, let bad = reports.first(where: { $0.status?.last?.badChunks != 0 })
-        else { return }
+        let bad = reports.filter { $0.status?.last?.badChunks != 0 }.map { "node \($0.node)" }
+        guard starts, !bad.isEmpty else { return }
         throw CommandError.failed(
-            "node \(bad.node) had bad chunks, and repairs them if another copy is intact. "
-                + "Check its disk, and scrub again once no copies are missing")
+            "\(bad.joined(separator: ", ")) had bad chunks, which are repaired if another copy is "
+                + "intact. Check the disks, and scrub again once no copies are missing")
     }
 
     /// Shows the progress on one line of a terminal, and otherwise with a line for each percent.

@@ -56,7 +56,10 @@ package struct FolderRestore: Sendable {
                 bytes: try reader.backup.masterKeys.unwrap(
                     bucket.wrappedKey, context: MetaSecrets.Context.bucket(drive)))
         else {
-            throw Self.refusal(source, "backup \(reader.backup.name) has no such drive or path")
+            throw Self.refusal(
+                source,
+                "backup \(reader.backup.name) has no such drive or path. "
+                    + "For a bucket, use `holdfast export --only`")
         }
         (self.saved, self.source, self.key, self.top) = (saved, source, key, top)
         self.target = RestoreTarget(cluster, from: reader.backup, environment)

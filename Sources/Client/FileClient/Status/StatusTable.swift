@@ -129,7 +129,7 @@ package struct StatusTable: Sendable {
                 events.indices.contains(losses) ? events[losses] : "the loss of any \(losses) nodes"
             lines.append("durability: an acknowledged write survives " + event)
             if status.coding?.fragmentCount
-                == status.nodes.count(where: { $0.roles.contains("store") })
+                == status.nodes.count(where: { $0.roles.contains("store") && !$0.isDraining })
             {
                 lines.append("repair: a lost node can't be repaired until another joins")
             }
