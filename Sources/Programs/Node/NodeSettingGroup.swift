@@ -175,8 +175,7 @@ package struct NodeSettingGroup: Sendable {
                 "How long a store may be unreachable before its chunks are re-replicated."),
             .mebibytes(
                 "repair-rate-mib", 1...65_536, \.maintenance.copyBytesPerSecond,
-                "The maximum rate, per second and disk, at which this node restores missing copies."
-            ),
+                "The maximum rate, per second and disk, at which this node restores copies."),
             .mebibytes(
                 "scrub-rate-mib", 1...65_536, \.maintenance.scrubBytesPerSecond,
                 "The maximum rate, per second, at which a scrub reads each disk."),
