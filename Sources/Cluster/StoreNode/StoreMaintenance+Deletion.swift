@@ -14,6 +14,8 @@ import Wire
 extension StoreMaintenance {
     /// A holder that takes longer only postpones the deletion, and doesn't delay repairs.
     private static let lookupTimeout = Duration.seconds(2)
+    /// A call can take far longer than its timeout if this process is paused.
+    private static let maxBackoff = Duration.seconds(30)
 
     /// Durably deletes those of a group's records that may go now, and returns the ones to confirm.
     func delete(_ keys: [ChunkKey], in group: GroupID) async throws(MaintenanceError) -> [ChunkKey]
@@ -60,7 +62,7 @@ extension StoreMaintenance {
             ).head
             return records.indices.filter { answers.dropFirst($0).first != 1 }.map { records[$0] }
         } catch {
-            let end = now + (self.environment.now - now) * 10
+            let end = now + min((self.environment.now - now) * 10, Self.maxBackoff)
             self.unresponsive.withLock { $0[node] = end }
             return records
         }
