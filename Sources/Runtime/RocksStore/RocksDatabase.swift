@@ -38,7 +38,7 @@ final class RocksDatabase: @unchecked Sendable {
         defer { rocksdb_options_destroy(rocksOptions) }
         rocksdb_options_set_max_open_files(rocksOptions, Int32(openFiles))
         // The 64 default shards would each hold two of 128 files. Tables that are pinned
-        // fill some of them, and the others in those shards are then opened anew for every read.
+        // fill some of them, and the others in those shards are then reopened for every read.
         rocksdb_options_set_table_cache_numshardbits(rocksOptions, 1)
         if skipsDamage {
             rocksdb_options_set_paranoid_checks(rocksOptions, 0)
