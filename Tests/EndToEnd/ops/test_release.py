@@ -1,7 +1,9 @@
 """The artifacts of `ops/release`. The long tests need root and a Debian mirror."""
 
+import contextlib
 import json
 import os
+import platform
 import re
 import shutil
 import subprocess
@@ -12,6 +14,7 @@ import pytest
 from support.cluster import PIXEL, PROGRAM, ROOT, wait_for
 from support.containers import Compose, Machine, run
 
+SUITE = platform.freedesktop_os_release().get("VERSION_CODENAME")
 RETRY = ["--retry", "30", "--retry-delay", "1", "--retry-all-errors"]
 
 
@@ -36,19 +39,24 @@ def dist(tmp_path_factory):
     return directory
 
 
-@pytest.fixture
-def machine(dist, tmp_path):
-    """A clean Debian with /holdfast.deb. Its dependencies are downloaded, but not installed."""
-    root = tmp_path / "root"
-    run("mmdebstrap", "--variant=apt", "--include=systemd-sysv", "bookworm", root)
-    shutil.copy(next(dist.glob("*.deb")), root / "holdfast.deb")
-    run("chroot", root, "sh", "-ec", "apt-get update; apt-get install --yes --download-only /holdfast.deb")
+@contextlib.contextmanager
+def debian(suite, root, artifact, packages):
+    """Boots a minimal Debian with the artifact as /holdfast.EXTENSION. The packages are only downloaded."""
+    run("mmdebstrap", "--variant=apt", "--include=systemd-sysv", suite, root)
+    shutil.copy(artifact, root / f"holdfast{artifact.suffix}")
+    run("chroot", root, "sh", "-ec", f"apt-get update; apt-get install --yes --download-only {packages}")
     (root / "etc/hostname").write_text("files\n")
     (root / "etc/hosts").write_text("127.0.0.1 localhost\n127.0.1.1 files\n")
     with Machine(root) as booted:
         yield booted
         print(booted.shell("journalctl --identifier holdfast --lines 40"))
     shutil.rmtree(root)
+
+
+@pytest.fixture
+def machine(dist, tmp_path):
+    with debian(SUITE, tmp_path / "root", next(dist.glob("*.deb")), "/holdfast.deb") as booted:
+        yield booted
 
 
 @pytest.fixture(scope="module")
@@ -88,7 +96,7 @@ class Administrator:
 
 @pytest.mark.long
 def test_the_release_is_complete_and_follows_debian_policy(dist, tmp_path):
-    assert run("sha256sum", "--check", "SHA256SUMS", cwd=dist).count(": OK") == 3
+    assert run("sha256sum", "--check", "SHA256SUMS", cwd=dist).count(": OK") == 4
     run("lintian", "--fail-on", "error,warning", *dist.glob("*.deb"))
     run("dpkg-deb", "--extract", *dist.glob("*.deb"), tmp_path)
     assert "--data DIR" in run("man", "--manpath", tmp_path / "usr/share/man", "holdfast-server")
@@ -146,6 +154,27 @@ def test_the_package_joins_a_cluster_if_it_is_installed_with_a_token(machine):
     assert "password" not in output
     assert machine.shell("stat --format %a /etc/default/holdfast") == "600\n"
     Administrator(machine, "https://localhost:9401", machine.root / "first/data/identity").upload_image()
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("suite", sorted({SUITE, "trixie"}, key=str))
+def test_the_archive_serves_alone_and_uses_libraries_that_are_installed_later(suite, dist, tmp_path):
+    optional = "--no-install-recommends media-types libvips42"
+    with debian(suite, tmp_path / "root", next(dist.glob("holdfast_*.tar.gz")), optional) as machine:
+        machine.shell("""
+            tar -xf /holdfast.gz -C /opt
+            ln -s /opt/holdfast-*/bin/holdfast /usr/bin/
+            systemd-run --unit files holdfast server --data /srv/holdfast""")
+        identity = machine.root / "srv/holdfast/identity"
+        run(*machine.in_network, "curl", "-fsS", *RETRY, "--noproxy", "*", "http://127.0.0.1:9101/readyz")
+        content = os.urandom(1_000_000)
+        Administrator(machine, "https://localhost:9401", identity).send(
+            "content/admin/file", "-XPUT", "--data-binary", "@-", body=content)
+
+        machine.shell(f"apt-get install --yes {optional}; systemctl restart files")
+        admin = Administrator(machine, "https://localhost:9401", identity)
+        assert admin.send("content/admin/file") == content
+        admin.upload_image()
 
 
 @pytest.mark.long
