@@ -11,12 +11,22 @@ struct DocumentTests {
         #expect(try Checkout.text("README.md").count(where: \.isNewline) <= 150)
     }
 
-    @Test func `every shared resource names tests that exist`() throws {
+    /// A name is that of a suite, a file of end-to-end tests, or a chaos scenario.
+    @Test(arguments: [
+        ("Sources/Design/tenants.md", #"^\| (?!\*|resource )"#, 30),
+        ("README.md", #"^\| P[0-9]"#, 16),
+        ("ops/reference/promises.md", #"^\*Tests:\*"#, 16),
+    ])
+    func `shared resources and promises name tests that exist`(
+        document: String, pattern: String, minCount: Int
+    ) throws {
         let suites = try SourceTree.search(#"struct \w+Tests\b"#, in: ["Tests"], named: "*.swift")
+        let scenarios = try SourceTree.search(
+            #""[a-z-]+""#, in: ["Sources/Testing/ChaosKit", "Sources/Testing/holdfast-chaos"])
         let files = try FileManager.default.subpathsOfDirectory(atPath: "\(Checkout.root)/Tests")
-        let rows = try SourceTree.search(#"^\| [^*]"#, in: ["Sources/Design/tenants.md"])
-        #expect(rows.count > 30)
-        for row in rows.dropFirst() {
+        let rows = try SourceTree.search(pattern, in: [document])
+        #expect(rows.count >= minCount)
+        for row in rows {
             let cell = row.text.split(separator: "|").last ?? ""
             let names = cell.matches(of: try Regex("`(.+?)`")).compactMap { $0[1].substring }
             #expect(!names.isEmpty, "\(row)")
@@ -25,6 +35,7 @@ struct DocumentTests {
                 let exists =
                     suites.contains { $0.text.contains(suite) }
                     || files.contains { $0.hasSuffix("/\(name)") }
+                    || scenarios.contains { $0.text.contains("\"\(name)\"") }
                 #expect(exists, "\(name)")
             }
         }
