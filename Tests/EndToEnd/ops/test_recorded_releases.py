@@ -1,0 +1,154 @@
+"""Every build must open the cluster, backup and synced folder that each release has left in `Tests/Formats`.
+
+`REWRITE=1` records those of the program's own release, unless they exist.
+"""
+
+import hashlib
+import json
+import os
+import random
+import signal
+import subprocess
+import time
+
+import pytest
+
+from cli.shell import Shell
+from s3.client import connect, create_locked_bucket, public_policy, set_default_retention
+from support.clock import shifted_clock
+from support.cluster import PIXEL, PROGRAM, ROOT, Client, Cluster, totp, wait_for
+
+# Above the ports that other tests choose from, and below the ephemeral ones.
+BASE_PORT = 31_500
+# An inline file, a compressed chunk, and a chunk that is just large enough for erasure coding.
+FILES = {
+    "Straße/Ünïcode 名前.txt": b"inline\n",
+    "compressed.txt": b"All work and no play.\n" * 9_000,
+    "coded.bin": random.Random(1).randbytes(270_000),
+    "pixel.png": PIXEL,
+}
+# The members of a response that change by themselves, or with a restore.
+VOLATILE = {"cursor", "restore_generation"}
+
+
+def fill(cluster, ada):
+    """Uses most features that store something. Returns the facts that `check` needs."""
+    api = ada.api
+    bob = cluster.sign_in("bob", cluster.admin("user", "add", "bob"))
+    secret = bob.send("POST", "me/two-factor", {}, status=201)["secret"]
+    codes = bob.send("PUT", "me/two-factor", {"secret": secret, "code": totp(secret)})["recovery_codes"]
+    files = {name: api.send("PUT", f"content/ada/work/{name}?parents=true", content, status=201)["id"]
+             for name, content in FILES.items()}
+    for path, text in ("work/edited", "first"), ("work/edited", "second"), ("work/deleted", "x"), ("trashed", "x"):
+        ada.put(f"ada/{path}", text)
+    ada.run("rm", "ada/trashed")
+    ada.run("share", "ada/work", "bob", "--role", "viewer")
+    ada.run("team", "create", "crew", "--quota", "1GB")
+    ada.run("team", "add", "crew", "bob")
+    work, edited = (api.send("GET", f"files?path=ada/{path}")["id"] for path in ("work", "work/edited"))
+    api.send("PUT", f"favorites/{edited}", status=None)
+    link = api.send("POST", f"files/{files['coded.bin']}/links", {}, status=201)["path"]
+    api.send("GET", f"files/{files['pixel.png']}/thumbnail")
+    api.send("POST", "uploads", {"path": "ada/unfinished", "size": 9 << 20}, status=201)
+
+    s3, bucket = connect(cluster), create_locked_bucket(cluster)
+    set_default_retention(s3, bucket, Mode="COMPLIANCE", Days=2)
+    s3.put_bucket_policy(Bucket=bucket, Policy=public_policy(bucket))
+    s3.put_object(Bucket=bucket, Key="object", Body=FILES["compressed.txt"], Tagging="a=b")
+
+    cluster.admin("coding", "on", "2+2", "--after", "1s")
+    wait_for("a coded chunk", lambda: "1 chunk coded" in cluster.admin("coding", "status"), seconds=180)
+    paths = [f"files/{work}/children", f"files/{work}/grants", f"files/{edited}/versions", "trash", "favorites",
+             "uploads", "teams/crew", "photos"]
+    return {"password": ada.password, "link": link, "object": f"/{bucket}/object",
+            "bob": {"username": "bob", "password": bob.password, "code": codes[0]},
+            "responses": {path: api.send("GET", path) for path in paths}}
+
+
+def record(archive, directory):
+    cluster = Cluster(directory / "cluster", nodes=4, node_options=["--ballast-mib", "0"])
+    (directory / "home/folder").mkdir(parents=True)
+    cluster.admin("init", "--nodes", "4", "--zones", "a,b,c,d", "--data-groups", "2", "--base-port", str(BASE_PORT))
+    with cluster:
+        ada = Shell(cluster, directory / "home", "ada", cluster.admin("user", "add", "ada", "--administrator"))
+        ada.login(cluster.url())
+        facts = fill(cluster, ada)
+        facts["signed_url"] = ada.run("link", facts["object"][1:], "--expires", "7d", **cluster.env).strip()
+        ada.run("sync", "folder", "ada/work", "--once")
+        cluster.admin("backup", "create", "--to", directory / "backup")
+        # Two nodes have flushed their state, and two must replay their logs.
+        for node, number in enumerate([signal.SIGTERM, signal.SIGTERM, signal.SIGKILL, signal.SIGKILL], 1):
+            cluster.kill(node, number)
+            cluster.processes[node].wait(60)
+        (directory / "facts.json").write_text(json.dumps(facts | {"time": int(time.time())}, indent=1))
+        subprocess.run(["tar", "--create", "--xz", "--sparse", "--exclude=log", "--exclude=LOG*", "--exclude=socket",
+                        "--sort=name", "--file", archive, "--directory", directory, "."], check=True)
+
+
+def assert_includes(actual, recorded, place):
+    """A later release may add members to a response."""
+    if isinstance(recorded, dict):
+        for name in recorded.keys() - VOLATILE:
+            assert_includes(actual.get(name), recorded[name], f"{place}.{name}")
+    elif isinstance(recorded, list):
+        for pair in zip(actual, recorded, strict=True):
+            assert_includes(*pair, place)
+    else:
+        assert actual == recorded, place
+
+
+def check(cluster, facts):
+    ada, visitor = cluster.sign_in("ada", facts["password"]), Client(cluster)
+    for path, response in facts["responses"].items():
+        assert_includes(ada.send("GET", path), response, path)
+    for name, content in FILES.items():
+        assert ada.send("GET", f"content/ada/work/{name.lower()}") == content
+    assert visitor.send("GET", facts["link"]) == FILES["coded.bin"]
+    assert visitor.send("GET", facts["object"]) == FILES["compressed.txt"]
+    visitor.send("POST", "sessions", facts["bob"], status=201)
+    ada.send("PUT", "content/ada/new", os.urandom(100_000), status=201)
+
+
+def check_sync(ada):
+    """An agent that has lost its state would bring the deleted file back."""
+    # The folder is registered by its absolute path, which has changed.
+    path, [settings] = str(ada.home / "folder"), ada.home.glob(".local/state/holdfast/sync/*/folder.json")
+    settings.write_text(json.dumps(json.loads(settings.read_text()) | {"path": path}))
+    settings.parent.rename(settings.parent.with_name(f"folder-{hashlib.sha256(path.encode()).hexdigest()[:8]}"))
+    ada.run("rm", "ada/work/deleted")
+    ada.run("sync", "folder", "--once")
+    ada.write("folder/edited", "third")
+    ada.run("sync", "folder", "--once")
+    assert set(os.listdir(ada.home / "folder")) == {".holdfast", "edited", *(name.split("/")[0] for name in FILES)}
+    assert ada.run("cat", "ada/work/edited") == "third"
+
+
+def check_release(archive, directory):
+    subprocess.run(["tar", "--extract", "--no-same-owner", "--file", archive, "--directory", directory], check=True)
+    facts = json.loads((directory / "facts.json").read_text())
+    # It is always an hour later, so nothing has expired.
+    with shifted_clock(directory, facts["time"] + 3_600 - int(time.time())):
+        with Cluster(directory / "cluster", nodes=4) as cluster:
+            check(cluster, facts)
+            assert Client(cluster).send("GET", "/" + facts["signed_url"].split("/", 3)[3]) == FILES["compressed.txt"]
+            ada = Shell(cluster, directory / "home", "ada", facts["password"])
+            ada.env["LD_PRELOAD"] = os.environ["LD_PRELOAD"]
+            check_sync(ada)
+            logs = "".join(log.read_text() for log in cluster.directory.glob("node-*/log"))
+            assert not list(cluster.directory.glob("node-*/data/meta/damaged/*")), logs
+        with Cluster(directory / "restored", nodes=1) as restored:
+            restored.admin("backup", "restore", "--from", directory / "backup",
+                           "--master-keys", cluster.directory / "node-1/identity/master.keys")
+            check(restored, facts)
+
+
+def test_this_build_opens_what_every_release_has_stored(tmp_path_factory):
+    version = subprocess.check_output([PROGRAM, "--version"], text=True).split()[1]
+    own = ROOT / f"Tests/Formats/{version}.tar.xz"
+    if os.environ.get("REWRITE") == "1" and not own.exists():
+        record(own, tmp_path_factory.mktemp("recording"))
+    if not own.exists() and f"## {version} (unreleased)" not in (ROOT / "CHANGELOG.md").read_text():
+        pytest.fail("record this release with REWRITE=1")
+    # One after another, because they have the same ports.
+    for archive in sorted(own.parent.glob("*.tar.xz")):
+        check_release(archive, tmp_path_factory.mktemp("release"))
