@@ -289,7 +289,7 @@ package final class ObjectWorkload: SimulatedWorkload {
         }
     }
 
-    /// Reads a version. Returns `nil` if it has the right body, or a description of the failure.
+    /// Reads a version and checks its body. Returns why it couldn't be read, or `nil`.
     func failure(
         reading stored: StoredVersion, through machine: SimulatedNode
     ) async -> String? {
@@ -299,7 +299,9 @@ package final class ObjectWorkload: SimulatedWorkload {
         case .success(let object) where self.bodies.value(of: object.body) == stored.value:
             self.state.withLock { $0.checkedOperations += 1 }
             return nil
-        case .success: return "\(what): wrong content"
+        case .success:
+            self.recordViolation("\(what): wrong content")
+            return nil
         case .failure(let error): return "\(what): \(error)"
         case nil: return "\(what): no response"
         }
