@@ -67,7 +67,8 @@ package struct ReplicaChecker {
                 guard simulator.now < end else {
                     return ["the replicas of group \(group) did not converge"]
                 }
-                _ = simulator.run(for: .milliseconds(100), until: { false })
+                let ending = simulator.run(for: .milliseconds(100), until: { false }).ending
+                guard ending == .timeLimit else { return ["while the replicas settled: \(ending)"] }
             }
         }
         return try self.observe(cluster)
