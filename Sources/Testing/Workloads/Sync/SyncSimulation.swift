@@ -1,5 +1,6 @@
 import Catalog
 import IORuntime
+import MetaNode
 import Primitives
 import SimulatedRuntime
 import Simulation
@@ -62,6 +63,10 @@ package final class SyncSimulation: @unchecked Sendable {
         if outcome.ending != .finished { self.model.fail("the run ended early: \(outcome.ending)") }
         if outcome.blockingCallsOnLoops > 0 {
             self.model.fail("\(outcome.blockingCallsOnLoops) calls blocked a loop")
+        }
+        for exit in self.simulator.nodes.flatMap(\.terminations)
+        where exit.status != MetaSettings.diskFullStatus {
+            self.model.fail("a process exited with status \(exit.status): \(exit.reason)")
         }
         let report = SyncRunReport(
             violations: self.model.violations, editCount: self.model.editCount,
