@@ -95,14 +95,6 @@ int holdfast_set_modified(const char *path, int64_t seconds, int64_t nanoseconds
     return utimensat(AT_FDCWD, path, times, 0) == 0 ? 0 : -errno;
 }
 
-int holdfast_sync_file_system(const char *path) {
-    int descriptor = holdfast_open(path, O_RDONLY, 0);
-    if (descriptor < 0) return descriptor;
-    int result = syncfs(descriptor) == 0 ? 0 : -errno;
-    close(descriptor);
-    return result;
-}
-
 int holdfast_file_system_space(const char *path, uint64_t *total_bytes, uint64_t *free_bytes) {
     struct statvfs found;
     if (statvfs(path, &found) != 0) return -errno;

@@ -39,14 +39,10 @@ public enum AES256GCM {
         invariant(nonce.count == Self.nonceSizeBytes, "a nonce must have 12 bytes")
         invariant(
             output.count >= plaintext.count + Self.tagSizeBytes, "the output must fit the tag")
-        let done = key.bytes.withUnsafeBufferPointer { key in
-            associated.withUnsafeBytes { associated in
-                holdfast_gcm_seal(
-                    key.baseAddress, nonce, associated.baseAddress, associated.count,
-                    plaintext.baseAddress, plaintext.count,
-                    output.assumingMemoryBound(to: UInt8.self).baseAddress)
-            }
-        }
+        let done = holdfast_gcm_seal(
+            key.bytes, nonce, associated, associated.count,
+            plaintext.baseAddress, plaintext.count,
+            output.assumingMemoryBound(to: UInt8.self).baseAddress)
         invariant(done == 1, "AES-GCM encryption failed")
     }
 
@@ -60,14 +56,10 @@ public enum AES256GCM {
         let count = sealed.count - Self.tagSizeBytes
         guard count >= 0 else { return false }
         invariant(output.count >= count, "the output must fit the plaintext")
-        let done = key.bytes.withUnsafeBufferPointer { key in
-            associated.withUnsafeBytes { associated in
-                holdfast_gcm_open(
-                    key.baseAddress, nonce, associated.baseAddress, associated.count,
-                    sealed.baseAddress, count,
-                    output.assumingMemoryBound(to: UInt8.self).baseAddress)
-            }
-        }
+        let done = holdfast_gcm_open(
+            key.bytes, nonce, associated, associated.count,
+            sealed.baseAddress, count,
+            output.assumingMemoryBound(to: UInt8.self).baseAddress)
         guard done == 1 else {
             UnsafeMutableRawBufferPointer(rebasing: output[..<count]).initializeMemory(
                 as: UInt8.self, repeating: 0)

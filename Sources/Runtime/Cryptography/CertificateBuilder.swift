@@ -89,6 +89,20 @@ struct CertificateBuilder {
     }
 }
 
+enum DER {
+    /// Encodes an object with one of OpenSSL's `i2d` functions. Returns no bytes on failure.
+    static func encode(
+        _ object: OpaquePointer?,
+        _ i2d: (OpaquePointer?, UnsafeMutablePointer<UnsafeMutablePointer<UInt8>?>?) -> Int32
+    ) -> [UInt8] {
+        var written: UnsafeMutablePointer<UInt8>?
+        let count = Int(i2d(object, &written))
+        defer { CRYPTO_free(written, nil, 0) }
+        OpenSSLErrors.clear()
+        return Array(UnsafeBufferPointer(start: written, count: max(0, count)))
+    }
+}
+
 /// Reads and writes certificates and keys in PEM (RFC 7468).
 enum PEM {
     /// The maximum number of certificates read from one text.

@@ -68,14 +68,7 @@ enum X509Fields {
 
     /// Returns the SubjectPublicKeyInfo in DER, or no bytes if the key is unreadable.
     static func publicKey(of certificate: OpaquePointer?) -> [UInt8] {
-        let key = X509_get0_pubkey(certificate)
-        var bytes = [UInt8](repeating: 0, count: max(0, Int(i2d_PUBKEY(key, nil))))
-        bytes.withUnsafeMutableBufferPointer { buffer in
-            var cursor = buffer.baseAddress
-            if !buffer.isEmpty { i2d_PUBKEY(key, &cursor) }
-        }
-        OpenSSLErrors.clear()
-        return bytes
+        DER.encode(X509_get0_pubkey(certificate), i2d_PUBKEY)
     }
 
     /// Returns the certificates of a `STACK_OF(X509)`, which still owns them.

@@ -46,12 +46,10 @@ public struct CertifiedKey: Equatable, Sendable, CustomStringConvertible, Custom
     public static func selfSigned(
         keyPEM: String? = nil, now: Timestamp
     ) throws(CertificateError) -> CertifiedKey {
-        let key: KeyHandle
-        if let keyPEM {
-            key = try PEM.privateKey(in: keyPEM)
-        } else {
-            key = try CertificateBuilder.makeKey()
-        }
+        let key =
+            if let keyPEM { try PEM.privateKey(in: keyPEM) } else {
+                try CertificateBuilder.makeKey()
+            }
         let builder = try CertificateBuilder(
             commonName: "Holdfast applicant", key: key, validFrom: now, until: now)
         try builder.extend(issuer: nil, [])

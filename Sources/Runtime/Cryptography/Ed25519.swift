@@ -61,14 +61,7 @@ public struct Ed25519PublicKey: Sendable, Equatable {
     /// Verifies a signature. Signatures are not malleable, because OpenSSL requires S to be less
     /// than the group order (RFC 8032 §5.1.7).
     public func isValid(signature: [UInt8], of message: [UInt8]) -> Bool {
-        guard signature.count == 64 else { return false }
-        let context = EVP_MD_CTX_new()
-        defer {
-            EVP_MD_CTX_free(context)
-            OpenSSLErrors.clear()
-        }
-        return EVP_DigestVerifyInit(context, nil, nil, nil, self.handle.pointer) == 1
-            && EVP_DigestVerify(context, signature, 64, message, message.count) == 1
+        signature.count == 64 && self.handle.verifies(signature, of: message, digest: nil)
     }
 
     public static func == (a: Self, b: Self) -> Bool { a.bytes == b.bytes }
@@ -102,4 +95,15 @@ final class KeyHandle: @unchecked Sendable {
     let pointer: OpaquePointer
     init(_ pointer: OpaquePointer) { self.pointer = pointer }
     deinit { EVP_PKEY_free(self.pointer) }
+
+    /// - Parameter digest: `nil` for Ed25519, which has its own.
+    func verifies(_ signature: [UInt8], of message: [UInt8], digest: DigestMethod?) -> Bool {
+        let context = EVP_MD_CTX_new()
+        defer {
+            EVP_MD_CTX_free(context)
+            OpenSSLErrors.clear()
+        }
+        return EVP_DigestVerifyInit(context, nil, digest?.pointer, nil, self.pointer) == 1
+            && EVP_DigestVerify(context, signature, signature.count, message, message.count) == 1
+    }
 }

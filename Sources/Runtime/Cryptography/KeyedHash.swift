@@ -81,10 +81,7 @@ public struct OpenSSLPrimitives: SigningPrimitives {
 /// Compares secrets in a time that depends only on their lengths.
 public enum ConstantTime {
     public static func equal(_ a: [UInt8], _ b: [UInt8]) -> Bool {
-        a.count == b.count
-            && a.withUnsafeBytes { a in
-                b.withUnsafeBytes { CRYPTO_memcmp(a.baseAddress, $0.baseAddress, a.count) == 0 }
-            }
+        a.count == b.count && CRYPTO_memcmp(a, b, a.count) == 0
     }
 }
 

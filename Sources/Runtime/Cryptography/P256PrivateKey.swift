@@ -18,7 +18,7 @@ public struct P256PrivateKey: Sendable {
     /// Reads a key that `generatePEM` returned.
     public init(pem: String) throws(CertificateError) {
         self.key = try PEM.privateKey(in: pem)
-        self.publicKey = Self.der(self.key.pointer, i2d_PUBKEY)
+        self.publicKey = DER.encode(self.key.pointer, i2d_PUBKEY)
     }
 
     /// The coordinates of the public key, as a JWK has them (RFC 7518 §6.2.1).
@@ -67,16 +67,7 @@ public struct P256PrivateKey: Sendable {
             X509_REQ_set_pubkey(request, self.key.pointer) == 1,
             X509_REQ_sign(request, self.key.pointer, EVP_sha256()) > 0
         else { throw .lastError(from: "X509_REQ_sign") }
-        return Self.der(request, i2d_X509_REQ)
+        return DER.encode(request, i2d_X509_REQ)
     }
 
-    private static func der(
-        _ object: OpaquePointer,
-        _ encode: (OpaquePointer?, UnsafeMutablePointer<UnsafeMutablePointer<UInt8>?>?) -> Int32
-    ) -> [UInt8] {
-        var written: UnsafeMutablePointer<UInt8>?
-        let count = Int(encode(object, &written))
-        defer { CRYPTO_free(written, nil, 0) }
-        return Array(UnsafeBufferPointer(start: written, count: max(0, count)))
-    }
 }

@@ -15,9 +15,9 @@ extension SignerKeyError: CustomStringConvertible {
     public var description: String {
         switch self {
         case .isPrivate: "expected a public key, but found a private key"
-        case .unreadable: "not a valid public key in PEM format"
+        case .unreadable: "no PEM public key found"
         case .unsupportedType:
-            "unsupported key type; use RSA with 2048 to 4096 bits, or ECDSA P-256"
+            "unsupported key type: expected RSA with 2048 to 4096 bits, or ECDSA on P-256"
         }
     }
 }
@@ -73,11 +73,8 @@ public struct SignerPublicKey: Sendable {
         self.handle = KeyHandle(key)
         guard let kind = Self.kind(of: key) else { throw .unsupportedType }
         self.kind = kind
-        var written: UnsafeMutablePointer<UInt8>?
-        let count = Int(i2d_PUBKEY(key, &written))
-        guard count > 0, let written else { throw .unreadable }
-        self.bytes = Array(UnsafeBufferPointer(start: written, count: count))
-        CRYPTO_free(written, nil, 0)
+        self.bytes = DER.encode(key, i2d_PUBKEY)
+        guard !self.bytes.isEmpty else { throw .unreadable }
     }
 
     private static func kind(of key: OpaquePointer) -> Kind? {
@@ -98,13 +95,6 @@ public struct SignerPublicKey: Sendable {
             case .sha1: SHA1.method
             case .sha256: SHA256.method
             }
-        let context = EVP_MD_CTX_new()
-        defer {
-            EVP_MD_CTX_free(context)
-            OpenSSLErrors.clear()
-        }
-        return EVP_DigestVerifyInit(context, nil, method.pointer, nil, self.handle.pointer) == 1
-            && EVP_DigestVerify(
-                context, signature, signature.count, message, message.count) == 1
+        return self.handle.verifies(signature, of: message, digest: method)
     }
 }

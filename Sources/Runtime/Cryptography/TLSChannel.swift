@@ -26,9 +26,7 @@ final class TLSChannel: SecureChannel, SealedRecordTransport, @unchecked Sendabl
     /// Whether the writer has a sealed record, which needs an empty output buffer.
     private var writesSealed = false
 
-    init(
-        _ connection: TLSConnection, check: PeerVerifier, over stream: any ByteStream
-    ) throws(StreamError) {
+    init(_ connection: TLSConnection, check: PeerVerifier, over stream: any ByteStream) {
         self.connection = connection
         self.check = check
         self.stream = stream
@@ -205,11 +203,7 @@ final class TLSChannel: SecureChannel, SealedRecordTransport, @unchecked Sendabl
         !self.isDraining || (!self.writesSealed && self.connection.hasSpace)
     }
 
-    private func wakeWriter() {
-        let writer = self.waitingWriter
-        self.waitingWriter = nil
-        writer?.resume()
-    }
+    private func wakeWriter() { self.waitingWriter.take()?.resume() }
 
     /// Sends what the underlying stream accepts now, and starts a task to send the rest.
     private func flush() throws(StreamError) {

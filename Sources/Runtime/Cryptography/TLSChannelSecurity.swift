@@ -91,12 +91,6 @@ public struct TLSChannelSecurity: ChannelSecurity {
             client: try TLSContext(.client, identity: nil, trust: trust, allowsTLS12: true))
     }
 
-    private init(purpose: Purpose, server: TLSContext?, client: TLSContext) {
-        self.purpose = purpose
-        self.server = server
-        self.client = client
-    }
-
     /// Returns a copy that performs handshakes in `queue`, except for `Tenant.system`.
     public func queued(in queue: HandshakeQueue?) -> Self {
         var copy = self
@@ -127,7 +121,7 @@ public struct TLSChannelSecurity: ChannelSecurity {
             guard case .peers(let trust) = self.purpose else { throw Self.mixedPurposes }
             let connection = try self.connection(self.client, over: stream)
             try connection.request(serverName: Applicant.serverName)
-            let channel = try TLSChannel(
+            let channel = TLSChannel(
                 connection, check: PeerVerifier(.server(node, trust)), over: stream)
             try await channel.handshake(by: deadline)
             return channel
@@ -143,37 +137,24 @@ public struct TLSChannelSecurity: ChannelSecurity {
     private func channel(
         over stream: any ByteStream, as role: ChannelRole
     ) throws(StreamError) -> TLSChannel {
-        switch (role, self.purpose) {
-        case (.server, .peers(let trust)):
-            let check = PeerVerifier(.client(trust))
-            return try TLSChannel(
-                try self.connection(self.server, over: stream), check: check, over: stream)
-        case (.server, .https):
-            let check = PeerVerifier(.validChain)
-            return try TLSChannel(
-                try self.connection(self.server, over: stream), check: check, over: stream)
-        case (.client(let node), .peers(let trust)):
-            let check = PeerVerifier(.server(node, trust))
-            return try TLSChannel(
-                try self.connection(self.client, over: stream), check: check, over: stream)
-        case (.clientOfHost(let host), .https):
-            let connection = try self.connection(self.client, over: stream)
-            try connection.expect(host: host)
-            return try TLSChannel(connection, check: PeerVerifier(.validChain), over: stream)
-        case (.client, .https), (.clientOfHost, .peers):
-            throw Self.mixedPurposes
-        }
+        let expectation: PeerVerifier.Expectation =
+            switch (role, self.purpose) {
+            case (.server, .peers(let trust)): .client(trust)
+            case (.client(let node), .peers(let trust)): .server(node, trust)
+            case (.server, .https), (.clientOfHost, .https): .validChain
+            case (.client, .https), (.clientOfHost, .peers): throw Self.mixedPurposes
+            }
+        let context = role == .server ? self.server : self.client
+        let connection = try self.connection(context, over: stream)
+        if case .clientOfHost(let host) = role { try connection.expect(host: host) }
+        return TLSChannel(connection, check: PeerVerifier(expectation), over: stream)
     }
 
     private func connection(
         _ context: TLSContext?, over stream: any ByteStream
     ) throws(StreamError) -> TLSConnection {
         guard let context else { throw .insecure("no server certificate is configured") }
-        let carriesSealed =
-            switch self.purpose {
-            case .peers: true
-            case .https: false
-            }
+        let carriesSealed = if case .peers = self.purpose { true } else { false }
         return try TLSConnection(context, over: stream, carriesSealed: carriesSealed)
     }
 }
@@ -199,15 +180,8 @@ final class TLSContext: @unchecked Sendable {
         allowsTLS12: Bool = false, named: TLSContext? = nil
     ) throws(CertificateError) {
         self.named = named
-        let method: OpaquePointer?
-        switch side {
-        case .server:
-            method = TLS_server_method()
-            self.isServer = true
-        case .client:
-            method = TLS_client_method()
-            self.isServer = false
-        }
+        self.isServer = if case .server = side { true } else { false }
+        let method = self.isServer ? TLS_server_method() : TLS_client_method()
         guard let pointer = SSL_CTX_new(method) else { throw .lastError(from: "SSL_CTX_new") }
         self.pointer = pointer
         guard holdfast_ssl_ctx_only_tls13(pointer) == 1 else {

@@ -33,21 +33,6 @@ final class BodyReader {
         case nothingYet
     }
 
-    /// Reads into `buffer` and returns the number of bytes, or 0 at the end of the body.
-    func read(
-        into buffer: UnsafeMutableRawBufferPointer, by deadline: Instant
-    ) async throws(Failure) -> Int {
-        while true {
-            switch try self.takeNow(into: buffer).get() {
-            case .bytes(let count):
-                if self.messages.mustYield { try await self.yield() }
-                return count
-            case .end: return 0
-            case .nothingYet: try await self.wait(by: deadline)
-            }
-        }
-    }
-
     /// Reads up to `limit` bytes. The result is empty at the end of the body.
     func read(upTo limit: Int, by deadline: Instant) async throws(Failure) -> [UInt8] {
         while true {

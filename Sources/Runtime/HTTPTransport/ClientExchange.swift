@@ -33,11 +33,7 @@ final class ClientExchange {
         self.isAbandoned = isAbandoned
         self.request = request
         self.body = body
-        if case .none = body {
-            self.expectsContinue = false
-        } else {
-            self.expectsContinue = expectsContinue
-        }
+        self.expectsContinue = if case .none = body { false } else { expectsContinue }
         self.settings = settings
         self.parser = ResponseParser(limits: settings.limits)
         self.messages = MessageStream(

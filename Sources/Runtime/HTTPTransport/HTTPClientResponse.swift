@@ -65,19 +65,6 @@ public final class HTTPClientResponse {
         throw .abandoned
     }
 
-    /// Reads into `buffer` and returns the number of bytes, or 0 at the end of the body.
-    public func read(
-        into buffer: UnsafeMutableRawBufferPointer
-    ) async throws(HTTPClientError) -> Int {
-        do throws(BodyReader.Failure) {
-            let count = try await self.body.read(into: buffer, by: .distantFuture)
-            if self.body.decoder.isEnded { self.release() }
-            return count
-        } catch {
-            throw self.broken(error)
-        }
-    }
-
     /// Reads the whole body.
     ///
     /// - Parameter isAbandoned: Polled while no bytes arrive. `true` closes the connection.
@@ -98,9 +85,6 @@ public final class HTTPClientResponse {
             collected += bytes
         }
     }
-
-    /// The trailers of a chunked body, available once it has been read.
-    public var trailers: Headers { self.body.decoder.trailers }
 
     /// Abandons the rest of the response.
     public func close() {

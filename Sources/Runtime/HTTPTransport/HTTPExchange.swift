@@ -8,7 +8,7 @@ import Synchronization
 ///
 /// Its methods throw `HTTPExchangeError` if the connection fails, the client is too slow, the body
 /// is malformed, or they are called out of order. In HTTP/2, "connection" means the request's
-/// stream, and trailers are dropped in both directions.
+/// stream. A request's trailers are dropped.
 public final class HTTPExchange {
     /// The progress of the response.
     private enum Phase {
@@ -95,19 +95,6 @@ public final class HTTPExchange {
         }
     }
 
-    /// Reads into `buffer` and returns the number of bytes, or 0 at the end of the body.
-    public func readBody(
-        into buffer: UnsafeMutableRawBufferPointer
-    ) async throws(HTTPExchangeError) -> Int {
-        guard let body = self.body else { return 0 }
-        self.grantContinue()
-        do throws(BodyReader.Failure) {
-            return try await body.read(into: buffer, by: .distantFuture)
-        } catch {
-            throw self.broken(error)
-        }
-    }
-
     /// Reads into a range of `bytes` and returns the number of bytes, or 0 at the end of the body.
     public func readBody(
         into bytes: inout [UInt8], at part: Range<Int>
@@ -139,9 +126,6 @@ public final class HTTPExchange {
             collected += bytes
         }
     }
-
-    /// The trailers of a chunked body, available once it has been read.
-    public var trailers: Headers { self.body?.decoder.trailers ?? .none }
 
     private func grantContinue() {
         guard self.needsContinue else { return }
@@ -284,7 +268,7 @@ public final class HTTPExchange {
     ///
     /// - Throws: `HTTPExchangeError.lengthMismatch` if the body is shorter than declared. The
     ///   connection is aborted.
-    public func finish(trailers: HeaderBlock = HeaderBlock()) throws(HTTPExchangeError) {
+    public func finish() throws(HTTPExchangeError) {
         guard case .streaming(let framing, let written) = self.phase else { throw .outOfOrder }
         self.phase = .finished
         guard self.head.method != .head else { return }
@@ -294,7 +278,7 @@ public final class HTTPExchange {
                 self.abort()
                 throw .lengthMismatch(declared: declared, written: written)
             }
-        case .chunked: ChunkedEncoding.appendEnd(trailers: trailers, to: &self.messages.pending)
+        case .chunked: ChunkedEncoding.appendEnd(to: &self.messages.pending)
         case .none, .untilClose: break
         }
     }

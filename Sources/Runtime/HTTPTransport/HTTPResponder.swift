@@ -14,7 +14,7 @@ public protocol HTTPResponder: Sendable {
 
 /// A request without its body, which is read through `HTTPExchange`. If a trusted proxy forwarded
 /// it, it is the request that the proxy received.
-public struct HTTPRequest: Sendable {
+@Memberwise public struct HTTPRequest: Sendable {
     public let head: RequestHead
     /// The client's IP address.
     public var clientAddress: String
@@ -25,11 +25,6 @@ public struct HTTPRequest: Sendable {
     /// The deadline of a request that was held and is now resumed. See `HTTPExchange.hold`.
     public internal(set) var heldUntil: Instant?
 
-    public init(head: RequestHead, clientAddress: String, isSecure: Bool) {
-        self.head = head
-        self.clientAddress = clientAddress
-        self.isSecure = isSecure
-    }
 }
 
 /// A node of the cluster that acts as an HTTP client, as its certificate identifies it.

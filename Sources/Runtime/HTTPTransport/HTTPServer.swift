@@ -281,7 +281,8 @@ actor LoopServer {
         if let state = self.connections.removeValue(forKey: number) {
             self.server.closed(state)
         }
-        if self.connections.isEmpty { self.resumeWaiting() }
+        guard self.connections.isEmpty else { return }
+        for waiter in exchange(&self.waitingForEmpty, with: []) { waiter.resume() }
     }
 
     /// Makes one non-blocking attempt to send a 503, and closes the stream.
@@ -304,10 +305,7 @@ actor LoopServer {
         }
     }
 
-    func closeListener() {
-        self.listener?.close()
-        self.listener = nil
-    }
+    func closeListener() { self.listener.take()?.close() }
 
     func beginDrain(by deadline: Instant) {
         self.closeListener()
@@ -340,9 +338,4 @@ actor LoopServer {
         }
     }
 
-    private func resumeWaiting() {
-        let waiting = self.waitingForEmpty
-        self.waitingForEmpty = []
-        for continuation in waiting { continuation.resume() }
-    }
 }

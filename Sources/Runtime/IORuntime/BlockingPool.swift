@@ -9,20 +9,11 @@ import Synchronization
 /// bound it, and a rejected caller could only wait anyway.
 final class BlockingPool: Sendable {
     private struct Queue {
-        var arriving: [@Sendable () -> Void] = []
-        /// The oldest jobs, in reverse order.
-        var leaving: [@Sendable () -> Void] = []
+        var jobs = Fifo<@Sendable () -> Void>()
         /// The number of threads waiting on `semaphore` that have not been signaled.
         var idleThreads = 0
         var isStopping = false
 
-        mutating func next() -> (@Sendable () -> Void)? {
-            if self.leaving.isEmpty, !self.arriving.isEmpty {
-                swap(&self.arriving, &self.leaving)
-                self.leaving.reverse()
-            }
-            return self.leaving.popLast()
-        }
     }
 
     private let queue = Mutex(Queue())
@@ -43,7 +34,7 @@ final class BlockingPool: Sendable {
 
     func submit(_ job: @escaping @Sendable () -> Void) {
         let mustWake = self.queue.withLock { queue in
-            queue.arriving.append(job)
+            queue.jobs.append(job)
             guard queue.idleThreads > 0 else { return false }
             queue.idleThreads -= 1
             return true
@@ -91,7 +82,7 @@ final class BlockingPool: Sendable {
     private func work() {
         while true {
             let next = self.queue.withLock { queue -> Next in
-                if let job = queue.next() { return .job(job) }
+                if let job = queue.jobs.popFirst() { return .job(job) }
                 if queue.isStopping { return .end }
                 queue.idleThreads += 1
                 return .wait
@@ -119,18 +110,7 @@ extension BlockingLane {
     static let reserveComputeThreads = 3
 
     var name: String {
-        switch self {
-        case .disk: "disk"
-        case .chunkDisk(let number): "chunks\(number)"
-        case .cache: "cache"
-        case .metadata: "metadata"
-        case .lookup: "lookup"
-        case .scan: "scan"
-        case .search: "search"
-        case .handshake: "handshake"
-        case .log: "log"
-        case .compute: "compute"
-        }
+        if case .chunkDisk(let number) = self { "chunks\(number)" } else { "\(self)" }
     }
 
     public var threadCount: Int {

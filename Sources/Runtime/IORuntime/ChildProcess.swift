@@ -155,8 +155,7 @@ extension ChildProcess.ExitStatus: CustomStringConvertible {
 /// An error from starting a child process, or from its input or output.
 public enum ProcessError: Error, Equatable, Sendable {
     case notStarted(program: String, errno: Int32)
-    case input(call: String, errno: Int32)
-    case output(call: String, errno: Int32)
+    case notRedirected(call: String, errno: Int32)
 }
 
 extension ProcessError: CustomStringConvertible {
@@ -164,7 +163,7 @@ extension ProcessError: CustomStringConvertible {
         switch self {
         case .notStarted(let program, let errno):
             "cannot start \(program): \(errnoDescription(errno))"
-        case .input(let call, let errno), .output(let call, let errno):
+        case .notRedirected(let call, let errno):
             "cannot redirect a child process: \(call) failed: \(errnoDescription(errno))"
         }
     }
@@ -181,7 +180,7 @@ extension RealEnvironment {
             input = await self.blocking(.compute) {
                 holdfast_memory_file(command.input, command.input.count)
             }
-            guard input >= 0 else { throw .input(call: "memfd_create", errno: -input) }
+            guard input >= 0 else { throw .notRedirected(call: "memfd_create", errno: -input) }
         }
         defer { if input >= 0 { Glibc.close(input) } }
         let descriptor = input
@@ -217,7 +216,7 @@ private struct OutputTarget {
         self.isOwned = output != .inherited
         self.reader = reader >= 0 ? reader : nil
         self.limitBytes = limitBytes
-        guard self.number >= 0 else { throw .output(call: "open", errno: -self.number) }
+        guard self.number >= 0 else { throw .notRedirected(call: "open", errno: -self.number) }
     }
 
     func close() { if self.isOwned { Glibc.close(self.number) } }
@@ -230,7 +229,7 @@ private struct OutputTarget {
         do throws(StreamError) {
             let descriptor = try Descriptor(adopting: reader, on: loop)
             return CapturedOutput(descriptor, limitBytes: self.limitBytes)
-        } catch { throw .output(call: "epoll_ctl", errno: ENOSPC) }
+        } catch { throw .notRedirected(call: "epoll_ctl", errno: ENOSPC) }
     }
 }
 

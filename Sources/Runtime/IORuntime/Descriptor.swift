@@ -29,10 +29,8 @@ final class Descriptor: TimerTarget, @unchecked Sendable {
         var deadline = Instant.never
 
         mutating func takeWaiter() -> UnsafeContinuation<Wake, Never>? {
-            let waiter = self.waiter
-            self.waiter = nil
             self.deadline = .never
-            return waiter
+            return self.waiter.take()
         }
     }
 

@@ -160,6 +160,14 @@ extension Environment {
         return try result.get()
     }
 
+    /// Runs file operations in the lane `.disk`.
+    public func withFiles<Value: Sendable>(
+        _ work: @escaping @Sendable (any FileSystem) throws -> Value
+    ) async throws -> Value {
+        let files = self.files
+        return try await self.blocking(.disk, throwing: { try work(files) })
+    }
+
     /// Parses or hashes bytes, off the event loop unless they are too few to delay it.
     public func process<Value: Sendable>(
         _ bytes: [UInt8], with work: @escaping @Sendable ([UInt8]) throws -> Value
@@ -167,9 +175,7 @@ extension Environment {
         guard bytes.count > 64 << 10 else { return try work(bytes) }
         return try await self.blocking(.compute, throwing: { try work(bytes) })
     }
-}
 
-extension Environment {
     /// Returns 64 bits of `randomBytes`.
     public func randomNumber() -> UInt64 {
         self.randomBytes(8).reduce(0) { $0 << 8 | UInt64($1) }

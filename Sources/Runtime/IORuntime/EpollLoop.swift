@@ -149,9 +149,7 @@ extension EpollLoop {
     private func send(_ add: (inout Inbox) -> Void) {
         let wasAsleep = self.inbox.withLock { inbox in
             add(&inbox)
-            let wasAsleep = inbox.isAsleep
-            inbox.isAsleep = false
-            return wasAsleep
+            return exchange(&inbox.isAsleep, with: false)
         }
         if wasAsleep { holdfast_eventfd_add(self.wakeup, 1) }
     }
@@ -285,10 +283,4 @@ private final class LoopIsolation: SerialExecutor, @unchecked Sendable {
 
     func checkIsolated() { self.loop?.checkIsolated() }
     func isIsolatingCurrentContext() -> Bool? { self.loop?.isIsolatingCurrentContext() }
-}
-
-private func exchange<Value>(_ place: inout Value, with value: consuming Value) -> Value {
-    let old = place
-    place = value
-    return old
 }

@@ -210,19 +210,28 @@ extension FileSystem {
         return try file.read(Int(size), at: 0)
     }
 
+    public func exists(_ path: String) throws(FileError) -> Bool { try self.status(path) != nil }
+
+    /// Reads a whole file or pipe as UTF-8. Invalid bytes become replacement characters.
+    public func text(of path: String) throws(FileError) -> String {
+        String(decoding: try self.contents(of: path), as: UTF8.self)
+    }
+
+    /// Like `text(of:)`, but returns `nil` if the file doesn't exist.
+    public func textIfExists(_ path: String) throws(FileError) -> String? {
+        try self.exists(path) ? self.text(of: path) : nil
+    }
+
     /// Replaces a small file atomically and durably: writes a temporary file, syncs it, renames it
     /// and syncs the directory.
     public func replace(_ path: String, with bytes: [UInt8]) throws(FileError) {
         let temporary = path + ".new"
         if try self.status(temporary) != nil { try self.remove(temporary) }
         let file = try self.open(temporary, .create)
-        do throws(FileError) {
+        do {
+            defer { file.close() }
             try file.write(bytes, at: 0)
             try file.sync()
-            file.close()
-        } catch {
-            file.close()
-            throw error
         }
         try self.rename(temporary, to: path)
         let slash = path.lastByteIndex(of: "/")

@@ -11,8 +11,7 @@ public struct MediaTypes: Sendable {
     /// depend on it, because it may differ between replicas.
     public static let system: MediaTypes = {
         do throws(FileError) {
-            let bytes = try PosixFileSystem().contents(of: MediaTypes.systemPath)
-            return MediaTypes(parsing: String(decoding: bytes, as: UTF8.self))
+            return MediaTypes(parsing: try PosixFileSystem().text(of: MediaTypes.systemPath))
         } catch { return MediaTypes(parsing: "") }
     }()
 

@@ -14,32 +14,20 @@ struct NumericAddress: Sendable {
 
     /// Returns `nil` if the host is not an IP address.
     init?(_ address: SocketAddress) {
-        guard case .success(let found) = Self.resolve(address, numeric: true) else { return nil }
-        guard let first = found.first else { return nil }
+        guard let first = Self.resolve(address, numeric: true).first else { return nil }
         self = first
     }
 
-    /// Resolves a host name, which may block for many seconds. The result is empty on failure.
-    static func resolveBlocking(_ address: SocketAddress) -> [NumericAddress] {
-        switch Self.resolve(address, numeric: false) {
-        case .success(let found): found
-        case .failure: []
-        }
-    }
-
-    private struct ResolverError: Error {}
-
-    private static func resolve(
-        _ address: SocketAddress, numeric: Bool
-    ) -> Result<[NumericAddress], ResolverError> {
+    /// Resolves a host, which may block for many seconds unless it must be `numeric`. The result is
+    /// empty on failure.
+    static func resolve(_ address: SocketAddress, numeric: Bool) -> [NumericAddress] {
         withUnsafeTemporaryAllocation(
             of: holdfast_address.self, capacity: Self.addressesPerName
         ) { found in
-            guard let space = found.baseAddress else { return .failure(ResolverError()) }
+            guard let space = found.baseAddress else { return [] }
             let count = holdfast_resolve(
                 address.host, address.port, numeric, space, Int32(found.count))
-            guard count >= 0 else { return .failure(ResolverError()) }
-            return .success(found.prefix(Int(count)).map(NumericAddress.init))
+            return found.prefix(max(0, Int(count))).map(NumericAddress.init)
         }
     }
 
@@ -86,7 +74,7 @@ final class NameLookup: TimerTarget, @unchecked Sendable {
             lookup.waiter = waiter
             loop.schedule(deadline, lookup)
             PosixThread.start(name: "resolver") {
-                let found = NumericAddress.resolveBlocking(name)
+                let found = NumericAddress.resolve(name, numeric: false)
                 Self.running.subtract(1, ordering: .relaxed)
                 loop.execute {
                     loop.disarm(lookup)
@@ -101,11 +89,7 @@ final class NameLookup: TimerTarget, @unchecked Sendable {
 
     func timerExpired(at now: Instant) { self.end(nil) }
 
-    private func end(_ found: [NumericAddress]?) {
-        let waiter = self.waiter
-        self.waiter = nil
-        waiter?.resume(returning: found)
-    }
+    private func end(_ found: [NumericAddress]?) { self.waiter.take()?.resume(returning: found) }
 }
 
 extension SocketAddress {

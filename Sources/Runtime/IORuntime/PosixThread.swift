@@ -4,13 +4,9 @@ import Primitives
 
 /// Starts the threads of event loops, pools and DNS lookups. No other code starts threads.
 enum PosixThread {
-    private final class Work: Sendable {
+    @Memberwise private final class Work: Sendable {
         let name: String
         let body: @Sendable () -> Void
-        init(name: String, body: @escaping @Sendable () -> Void) {
-            self.name = name
-            self.body = body
-        }
     }
 
     /// Runs `body` on a new detached thread. `name` is truncated to 15 characters.

@@ -55,7 +55,7 @@ public enum ProgramEnvironment {
     public static var bootID: String? { Self.kernelText("/proc/sys/kernel/random/boot_id") }
 
     /// Returns the first 16 KiB of a file in `/proc` or `/sys`, without the last newline.
-    private static func kernelText(_ path: String) -> String? {
+    static func kernelText(_ path: String) -> String? {
         let file = open(path, O_RDONLY | O_CLOEXEC)
         guard file >= 0 else { return nil }
         defer { close(file) }
@@ -134,14 +134,6 @@ public enum ProgramEnvironment {
         }
     }
 
-    /// Syncs the whole file system that contains `path`, which is faster than syncing many files
-    /// individually. Blocks.
-    ///
-    /// - Throws: `FileError` if `syncfs` fails.
-    public static func syncFileSystem(of path: String) throws(FileError) {
-        let result = holdfast_sync_file_system(path)
-        if result < 0 { throw FileError(call: "syncfs", path: path, errno: -result) }
-    }
 }
 
 /// Process-wide tuning of resource limits.

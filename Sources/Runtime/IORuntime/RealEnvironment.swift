@@ -54,13 +54,8 @@ public final class RealEnvironment: Environment {
 
     /// The second number in `statm`, in pages. See proc(5). Reading it never blocks.
     public var residentBytes: UInt64? {
-        let file = holdfast_open("/proc/self/statm", O_RDONLY, 0)
-        guard file >= 0 else { return nil }
-        defer { Glibc.close(file) }
-        var text = [UInt8](repeating: 0, count: 128)
-        let count = Glibc.read(file, &text, 128)
-        let field = text.prefix(max(0, count)).drop { $0 != 0x20 }.dropFirst().prefix { $0 != 0x20 }
-        return UInt64(String(decoding: field, as: UTF8.self)).map { $0 * UInt64(getpagesize()) }
+        let fields = ProgramEnvironment.kernelText("/proc/self/statm")?.splitBytes(separator: " ")
+        return fields?.dropFirst().first.flatMap { UInt64($0) }.map { $0 * UInt64(getpagesize()) }
     }
 
     public func releaseFreeMemory() { holdfast_release_free_memory() }

@@ -51,9 +51,5 @@ private final class Sleep: TimerTarget, @unchecked Sendable {
         self.end(wasCancelled: true)
     }
 
-    private func end(wasCancelled: Bool) {
-        let sleeper = self.sleeper
-        self.sleeper = nil
-        sleeper?.resume(returning: wasCancelled)
-    }
+    private func end(wasCancelled: Bool) { self.sleeper.take()?.resume(returning: wasCancelled) }
 }

@@ -75,12 +75,7 @@ final class TCPListener: Listener {
     }
 
     func close() {
-        let state = self.state.withLock { state in
-            let old = state
-            state = .closed
-            return old
-        }
-        switch state {
+        switch self.state.withLock({ exchange(&$0, with: .closed) }) {
         case .listening(let number):
             Glibc.close(number)
             self.registry.leave(self.address)

@@ -6,12 +6,12 @@ import Wire
 ///
 /// version UInt16 · lane UInt8 · sender UInt32 · addressee UInt32 · cluster 16 bytes ·
 /// and if the sender listens: ID UInt64 · uptime in ms UInt64 · progress UInt64 · address in UTF-8
-struct Hello: WireMessage, Equatable {
+@Memberwise struct Hello: WireMessage, Equatable {
     /// The version of the transport. Different ones refuse to connect, so it doesn't change with
     /// releases: new messages and formats are introduced by a `ClusterVersion`.
     static let currentVersion: UInt16 = 5
 
-    var version = Self.currentVersion
+    var version: UInt16 = Hello.currentVersion
     var lane: Lane
     var sender: NodeID
     var addressee: NodeID
@@ -30,13 +30,6 @@ struct Hello: WireMessage, Equatable {
     }
 
     private static let addressLimitBytes = 255
-
-    init(lane: Lane, sender: NodeID, addressee: NodeID, cluster: ClusterID) {
-        self.lane = lane
-        self.sender = sender
-        self.addressee = addressee
-        self.cluster = cluster
-    }
 
     func encode(into writer: inout ByteWriter) {
         writer.write(self.version)
@@ -85,7 +78,6 @@ struct BodyAnnouncement: Equatable {
     /// Whether the sender waits for credit before sending the body.
     var waitsForCredit: Bool
 
-    static let none = BodyAnnouncement(sizeBytes: 0, waitsForCredit: false)
 }
 
 /// The payload of a request head: remaining microseconds UInt64 · body bytes UInt32 · waits for

@@ -95,13 +95,11 @@ extension IncomingPeerLink: PeerLinkEndpoint {
 
     func receive(_ frame: Frame) throws(PeerLinkError) {
         let now = self.channel.loop.now
-        let result = self.change { end, effects -> Result<Void, PeerLinkError> in
-            do throws(PeerLinkError) {
-                return .success(
-                    try end.receive(frame, now: now, budget: self.budget, into: &effects))
-            } catch { return .failure(error) }
+        var effects = ServerEffects()
+        defer { self.perform(effects) }
+        try self.end.withLock { end throws(PeerLinkError) in
+            try end.receive(frame, now: now, budget: self.budget, into: &effects)
         }
-        try result.get()
     }
 
     func ping() { self.change { $0.ping(into: &$1) } }

@@ -55,6 +55,8 @@ public final class PeerConnections: Peers {
             case .bulk: self.bulk
             }
         }
+
+        func close() { for lane in Lane.allCases { self.lane(lane).close() } }
     }
 
     private let context: PeerContext
@@ -197,9 +199,7 @@ public final class PeerConnections: Peers {
             }
             return closed
         }
-        for peer in closed {
-            for lane in Lane.allCases { peer.lane(lane).close() }
-        }
+        for peer in closed { peer.close() }
     }
 
     /// Permanently disconnects and rejects these nodes, in addition to those revoked earlier.
@@ -210,9 +210,7 @@ public final class PeerConnections: Peers {
             let links = state.links.sorted { $0.key < $1.key }.map(\.value)
             return (peers, links.filter { new.contains($0.caller.node) })
         }
-        for peer in peers {
-            for lane in Lane.allCases { peer.lane(lane).close() }
-        }
+        for peer in peers { peer.close() }
         for link in links { link.close() }
     }
 
@@ -446,9 +444,7 @@ public final class PeerConnections: Peers {
             )
         }
         for listener in listeners { listener.close() }
-        for peer in peers {
-            for lane in Lane.allCases { peer.lane(lane).close() }
-        }
+        for peer in peers { peer.close() }
         self.local.close()
         for link in links { link.close() }
     }

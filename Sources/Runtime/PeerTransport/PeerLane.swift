@@ -97,11 +97,8 @@ final class PeerLane: Sendable {
     }
 
     func move(to address: SocketAddress) {
-        let isNew = self.dialing.withLock { dialing in
-            defer { dialing.address = address }
-            return dialing.address != address
-        }
-        if isNew { self.skipBackoff() }
+        let previous = self.dialing.withLock { exchange(&$0.address, with: address) }
+        if previous != address { self.skipBackoff() }
     }
 
     /// Closes the lane permanently and fails its calls.
@@ -298,13 +295,11 @@ extension PeerLane: PeerLinkEndpoint {
 
     func receive(_ frame: Frame) throws(PeerLinkError) {
         let now = self.context.loop.now
-        let result = self.change { end, effects -> Result<Void, PeerLinkError> in
-            do throws(PeerLinkError) {
-                return .success(
-                    try end.receive(frame, now: now, budget: self.budget, into: &effects))
-            } catch { return .failure(error) }
+        var effects = ClientEffects()
+        defer { self.perform(effects) }
+        try self.end.withLock { end throws(PeerLinkError) in
+            try end.receive(frame, now: now, budget: self.budget, into: &effects)
         }
-        try result.get()
     }
 
     func ping() {

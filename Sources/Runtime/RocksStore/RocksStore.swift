@@ -101,12 +101,7 @@ public final class RocksStore: OrderedStore {
     /// Closes the store, which flushes unlogged data. The files stay open until calls in progress
     /// on other threads have returned.
     public func close() {
-        let database = self.state.withLock { state in
-            let last = state.database
-            state.database = nil
-            return last
-        }
-        guard let database else { return }
+        guard let database = self.state.withLock({ $0.database.take() }) else { return }
         let views = database.views.load(ordering: .relaxed)
         invariant(views == 0, "\(views) snapshots and cursors outlive their store")
     }

@@ -67,7 +67,7 @@ func makeRocksOptions(
         throw .device("cannot allocate RocksDB options")
     }
     defer { rocksdb_options_destroy(base) }
-    setTables(base, isLogged: options.isLogged, cache: cache)
+    setTables(base, cache: cache)
     // The C API has no setters for these. RocksDB must not resume after an error: after a failed
     // fsync the page cache may not match the disk, and the process must exit.
     do throws(StoreError) {
@@ -112,7 +112,7 @@ private func setMemory(_ rocksOptions: OpaquePointer, _ tuning: RocksTuning) {
     rocksdb_options_set_level_compaction_dynamic_level_bytes(rocksOptions, 1)
 }
 
-private func setTables(_ rocksOptions: OpaquePointer, isLogged: Bool, cache: OpaquePointer) {
+private func setTables(_ rocksOptions: OpaquePointer, cache: OpaquePointer) {
     let tables = rocksdb_block_based_options_create()
     defer { rocksdb_block_based_options_destroy(tables) }
     rocksdb_block_based_options_set_block_cache(tables, cache)

@@ -110,8 +110,6 @@ typedef struct {
 int holdfast_file_status(const char *_Nonnull path, bool follow, holdfast_status *_Nonnull status);
 int holdfast_file_size(int descriptor, uint64_t *_Nonnull size_bytes);
 int holdfast_set_modified(const char *_Nonnull path, int64_t seconds, int64_t nanoseconds);
-/// Calls syncfs(2) on the file system that contains `path`.
-int holdfast_sync_file_system(const char *_Nonnull path);
 int holdfast_file_system_space(
     const char *_Nonnull path, uint64_t *_Nonnull total_bytes, uint64_t *_Nonnull free_bytes);
 

@@ -44,10 +44,6 @@ public final class FairBudget: Sendable {
 
     public var held: Int { self.state.withLock { $0.queue.held } }
 
-    public func held(by tenant: Tenant) -> Int {
-        self.state.withLock { $0.queue.held(by: tenant) }
-    }
-
     /// Whether any claim is waiting. Holders should then release what they don't need.
     public var hasWaiters: Bool { self.state.withLock { !$0.waiting.isEmpty } }
 

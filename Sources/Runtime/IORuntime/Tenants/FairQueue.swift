@@ -141,9 +141,6 @@ public struct FairQueue: Sendable {
             && self.root.backlog.contains { 2 * held($0.name) < held(tenant.name) }
     }
 
-    /// Returns what a tenant holds, with all its divisions.
-    func held(by tenant: Tenant) -> Int { self.root.divisions[tenant.name]?.held ?? 0 }
-
     /// Queues a claim.
     ///
     /// - Returns: If the queue was full, the claim that it dropped: the newest one of the tenant
