@@ -72,13 +72,10 @@ struct AddressBook: Sendable {
 
     /// Saves the known nodes to disk, retrying until it succeeds or the process exits.
     private func persist() async {
-        let (known, directory, files) = (
-            self.known, self.identityDirectory, self.environment.files
-        )
         while true {
-            do throws(FileError) {
-                return try await self.environment.blocking(.disk) { () throws(FileError) in
-                    try known.write(into: directory, files)
+            do {
+                return try await self.environment.withFiles {
+                    try self.known.write(into: self.identityDirectory, $0)
                 }
             } catch {
                 self.logger.error(

@@ -30,7 +30,7 @@ package final class CacheNodeProcess: Sendable {
     package init(
         _ identity: NodeIdentity, _ options: NodeOptions, security: NodeSecurity,
         in environment: any Environment, stores: any StoreFactory
-    ) async throws(NodeError) {
+    ) async throws {
         let startup = NodeStartup(
             identity, options, security: security, in: environment, stores: stores)
         let (configuration, registry) = (identity.configuration, startup.registry)
@@ -55,7 +55,7 @@ package final class CacheNodeProcess: Sendable {
         await startup.maintainCertificates(cluster: nil, meta: nil)
         do throws(StreamError) {
             try await node.start(http: configuration.edge, https: configuration.https)
-        } catch { throw .cannotListen(option: "--http-listen or --https-listen", error) }
+        } catch { throw NodeError.cannotListen(option: "--http-listen or --https-listen", error) }
         startup.loop.spawn { await site.renew() }
         let source = CacheNodeStatus(
             configuration: configuration, process: ProcessMetrics(startup), origin: origin,
@@ -72,10 +72,9 @@ package final class CacheNodeProcess: Sendable {
 
     private static func makeOriginClient(
         _ startup: NodeStartup, logger: Logger
-    ) async throws(NodeError) -> OriginClient {
+    ) async throws -> OriginClient {
         let (configuration, known) = (startup.configuration, startup.security.known)
-        let files = startup.environment.files
-        try await startup.environment.blocking(.disk) { () throws(NodeError) in
+        try await startup.environment.withFiles { files in
             try known.read(from: startup.options.identityDirectory, files)
         }
         let book = startup.makeAddressBook(peers: nil)

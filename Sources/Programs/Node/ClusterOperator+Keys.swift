@@ -45,7 +45,15 @@ extension ClusterOperator {
             let key = AccessKey(
                 id: id, owner: owner, state: .active, wrappedSecret: made.wrapped, epoch: epoch,
                 scope: scope)
-            return AddResult(try await self.submit(CreateAccessKey(key)))
+            switch try await self.submit(CreateAccessKey(key)) {
+            case .accessKeyCreated: return true
+            case .wrongMasterKey: return false
+            case .accessKeyTaken: throw Self.concurrentKey
+            case .limitReached:
+                throw .refused(
+                    "the limit of \(CatalogLimits.masterKeys) master keys in use is reached; "
+                        + "wait for the rotation to finish")
+            }
         }
         return (id, String(decoding: made.revealed, as: UTF8.self))
     }
@@ -74,7 +82,7 @@ extension ClusterOperator {
         }
         return key(
             try await self.addCredential(.urlKey(id: id)) { made async throws(OperatorError) in
-                AddResult(try await self.submit(AddURLKey(key(made))))
+                try await self.add(key(made), ifTaken: Self.concurrentKey)
             })
     }
 
@@ -97,15 +105,23 @@ extension ClusterOperator {
         let key = URLKey(
             id: id, algorithm: publicKey.kind == .rsa ? .rsa : .ecdsaP256,
             publicKey: publicKey.bytes, wrappedPrivateKey: [], grant: grant)
+        let taken = OperatorError.refused("key \(id) already exists; revoke it first")
+        guard try await self.add(key, ifTaken: taken) else { throw Self.masterKeyRotating }
+        return key
+    }
+
+    /// Stores a key. Returns `false` if the master key that wrapped it is no longer active.
+    private func add(_ key: URLKey, ifTaken error: OperatorError) async throws(OperatorError)
+        -> Bool
+    {
         switch try await self.submit(AddURLKey(key)) {
-        case .urlKeyAdded: return key
-        case .urlKeyTaken: throw .refused("key \(id) already exists; revoke it first")
+        case .urlKeyAdded: return true
+        case .wrongMasterKey: return false
+        case .urlKeyTaken: throw error
         case .limitReached:
             throw .refused(
                 "the limit of \(CatalogLimits.urlKeys) URL signing keys is reached; revoke one "
                     + "first")
-        // Not expected, because a public key isn't wrapped.
-        case .wrongMasterKey: throw .refused("a master key rotation is in progress; try again")
         }
     }
 
@@ -155,61 +171,24 @@ extension ClusterOperator {
     }
 
     /// How often to generate a credential if the master key is rotated before it is stored.
-    static let wrappingAttempts = 5
+    private static let wrappingAttempts = 5
+    private static let masterKeyRotating = OperatorError.refused(
+        "a master key rotation is in progress; try again")
+    private static let concurrentKey = OperatorError.refused(
+        "a key with the same ID was created concurrently; try again")
 
+    /// - Parameter add: Stores the credential, or returns `false` if it must be wrapped anew.
     private func addCredential(
         _ credential: NewCredential,
-        _ add: (GeneratedCredential) async throws(OperatorError) -> AddResult
+        _ add: (GeneratedCredential) async throws(OperatorError) -> Bool
     ) async throws(OperatorError) -> GeneratedCredential {
         for _ in 0..<Self.wrappingAttempts {
             let made = try await self.mappingErrors { () async throws(ClusterError) in
                 try await self.cluster.generate(credential, deadline: self.deadline)
             }
-            switch try await add(made) {
-            case .added: return made
-            case .wrongMasterKey: continue
-            case .taken:
-                throw .refused("a key with the same ID was created concurrently; try again")
-            case .limitReached:
-                guard case .urlKey = credential else {
-                    throw .refused(
-                        "the limit of \(CatalogLimits.masterKeys) master keys in use is reached; "
-                            + "wait for the rotation to finish")
-                }
-                throw .refused(
-                    "the limit of \(CatalogLimits.urlKeys) URL signing keys is reached; revoke "
-                        + "one first")
-            }
+            if try await add(made) { return made }
         }
-        throw .refused("a master key rotation is in progress; try again")
-    }
-
-    /// The outcome of adding a key of either kind.
-    private enum AddResult {
-        case added
-        case taken
-        case wrongMasterKey
-        case limitReached
-
-        init(_ outcome: CreateAccessKey.Outcome) {
-            self =
-                switch outcome {
-                case .accessKeyCreated: .added
-                case .accessKeyTaken: .taken
-                case .wrongMasterKey: .wrongMasterKey
-                case .limitReached: .limitReached
-                }
-        }
-
-        init(_ outcome: AddURLKey.Outcome) {
-            self =
-                switch outcome {
-                case .urlKeyAdded: .added
-                case .urlKeyTaken: .taken
-                case .wrongMasterKey: .wrongMasterKey
-                case .limitReached: .limitReached
-                }
-        }
+        throw Self.masterKeyRotating
     }
 
     /// Submits an idempotent command and returns its outcome.

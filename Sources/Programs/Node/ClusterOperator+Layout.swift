@@ -90,9 +90,7 @@ extension ClusterOperator {
     }
 
     package func currentLayout() async throws(OperatorError) -> Layout {
-        try await self.mappingErrors { () async throws(ClusterError) in
-            try await self.cluster.refreshTables(by: self.deadline)
-        }
+        try await self.refreshTables()
         guard let layout = self.cluster.layout else { throw .cluster("group 0 has no layout yet") }
         return layout
     }
@@ -143,10 +141,7 @@ extension ClusterOperator {
         while let left = Self.progress(try await self.ledgers(), by: next.version) {
             if left != reported { progress(left) }
             reported = left
-            guard self.environment.now < end else { return false }
-            do { try await self.environment.loops[0].sleep(for: Self.pollInterval) } catch {
-                return false
-            }
+            guard await self.awaitNextPoll(before: end) else { return false }
         }
         return true
     }

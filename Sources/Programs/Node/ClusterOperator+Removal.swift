@@ -84,11 +84,9 @@ extension ClusterOperator {
 
     /// Runs a linearizable query that always has a result.
     func read<Q: Query>(_ query: Q, in group: GroupID) async throws(OperatorError) -> Q.Answer {
-        let result = try await self.mappingErrors { () async throws(ClusterError) in
-            try await self.cluster.query(
-                query, in: group, freshness: .linearizable, deadline: self.deadline)
+        guard let answer = try await self.lookUp(query, in: group) else {
+            throw .cluster("group \(group) returned no result")
         }
-        guard let answer = result.found else { throw .cluster("group \(group) returned no result") }
         return answer
     }
 }

@@ -48,10 +48,7 @@ extension ClusterOperator {
             for line in lines where !reported.contains(line) { progress(line) }
             reported = lines
             if moves.isEmpty { return true }
-            guard self.environment.now < end else { return false }
-            do { try await self.environment.loops[0].sleep(for: Self.pollInterval) } catch {
-                return false
-            }
+            guard await self.awaitNextPoll(before: end) else { return false }
         }
     }
 
@@ -73,14 +70,7 @@ extension ClusterOperator {
     }
 
     private func groupTable() async throws(OperatorError) -> GroupTable {
-        let answer = try await self.mappingErrors { () async throws(ClusterError) in
-            try await self.cluster.query(
-                GroupTableQuery(), in: .system, freshness: .linearizable, deadline: self.deadline)
-        }
-        guard let table = answer.found else {
-            throw .cluster("group 0 has no group table yet")
-        }
-        return table
+        try await self.read(GroupTableQuery(), in: .system)
     }
 
     private static func line(_ move: SlotMove) -> String {

@@ -18,9 +18,7 @@ extension ClusterOperator {
     package func withAccounts<Value>(
         _ work: (Accounts) async throws -> Value
     ) async throws(OperatorError) -> Value {
-        try await self.mappingErrors { () async throws(ClusterError) in
-            try await self.cluster.refreshTables(by: self.deadline)
-        }
+        try await self.refreshTables()
         do {
             return try await work(
                 Accounts(

@@ -68,7 +68,6 @@ package struct ClusterOperator: Sendable {
         } catch { throw .certificate(error) }
     }
 
-    var clusterID: ClusterID { self.configuration.cluster }
     var deadline: Instant { self.environment.now + Self.requestTimeout }
 
     // MARK: - Queries
@@ -113,9 +112,7 @@ package struct ClusterOperator: Sendable {
     }
 
     func nodes() async throws(OperatorError) -> [NodeRecord] {
-        try await self.mappingErrors { () async throws(ClusterError) in
-            try await self.cluster.refreshTables(by: self.deadline)
-        }
+        try await self.refreshTables()
         guard !self.cluster.nodes.isEmpty else { throw .cluster("group 0 has no nodes yet") }
         return self.cluster.nodes
     }
@@ -127,20 +124,14 @@ package struct ClusterOperator: Sendable {
 
     /// Reads a group's Raft configuration from its leader.
     private func members(of group: GroupID) async throws(OperatorError) -> Configuration {
-        let answer = try await self.mappingErrors { () async throws(ClusterError) in
-            try await self.cluster.query(
-                ConfigurationQuery(), in: group, freshness: .linearizable, deadline: self.deadline)
-        }
-        guard let bytes = answer.found else {
-            return Configuration(voters: self.initialVoters)
+        guard let bytes = try await self.lookUp(ConfigurationQuery(), in: group) else {
+            // The group's log has no configuration change yet.
+            return Configuration(voters: self.configuration.voters)
         }
         do throws(FormatError) { return try Configuration(decoding: bytes) } catch {
             throw .cluster("cannot decode the membership of group \(group): \(error)")
         }
     }
-
-    /// The voters of a group whose log has no configuration change yet.
-    private var initialVoters: [NodeID] { self.configuration.voters }
 
     // MARK: - Changes
 
@@ -154,7 +145,7 @@ package struct ClusterOperator: Sendable {
             let nodes = try await self.nodes()
             let last = nodes.map(\.id.rawValue).max() ?? 0
             let record = plan(NodeID(last + 1), nodes)
-            switch try await self.register(record) {
+            switch try await self.proposeToSystem(RegisterNode(record)) {
             case .nodeRegistered: return record
             case .nodeIdentityUsed, .nodeRemoved: continue
             }
@@ -278,10 +269,7 @@ package struct ClusterOperator: Sendable {
             if left != reported, !left.isEmpty { progress(left) }
             reported = left
             if left.isEmpty { return true }
-            guard self.environment.now < end else { return false }
-            do { try await self.environment.loops[0].sleep(for: Self.pollInterval) } catch {
-                return false
-            }
+            guard await self.awaitNextPoll(before: end) else { return false }
         }
     }
 
@@ -296,16 +284,10 @@ package struct ClusterOperator: Sendable {
     }
 
     func set(_ state: NodeState, of record: NodeRecord) async throws(OperatorError) {
-        let result = try await self.register(record.with(state))
+        let result = try await self.proposeToSystem(RegisterNode(record.with(state)))
         guard result == .nodeRegistered else {
             throw .refused("cannot change the state of node \(record.id); see `holdfast node list`")
         }
-    }
-
-    private func register(
-        _ record: NodeRecord
-    ) async throws(OperatorError) -> RegisterNode.Outcome {
-        try await self.proposeToSystem(RegisterNode(record))
     }
 
     /// Proposes a command to group 0 and returns its outcome.
@@ -319,6 +301,26 @@ package struct ClusterOperator: Sendable {
         case .success(let outcome): return outcome
         case .failure(let refusal): throw .refused("group 0 rejected the command: \(refusal)")
         }
+    }
+
+    /// Runs a linearizable query.
+    func lookUp<Q: Query>(_ query: Q, in group: GroupID) async throws(OperatorError) -> Q.Answer? {
+        try await self.mappingErrors { () async throws(ClusterError) in
+            try await self.cluster.query(
+                query, in: group, freshness: .linearizable, deadline: self.deadline)
+        }.found
+    }
+
+    func refreshTables() async throws(OperatorError) {
+        try await self.mappingErrors { () async throws(ClusterError) in
+            try await self.cluster.refreshTables(by: self.deadline)
+        }
+    }
+
+    /// Returns `false` if `end` has been reached, or the task is cancelled.
+    func awaitNextPoll(before end: Instant) async -> Bool {
+        guard self.environment.now < end else { return false }
+        return (try? await self.environment.loops[0].sleep(for: Self.pollInterval)) != nil
     }
 
     func mappingErrors<Value>(

@@ -5,25 +5,14 @@ import Primitives
 ///
 /// This prevents a node from starting with another node's data, and from mistaking lost data for a
 /// first start.
-package struct DataDirectory: Sendable {
-    let directory: String
-    let identityDirectory: String
-    let cluster: ClusterID
-    let node: NodeID
+@Memberwise package struct DataDirectory: Sendable {
+    package let directory: String
+    package let identityDirectory: String
+    package let cluster: ClusterID
+    package let node: NodeID
     /// The subdirectories with state that nothing replaces. Each may be a separate file system, so
     /// each has its own marker.
-    let parts: [String]
-
-    package init(
-        directory: String, identityDirectory: String, cluster: ClusterID, node: NodeID,
-        parts: [String] = []
-    ) {
-        self.directory = directory
-        self.identityDirectory = identityDirectory
-        self.cluster = cluster
-        self.node = node
-        self.parts = parts
-    }
+    package var parts: [String] = []
 
     private var markerPath: String { self.directory + "/node" }
     private var startedPath: String { self.identityDirectory + "/" + NodeIdentity.File.begun }
@@ -38,20 +27,14 @@ package struct DataDirectory: Sendable {
     ///
     /// - Throws: `NodeError.foreignData` if the data belongs to another node, `.dataGone` if
     ///   metadata that existed is missing, or `.notMounted` if a part's disk is.
-    package func claim(_ files: any FileSystem) throws(NodeError) {
-        let found: String?
-        let begun: String?
-        do throws(FileError) {
-            try files.makeDirectoryDurably(self.directory)
-            found = try self.text(of: self.markerPath, files)
-            begun = try self.text(of: self.startedPath, files)
-        } catch { throw .file("\(error)") }
+    package func claim(_ files: any FileSystem) throws {
+        try files.makeDirectoryDurably(self.directory)
+        let found = try files.textIfExists(self.markerPath)
+        let begun = try files.textIfExists(self.startedPath)
         try self.check(found, in: self.directory)
-        if found == nil, begun != nil { throw .dataGone(directory: self.directory) }
+        if found == nil, begun != nil { throw NodeError.dataGone(directory: self.directory) }
         let known = (begun ?? "").split(separator: "\n").map(String.init)
-        do throws(FileError) {
-            if found == nil { try files.replace(self.markerPath, with: Array(self.marker.utf8)) }
-        } catch { throw .file("\(error)") }
+        if found == nil { try files.replace(self.markerPath, with: Array(self.marker.utf8)) }
         var named = known
         for part in self.parts {
             try self.claim(part, known: known, files)
@@ -60,67 +43,44 @@ package struct DataDirectory: Sendable {
             if try self.isMounted(part, files) { named.append(Self.mounted(part)) }
         }
         guard begun == nil || named != known else { return }
-        do throws(FileError) {
-            try files.replace(self.startedPath, with: Array(named.joined(separator: "\n").utf8))
-        } catch { throw .file("\(error)") }
+        try files.replace(self.startedPath, with: Array(named.joined(separator: "\n").utf8))
     }
 
     /// Refuses a directory in another format, before its files can be taken for corrupt. Blocks.
-    package static func checkFormat(of directory: String, _ files: any FileSystem) throws(NodeError)
-    {
-        let marker: [UInt8]
-        do throws(FileError) {
-            guard try files.status(directory + "/node") != nil else { return }
-            marker = try files.contents(of: directory + "/node")
-        } catch { throw .file("\(error)") }
-        guard String(decoding: marker, as: UTF8.self).hasSuffix(DirectoryFormat.suffix) else {
-            throw .unknownFormat(directory: directory)
+    package static func checkFormat(of directory: String, _ files: any FileSystem) throws {
+        guard let marker = try files.textIfExists(directory + "/node") else { return }
+        guard marker.hasSuffix(DirectoryFormat.suffix) else {
+            throw NodeError.unknownFormat(directory: directory)
         }
     }
 
-    private func check(_ found: String?, in directory: String) throws(NodeError) {
+    private func check(_ found: String?, in directory: String) throws {
         guard let found, found != self.marker else { return }
         throw found.hasSuffix(DirectoryFormat.suffix)
-            ? .foreignData(directory: directory, found: found, expected: self.marker)
-            : .unknownFormat(directory: directory)
+            ? NodeError.foreignData(directory: directory, found: found, expected: self.marker)
+            : NodeError.unknownFormat(directory: directory)
     }
 
     /// The line of `begun` for a part that was on a file system of its own at the last start.
     private static func mounted(_ part: String) -> String { part + " mounted" }
 
-    private func isMounted(_ part: String, _ files: any FileSystem) throws(NodeError) -> Bool {
-        do throws(FileError) {
-            guard let status = try files.status(self.directory + "/" + part) else { return false }
-            return try status.device != files.status(self.directory)?.device
-        } catch { throw .file("\(error)") }
+    private func isMounted(_ part: String, _ files: any FileSystem) throws -> Bool {
+        guard let status = try files.status(self.directory + "/" + part) else { return false }
+        return try status.device != files.status(self.directory)?.device
     }
 
     /// Verifies or creates the marker of one part.
-    private func claim(
-        _ part: String, known: [String], _ files: any FileSystem
-    ) throws(NodeError) {
+    private func claim(_ part: String, known: [String], _ files: any FileSystem) throws {
         let directory = self.directory + "/" + part
-        let found: String?
-        do throws(FileError) { found = try self.text(of: directory + "/node", files) } catch {
-            throw .file("\(error)")
-        }
+        let found = try files.textIfExists(directory + "/node")
         try self.check(found, in: directory)
         guard found == nil else { return }
         if known.contains(Self.mounted(part)), try !self.isMounted(part, files) {
-            throw .notMounted(directory: directory)
+            throw NodeError.notMounted(directory: directory)
         }
-        if known.contains(part) { throw .dataGone(directory: directory) }
-        do throws(FileError) {
-            try files.makeDirectoryDurably(directory)
-            try files.replace(directory + "/node", with: Array(self.marker.utf8))
-        } catch { throw .file("\(error)") }
+        if known.contains(part) { throw NodeError.dataGone(directory: directory) }
+        try files.makeDirectoryDurably(directory)
+        try files.replace(directory + "/node", with: Array(self.marker.utf8))
     }
 
-    /// Returns a file's content, or `nil` if it doesn't exist.
-    func text(
-        of path: String, _ files: any FileSystem
-    ) throws(FileError) -> String? {
-        guard try files.status(path) != nil else { return nil }
-        return String(decoding: try files.contents(of: path), as: UTF8.self)
-    }
 }

@@ -64,8 +64,7 @@ extension DataDirectory {
     }
 
     private func failureRecord(_ files: any FileSystem) throws(FileError) -> DiskFailureRecord? {
-        guard let text = try self.text(of: self.failurePath, files) else { return nil }
-        return DiskFailureRecord(text: text)
+        try files.textIfExists(self.failurePath).map { DiskFailureRecord(text: $0) }
     }
 
     /// Returns the failure that this start must recover from, if any. Blocks.
@@ -74,17 +73,13 @@ extension DataDirectory {
     ///   is final.
     package func pendingFailure(
         at now: Timestamp, _ files: any FileSystem
-    ) throws(NodeError) -> DiskFailureRecord? {
-        let note: DiskFailureRecord?
-        do throws(FileError) { note = try self.failureRecord(files) } catch {
-            throw .file("\(error)")
-        }
-        guard let note, note.state != .recovered else { return nil }
+    ) throws -> DiskFailureRecord? {
+        guard let note = try self.failureRecord(files), note.state != .recovered else { return nil }
         guard note.state != .final else {
-            throw .damaged(directory: self.directory, reason: note.reason)
+            throw NodeError.damaged(directory: self.directory, reason: note.reason)
         }
         guard note.mayRecover(at: now) else {
-            throw .diskFailing(
+            throw NodeError.diskFailing(
                 directory: self.directory, reason: note.reason, note: self.failurePath)
         }
         return note
@@ -93,11 +88,9 @@ extension DataDirectory {
     /// Records that the recovery from a failure is complete and durable. Blocks.
     package func markRecovered(
         _ note: DiskFailureRecord, at now: Timestamp, _ files: any FileSystem
-    ) throws(NodeError) {
+    ) throws {
         let recovered = DiskFailureRecord(.recovered, lastRecovery: now, reason: note.reason)
-        do throws(FileError) {
-            try files.replace(self.failurePath, with: Array(recovered.text.utf8))
-        } catch { throw .file("\(error)") }
+        try files.replace(self.failurePath, with: Array(recovered.text.utf8))
     }
 
     /// Records why the process is exiting, for the next start. A full disk isn't a failure and

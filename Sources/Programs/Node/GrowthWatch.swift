@@ -30,9 +30,7 @@ final class GrowthWatch: Sendable {
             else { continue }
             self.growth.withLock { $0 = history.growth }
             do {
-                try await environment.blocking(.disk) {
-                    try environment.files.replace(path, with: bytes)
-                }
+                try await environment.withFiles { try $0.replace(path, with: bytes) }
             } catch {
                 self.startup.logger.warning(
                     "cannot save the growth history", ["reason": "\(error)"])

@@ -109,25 +109,19 @@ package final class KnownNodes: Sendable {
 
     /// Loads what an earlier process saved. Blocks.
     ///
-    /// - Throws: `NodeError.file` if the file exists but is unreadable, corrupt or malformed.
-    package func read(
-        from identityDirectory: String, _ files: any FileSystem
-    ) throws(NodeError) {
+    /// - Throws: `NodeError.file` if the file is corrupt or malformed.
+    package func read(from identityDirectory: String, _ files: any FileSystem) throws {
         let path = Self.path(identityDirectory)
-        let bytes: [UInt8]
-        do throws(FileError) {
-            guard try files.status(path) != nil else { return }
-            bytes = try files.contents(of: path)
-        } catch { throw .file("\(error)") }
+        guard let text = try files.textIfExists(path) else { return }
         var addresses: [NodeID: SocketAddress] = [:]
         var roles: [NodeID: NodeRoles] = [:]
         var removed: [NodeID] = []
         let remedy = "Delete the file to fall back on the peers in node.conf"
-        var lines = String(decoding: bytes, as: UTF8.self).split(separator: "\n")
+        var lines = text.split(separator: "\n")
         if let last = lines.last, last.hasPrefix(Self.checksumPrefix) {
             lines.removeLast()
             guard last == Self.checksumLine(of: lines.map { $0 + "\n" }.joined()) else {
-                throw .file("\(path) doesn't match its checksum. \(remedy)")
+                throw NodeError.file("\(path) doesn't match its checksum. \(remedy)")
             }
         }
         for line in lines {
@@ -144,7 +138,7 @@ package final class KnownNodes: Sendable {
                     continue
                 }
             }
-            throw .file(
+            throw NodeError.file(
                 "\(path) is malformed: each line must be a node ID followed by an address or "
                     + "\"\(Self.removedWord)\". \(remedy)")
         }

@@ -16,27 +16,19 @@ package struct MasterKeyFiles: Sendable {
     ///
     /// - Throws: `MasterKeyFilesError` if a directory isn't an identity, a file is malformed, or no
     ///   directory has keys.
-    package init(
-        identityDirectories: [String], _ files: any FileSystem
-    ) throws(MasterKeyFilesError) {
+    package init(identityDirectories: [String], _ files: any FileSystem) throws {
         var held: [Held] = []
         for directory in identityDirectories {
             let path = directory + "/" + NodeIdentity.File.masterKeys
-            let isIdentity: Bool
-            var bytes: [UInt8]?
-            do throws(FileError) {
-                let configuration = directory + "/" + NodeIdentity.File.configuration
-                isIdentity = try files.status(configuration) != nil
-                if try files.status(path) != nil { bytes = try files.contents(of: path) }
-            } catch { throw .file("\(error)") }
-            guard isIdentity else { throw .noIdentity(directory) }
-            guard let bytes else { continue }
+            guard try files.exists(directory + "/" + NodeIdentity.File.configuration) else {
+                throw MasterKeyFilesError.noIdentity(directory)
+            }
+            guard let text = try files.textIfExists(path) else { continue }
             do throws(MasterKeyRing.Failure) {
-                let ring = try MasterKeyRing(text: String(decoding: bytes, as: UTF8.self))
-                held.append(Held(path: path, ring: ring))
-            } catch { throw .unreadable(path, error) }
+                held.append(Held(path: path, ring: try MasterKeyRing(text: text)))
+            } catch { throw MasterKeyFilesError.unreadable(path, error) }
         }
-        guard !held.isEmpty else { throw .noKeys }
+        guard !held.isEmpty else { throw MasterKeyFilesError.noKeys }
         self.held = held
     }
 
@@ -69,13 +61,12 @@ package struct MasterKeyFiles: Sendable {
 
     /// Adds a new key to every file or, if the files differ, synchronizes them. Blocks.
     ///
-    /// - Throws: `MasterKeyFilesError.tooManyKeys` if the ring is full, or `.file` if a write
-    ///   fails.
+    /// - Throws: `MasterKeyFilesError.tooManyKeys` if the ring is full.
     package mutating func rotate(
         randomness: (Int) -> [UInt8], _ files: any FileSystem
-    ) throws(MasterKeyFilesError) -> Rotation {
+    ) throws -> Rotation {
         guard self.areEqual else {
-            guard let ring = MasterKeyRing(self.keys) else { throw .tooManyKeys }
+            guard let ring = MasterKeyRing(self.keys) else { throw MasterKeyFilesError.tooManyKeys }
             try self.write(ring, files)
             return .completed(ring.newest.id)
         }
@@ -83,7 +74,9 @@ package struct MasterKeyFiles: Sendable {
             brokenInvariant("the random source returns the requested size")
         }
         let master = MasterKey(key)
-        guard let ring = self.held[0].ring.adding(master) else { throw .tooManyKeys }
+        guard let ring = self.held[0].ring.adding(master) else {
+            throw MasterKeyFilesError.tooManyKeys
+        }
         try self.write(ring, files)
         return .added(master.id)
     }
@@ -91,21 +84,19 @@ package struct MasterKeyFiles: Sendable {
     /// Removes a key from every file. The caller must check that group 0 has retired it. Blocks.
     ///
     /// - Throws: `MasterKeyFilesError.unknownKey`, or `.onlyKey` if a file has no other key.
-    package mutating func drop(
-        _ id: MasterKeyID, _ files: any FileSystem
-    ) throws(MasterKeyFilesError) {
-        guard self.keys.contains(where: { $0.id == id }) else { throw .unknownKey(id) }
+    package mutating func drop(_ id: MasterKeyID, _ files: any FileSystem) throws {
+        guard self.keys.contains(where: { $0.id == id }) else {
+            throw MasterKeyFilesError.unknownKey(id)
+        }
         for place in self.held.indices where self.held[place].ring[id] != nil {
             guard let rest = self.held[place].ring.dropping(id) else {
-                throw .onlyKey(self.held[place].path)
+                throw MasterKeyFilesError.onlyKey(self.held[place].path)
             }
             try self.replace(place, rest, files)
         }
     }
 
-    private mutating func write(
-        _ ring: MasterKeyRing, _ files: any FileSystem
-    ) throws(MasterKeyFilesError) {
+    private mutating func write(_ ring: MasterKeyRing, _ files: any FileSystem) throws {
         for place in self.held.indices where self.held[place].ring.ids != ring.ids {
             try self.replace(place, ring, files)
         }
@@ -113,10 +104,8 @@ package struct MasterKeyFiles: Sendable {
 
     private mutating func replace(
         _ place: Int, _ ring: MasterKeyRing, _ files: any FileSystem
-    ) throws(MasterKeyFilesError) {
-        do throws(FileError) {
-            try files.replace(self.held[place].path, with: Array(ring.text.utf8))
-        } catch { throw .file("\(error)") }
+    ) throws {
+        try files.replace(self.held[place].path, with: Array(ring.text.utf8))
         self.held[place].ring = ring
     }
 }
@@ -130,7 +119,6 @@ package enum MasterKeyFilesError: Error, Equatable, Sendable, CustomStringConver
     case tooManyKeys
     case unknownKey(MasterKeyID)
     case onlyKey(String)
-    case file(String)
 
     package var description: String {
         switch self {
@@ -142,7 +130,6 @@ package enum MasterKeyFilesError: Error, Equatable, Sendable, CustomStringConver
                 + "first"
         case .unknownKey(let id): "master key \(id) not found"
         case .onlyKey(let path): "cannot drop the only key in \(path)"
-        case .file(let reason): reason
         }
     }
 }

@@ -26,18 +26,13 @@ struct MasterKeyWatcher {
 
     /// Loads the keys from the file. A missing, unreadable or half-written file changes nothing.
     func reload() async {
-        let (path, files) = (self.path, self.environment.files)
         do {
-            let bytes = try await self.environment.blocking(.disk) { () throws(FileError) in
-                try files.status(path) == nil ? nil : try files.contents(of: path)
-            }
-            guard let bytes else { return }
-            let ring = try MasterKeyRing(text: String(decoding: bytes, as: UTF8.self))
-            await self.meta.masterKeys.hold(ring)
+            let text = try await self.environment.withFiles { try $0.textIfExists(self.path) }
+            if let text { await self.meta.masterKeys.hold(try MasterKeyRing(text: text)) }
         } catch {
             self.logger.error(
                 "cannot reload the master keys; keeping those in memory",
-                ["path": path, "reason": "\(error)"])
+                ["path": self.path, "reason": "\(error)"])
         }
     }
 }

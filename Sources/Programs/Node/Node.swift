@@ -52,7 +52,7 @@ package final class Node: Sendable {
         _ identity: NodeIdentity, _ options: NodeOptions, security: NodeSecurity,
         in environment: any Environment, stores: any StoreFactory,
         mail: (any MailTransport)? = nil
-    ) async throws(NodeError) -> Node {
+    ) async throws -> Node {
         let startup = NodeStartup(
             identity, options, security: security, in: environment, stores: stores, mail: mail)
         let versions = VersionGuard(startup: startup)
@@ -66,7 +66,7 @@ package final class Node: Sendable {
         return node
     }
 
-    private init(_ startup: NodeStartup) async throws(NodeError) {
+    private init(_ startup: NodeStartup) async throws {
         let recoveries = startup.registry.counter(
             "holdfast_disk_failure_recoveries_total",
             help: "Automatic recoveries from a disk failure at startup.")

@@ -41,28 +41,21 @@ extension NodeIdentity {
         into directory: String, _ files: any FileSystem
     ) throws(FileError) {
         try files.makeDirectoryDurably(directory)
-        var contents: [(String, [UInt8])] = [
-            (File.authority, Array(self.authority.utf8)),
-            (File.nodeCertificate, Array(self.node.certificatePEM.utf8)),
-            (File.nodeKey, Array(self.node.keyPEM.utf8)),
-            (File.serverCertificate, Array(self.server.certificatePEM.utf8)),
-            (File.serverKey, Array(self.server.keyPEM.utf8)),
+        func utf8(_ text: String?) -> [UInt8]? { text.map { Array($0.utf8) } }
+        let contents: [(String, [UInt8]?)] = [
+            (File.authority, utf8(self.authority)),
+            (File.nodeCertificate, utf8(self.node.certificatePEM)),
+            (File.nodeKey, utf8(self.node.keyPEM)),
+            (File.serverCertificate, utf8(self.server.certificatePEM)),
+            (File.serverKey, utf8(self.server.keyPEM)),
+            (File.intermediate, utf8(self.intermediate?.text)),
+            (File.masterKeys, utf8(self.masterKeys?.text)),
+            (File.bootstrap, self.bootstrap?.encoded),
+            (File.administrator, self.administrator?.encoded),
+            // Written last, so that an incomplete identity has no configuration and is rejected.
+            (File.configuration, utf8(self.configuration.text)),
         ]
-        if let intermediate = self.intermediate {
-            contents.append((File.intermediate, Array(intermediate.text.utf8)))
-        }
-        if let masterKeys = self.masterKeys {
-            contents.append((File.masterKeys, Array(masterKeys.text.utf8)))
-        }
-        if let bootstrap = self.bootstrap {
-            contents.append((File.bootstrap, bootstrap.encoded))
-        }
-        if let administrator = self.administrator {
-            contents.append((File.administrator, administrator.encoded))
-        }
-        // Written last, so that an incomplete identity has no configuration and is rejected.
-        contents.append((File.configuration, Array(self.configuration.text.utf8)))
-        for (name, bytes) in contents {
+        for case (let name, let bytes?) in contents {
             try files.replace(directory + "/" + name, with: bytes)
         }
     }
@@ -91,43 +84,44 @@ extension NodeIdentity {
     package static func read(
         _ directory: String, _ files: any FileSystem
     ) throws(NodeError) -> NodeIdentity {
-        func text(_ name: String) throws(NodeError) -> String {
+        func load<Value>(_ name: String, _ read: (_ path: String) throws -> Value) throws(NodeError)
+            -> Value
+        {
             let path = directory + "/" + name
-            let bytes: [UInt8]
-            do throws(FileError) { bytes = try files.contents(of: path) } catch {
-                throw .identity(path: path, reason: "\(error)")
-            }
-            guard let text = String(validating: bytes, as: UTF8.self) else {
-                throw .identity(path: path, reason: "not valid UTF-8")
+            do { return try read(path) } catch { throw .identity(path: path, reason: "\(error)") }
+        }
+        func text(_ path: String) throws -> String {
+            guard let text = String(validating: try files.contents(of: path), as: UTF8.self) else {
+                throw NodeError.file("not valid UTF-8")
             }
             return text
         }
-        let written = try text(File.configuration)
-        let configuration: NodeConfiguration
-        do throws(NodeConfiguration.Failure) {
-            configuration = try NodeConfiguration(text: written)
-        } catch {
-            let path = directory + "/" + File.configuration
-            throw .identity(path: path, reason: "\(error)")
+        func message<Message: WireMessage>(_ name: String) throws(NodeError) -> Message {
+            try load(name) { try Message(decoding: files.contents(of: $0)) }
         }
+
+        let configuration = try load(File.configuration) { try NodeConfiguration(text: text($0)) }
         var masterKeys: MasterKeyRing?
         var bootstrap: Bootstrap?
         var administrator: CreateUser?
         if configuration.roles.contains(.meta) {
-            masterKeys = try Self.masterKeys(try text(File.masterKeys), directory)
+            masterKeys = try load(File.masterKeys) { try MasterKeyRing(text: text($0)) }
             if configuration.voters.contains(configuration.node) {
-                bootstrap = try Self.message(File.bootstrap, directory, files)
-                administrator = try Self.message(File.administrator, directory, files)
+                bootstrap = try message(File.bootstrap) as Bootstrap
+                administrator = try message(File.administrator) as CreateUser
             }
         }
         return NodeIdentity(
-            configuration: configuration, authority: try text(File.authority),
+            configuration: configuration, authority: try load(File.authority, text),
             node: CertifiedKey(
-                certificatePEM: try text(File.nodeCertificate), keyPEM: try text(File.nodeKey)),
+                certificatePEM: try load(File.nodeCertificate, text),
+                keyPEM: try load(File.nodeKey, text)),
             server: CertifiedKey(
-                certificatePEM: try text(File.serverCertificate),
-                keyPEM: try text(File.serverKey)),
-            intermediate: try Self.intermediate(directory, files),
+                certificatePEM: try load(File.serverCertificate, text),
+                keyPEM: try load(File.serverKey, text)),
+            intermediate: try load(File.intermediate) { path in
+                try files.textIfExists(path).map { try CertificateAuthority(text: $0) }
+            },
             masterKeys: masterKeys, bootstrap: bootstrap, administrator: administrator)
     }
 
@@ -135,43 +129,9 @@ extension NodeIdentity {
     static func readServerPair(
         _ directory: String, _ files: any FileSystem
     ) throws(FileError) -> CertifiedKey {
-        func text(_ name: String) throws(FileError) -> String {
-            String(decoding: try files.contents(of: directory + "/" + name), as: UTF8.self)
-        }
-        return CertifiedKey(
-            certificatePEM: try text(File.serverCertificate), keyPEM: try text(File.serverKey))
+        CertifiedKey(
+            certificatePEM: try files.text(of: directory + "/" + File.serverCertificate),
+            keyPEM: try files.text(of: directory + "/" + File.serverKey))
     }
 
-    /// Returns `nil` if there is no such file.
-    private static func intermediate(
-        _ directory: String, _ files: any FileSystem
-    ) throws(NodeError) -> CertificateAuthority? {
-        let path = directory + "/" + File.intermediate
-        do {
-            guard try files.status(path) != nil else { return nil }
-            return try CertificateAuthority(
-                text: String(decoding: try files.contents(of: path), as: UTF8.self))
-        } catch { throw .identity(path: path, reason: "\(error)") }
-    }
-
-    private static func masterKeys(
-        _ text: String, _ directory: String
-    ) throws(NodeError) -> MasterKeyRing {
-        do throws(MasterKeyRing.Failure) { return try MasterKeyRing(text: text) } catch {
-            throw .identity(path: directory + "/" + File.masterKeys, reason: "\(error)")
-        }
-    }
-
-    private static func message<Message: WireMessage>(
-        _ name: String, _ directory: String, _ files: any FileSystem
-    ) throws(NodeError) -> Message {
-        let path = directory + "/" + name
-        let bytes: [UInt8]
-        do throws(FileError) { bytes = try files.contents(of: path) } catch {
-            throw .identity(path: path, reason: "\(error)")
-        }
-        do throws(FormatError) { return try Message(decoding: bytes) } catch {
-            throw .identity(path: path, reason: "\(error)")
-        }
-    }
 }

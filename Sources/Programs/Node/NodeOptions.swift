@@ -123,10 +123,10 @@ package struct NodeOptions: Sendable {
     /// - Throws: `NodeError` if `limit` is too low to run safely.
     package mutating func divideDescriptors(
         _ limit: Int, for configuration: NodeConfiguration, loopCount: Int
-    ) throws(NodeError) -> String? {
+    ) throws -> String? {
         let advice = "raise it with `ulimit -n`, or LimitNOFILE in a systemd unit"
         guard limit >= Self.minDescriptors else {
-            throw .stopped(
+            throw NodeError.stopped(
                 "the limit on open files is \(limit), but must be at least "
                     + "\(Self.minDescriptors); \(advice)")
         }

@@ -45,6 +45,28 @@ package struct NodeSetting: Sendable {
         }
     }
 
+    /// Declares a setting whose text `convert` parses, or rejects by returning `nil`.
+    ///
+    /// - Parameters:
+    ///   - unset: The values that keep the default.
+    ///   - expected: What an error asks for, if not `range`.
+    private init<Value>(
+        _ name: String, _ placeholder: String, _ range: String, _ path: Path<Value>, _ help: String,
+        unset: [String], expected: String? = nil,
+        format: @escaping @Sendable (Value) -> String,
+        convert: @escaping @Sendable (String) -> Value?
+    ) {
+        self.init(
+            name, placeholder, range, path, help, format: format,
+            parse: { sources throws(SettingsError) -> Value? in
+                guard let found = sources.find(name), !unset.contains(found.value) else {
+                    return nil
+                }
+                if let value = convert(found.value) { return value }
+                throw .malformed(found.origin, value: found.value, expected: expected ?? range)
+            })
+    }
+
     // MARK: - Kinds of values
 
     static func count<Value: BinaryInteger & Sendable>(
@@ -101,14 +123,9 @@ package struct NodeSetting: Sendable {
     }
 
     static func directory(_ name: String, _ path: Path<String?>, _ help: String) -> Self {
-        Self(name, "DIR", "a directory", path, help, format: { $0 ?? "none" }) {
-            sources throws(SettingsError) -> String?? in
-            guard let found = sources.find(name), found.value != "none" else { return .none }
-            guard !found.value.isEmpty else {
-                throw .malformed(found.origin, value: found.value, expected: "a directory")
-            }
-            return found.value
-        }
+        Self(
+            name, "DIR", "a directory", path, help, unset: ["none"], format: { $0 ?? "none" },
+            convert: { $0.isEmpty ? String??.none : $0 })
     }
 
     /// - Parameter range: The valid durations, in seconds.
@@ -131,14 +148,9 @@ package struct NodeSetting: Sendable {
 
     static func logLevel(_ name: String, _ path: Path<LogLevel>, _ help: String) -> Self {
         let levels = LogLevel.allCases.map(\.name).joined(separator: ", ")
-        return Self(name, "LEVEL", levels, path, help, format: { $0.name }) {
-            sources throws(SettingsError) in
-            guard let found = sources.find(name) else { return nil }
-            guard let level = LogLevel(name: found.value) else {
-                throw .malformed(found.origin, value: found.value, expected: "one of \(levels)")
-            }
-            return level
-        }
+        return Self(
+            name, "LEVEL", levels, path, help, unset: [], expected: "one of \(levels)",
+            format: { $0.name }, convert: { LogLevel(name: $0) })
     }
 
     /// A comma-separated list of host names, stored in lower case.
@@ -173,17 +185,10 @@ package struct NodeSetting: Sendable {
     }
 
     static func url(_ name: String, _ path: Path<PublicURL?>, _ help: String) -> Self {
-        Self(name, "URL", "a URL without a path", path, help, format: { $0?.description ?? "none" })
-        {
-            sources throws(SettingsError) -> PublicURL?? in
-            guard let found = sources.find(name), found.value != "none" else { return .none }
-            guard let url = PublicURL(found.value) else {
-                throw .malformed(
-                    found.origin, value: found.value,
-                    expected: "a URL without a path, such as https://files.example.com")
-            }
-            return url
-        }
+        Self(
+            name, "URL", "a URL without a path", path, help, unset: ["none"],
+            expected: "a URL without a path, such as https://files.example.com",
+            format: { $0?.description ?? "none" }, convert: { PublicURL($0).map(PublicURL?.some) })
     }
 
     /// A cache node's own value for a field of `ConfigSection.acme`, with the same rules.
@@ -191,63 +196,40 @@ package struct NodeSetting: Sendable {
         _ field: String, _ placeholder: String, _ range: String, _ path: Path<String>,
         _ help: String
     ) -> Self {
-        let name = "cache-acme-" + field
-        return Self(name, placeholder, range, path, help, format: { $0.isEmpty ? "none" : $0 }) {
-            sources throws(SettingsError) in
-            guard let found = sources.find(name), found.value != "none", !found.value.isEmpty
-            else { return nil }
-            guard ConfigSection.acme.problem(with: [field: found.value]) == nil else {
-                throw .malformed(found.origin, value: found.value, expected: range)
-            }
-            return found.value
-        }
+        Self(
+            "cache-acme-" + field, placeholder, range, path, help, unset: ["none", ""],
+            format: { $0.isEmpty ? "none" : $0 },
+            convert: { ConfigSection.acme.problem(with: [field: $0]) == nil ? $0 : nil })
     }
 
     static func listener(
         _ name: String, _ standard: SocketAddress, _ path: Path<AddressSettings.Override>,
         _ help: String
     ) -> Self {
-        Self(name, "[IP:]PORT", "a port", path, help, format: { "\($0.applied(to: standard))" }) {
-            sources throws(SettingsError) in
-            guard let found = sources.find(name) else { return nil }
-            guard let listener = AddressSettings.Override(listener: found.value) else {
-                throw .malformed(
-                    found.origin, value: found.value,
-                    expected: "a port, or an IP address and a port such as \(standard)")
-            }
-            return listener
-        }
+        Self(
+            name, "[IP:]PORT", "a port", path, help, unset: [],
+            expected: "a port, or an IP address and a port such as \(standard)",
+            format: { "\($0.applied(to: standard))" },
+            convert: { AddressSettings.Override(listener: $0) })
     }
 
     static func host(
         _ name: String, _ path: Path<AddressSettings.Override>, _ help: String
     ) -> Self {
-        Self(name, "NAME[:PORT]", "a name or IP address", path, help, format: { $0.host ?? "auto" })
-        {
-            sources throws(SettingsError) in
-            guard let found = sources.find(name), found.value != "auto" else { return nil }
-            guard let host = AddressSettings.Override(advertised: found.value) else {
-                throw .malformed(
-                    found.origin, value: found.value,
-                    expected: "a host name or IP address that other machines can reach")
-            }
-            return host
-        }
+        Self(
+            name, "NAME[:PORT]", "a name or IP address", path, help, unset: ["auto"],
+            expected: "a host name or IP address that other machines can reach",
+            format: { $0.host ?? "auto" }, convert: { AddressSettings.Override(advertised: $0) })
+    }
+
+    static func zone(_ name: String, _ path: Path<String?>, _ help: String) -> Self {
+        Self(
+            name, "ZONE", "a name", path, help, unset: ["auto"],
+            expected: NodeDescriptor.zoneSyntax, format: { $0 ?? "auto" },
+            convert: { NodeDescriptor.isZone($0) ? $0 : String??.none })
     }
 
     /// A comma-separated list of IP addresses and CIDR blocks.
-    static func zone(_ name: String, _ path: Path<String?>, _ help: String) -> Self {
-        Self(name, "ZONE", "a name", path, help, format: { $0 ?? "auto" }) {
-            sources throws(SettingsError) -> String?? in
-            guard let found = sources.find(name), found.value != "auto" else { return .none }
-            guard NodeDescriptor.isZone(found.value) else {
-                throw .malformed(
-                    found.origin, value: found.value, expected: NodeDescriptor.zoneSyntax)
-            }
-            return found.value
-        }
-    }
-
     static func networks(_ name: String, _ path: Path<[IPNetwork]>, _ help: String) -> Self {
         Self(
             name, "CIDR,…", "addresses or networks", path, help,

@@ -39,13 +39,12 @@ package struct NodeSetup: Sendable {
     ///
     /// - Parameter token: A join token. It is ignored if the node has an identity.
     /// - Throws: `NodeError` if there is data without an identity, or only part of an identity.
-    package func identity(joining token: String?) async throws(NodeError) -> NodeIdentity {
-        if let marker = try await self.onDisk({ files throws(NodeError) in try self.begin(files) })
-        {
+    package func identity(joining token: String?) async throws -> NodeIdentity {
+        if let marker = try await self.environment.withFiles({ try self.begin($0) }) {
             defer { marker.close() }
             if let token { try await self.join(token) } else { try await self.createCluster() }
         }
-        var identity = try await self.onDisk { files throws(NodeError) in
+        var identity = try await self.environment.withFiles { files in
             try DataDirectory.checkFormat(of: self.options.dataDirectory, files)
             try self.removeMarker(files)
             return try NodeIdentity.read(self.directory, files)
@@ -58,73 +57,59 @@ package struct NodeSetup: Sendable {
     /// Records the addresses of a node that has started, for operator commands.
     ///
     /// - Returns: The first user's password, if this node created the cluster and hasn't run yet.
-    package func started(with configuration: NodeConfiguration) async throws(NodeError) -> String? {
-        try await self.onDisk { files throws(NodeError) in
-            let (running, password) = (
-                self.path(NodeIdentity.File.running), self.path(NewCluster.passwordFile)
-            )
-            do throws(FileError) {
-                let before = try files.status(running) == nil ? nil : files.contents(of: running)
-                let text = Array(configuration.text.utf8)
-                if text != before { try files.replace(running, with: text) }
-                guard before == nil, try files.status(password) != nil else { return nil }
-                return String(decoding: try files.contents(of: password).dropLast(), as: UTF8.self)
-            } catch { throw .file("\(error)") }
+    package func started(with configuration: NodeConfiguration) async throws -> String? {
+        try await self.environment.withFiles { files in
+            let running = self.path(NodeIdentity.File.running)
+            let password = self.path(NewCluster.passwordFile)
+            let (before, text) = (try files.textIfExists(running), configuration.text)
+            if text != before { try files.replace(running, with: Array(text.utf8)) }
+            guard before == nil, try files.exists(password) else { return nil }
+            return String(decoding: try files.contents(of: password).dropLast(), as: UTF8.self)
         }
     }
 
     /// Returns the locked marker, or `nil` if the identity exists.
-    private func begin(_ files: any FileSystem) throws(NodeError) -> (any File)? {
-        func first(_ paths: [String]) throws(NodeError) -> String? {
-            do throws(FileError) {
-                for path in paths where try files.status(path) != nil { return path }
-                return nil
-            } catch { throw .file("\(error)") }
+    private func begin(_ files: any FileSystem) throws -> (any File)? {
+        func first(_ paths: [String]) throws -> String? {
+            try paths.first { try files.exists($0) }
         }
-        let (configuration, marker) = (
-            self.path(NodeIdentity.File.configuration), self.path(Self.markerFile)
-        )
-        guard try first([configuration]) == nil else { return nil }
+        let configuration = self.path(NodeIdentity.File.configuration)
+        let marker = self.path(Self.markerFile)
+        guard try !files.exists(configuration) else { return nil }
         let data = self.options.dataDirectory
         guard try first(Self.dataFiles.map { data + "/" + $0 }) == nil else {
-            throw .file(
+            throw NodeError.file(
                 "\(data) has a node's data, but \(configuration) is missing. Pass the node's "
                     + "identity directory with --identity, or restore it from your copy")
         }
-        if try first([marker]) == nil, let found = try first(Self.identityFiles.map(self.path)) {
-            throw .file(
+        if try !files.exists(marker), let found = try first(Self.identityFiles.map(self.path)) {
+            throw NodeError.file(
                 "\(found) exists, but \(configuration) is missing. Restore that file, or pass "
                     + "another directory with --identity")
         }
-        let file: any File
-        let isLocked: Bool
-        do throws(FileError) {
-            try files.makeDirectoryDurably(self.directory)
-            file = try files.open(marker, .openOrCreate)
-            isLocked = try file.tryLock()
-            try files.syncDirectory(self.directory)
-        } catch { throw .file("\(error)") }
-        guard isLocked, try first([configuration]) == nil else {
+        try files.makeDirectoryDurably(self.directory)
+        let file = try files.open(marker, .openOrCreate)
+        let isLocked = try file.tryLock()
+        try files.syncDirectory(self.directory)
+        guard isLocked, try !files.exists(configuration) else {
             file.close()
-            throw .file("\(self.directory) is in use by another process")
+            throw NodeError.file("\(self.directory) is in use by another process")
         }
         return file
     }
 
-    private func removeMarker(_ files: any FileSystem) throws(NodeError) {
-        do throws(FileError) {
-            guard try files.status(self.path(Self.markerFile)) != nil else { return }
-            try files.remove(self.path(Self.markerFile))
-            try files.syncDirectory(self.directory)
-        } catch { throw .file("\(error)") }
+    private func removeMarker(_ files: any FileSystem) throws {
+        guard try files.exists(self.path(Self.markerFile)) else { return }
+        try files.remove(self.path(Self.markerFile))
+        try files.syncDirectory(self.directory)
     }
 
-    private func createCluster() async throws(NodeError) {
+    private func createCluster() async throws {
         let passwords = PasswordHashing(self.environment)
         let password = passwords.generatePassword()
         let record: PasswordRecord
         do { record = try await passwords.record(of: password) } catch {
-            throw .stopped("not enough memory to hash the password")
+            throw NodeError.stopped("not enough memory to hash the password")
         }
         let node = NodeID(1)
         guard let placeholder = ClusterID(bytes: [UInt8](repeating: 0, count: 16)) else {
@@ -145,25 +130,25 @@ package struct NodeSetup: Sendable {
             cluster = try NewCluster(
                 nodes: [plan], now: self.environment.wallClock, password: record,
                 randomness: self.environment.randomBytes)
-        } catch { throw .stopped("cannot create the cluster: \(error)") }
+        } catch { throw NodeError.stopped("cannot create the cluster: \(error)") }
         stored.cluster = cluster.cluster
         var identity = cluster.identities[0]
         identity.configuration = stored
-        try await self.onDisk { [identity] files throws(NodeError) in
-            do throws(FileError) {
-                try cluster.writeOperatorFiles(password: password, into: self.directory, files)
-                try identity.write(into: self.directory, files)
-            } catch { throw .file("\(error)") }
+        try await self.environment.withFiles { [identity] files in
+            try cluster.writeOperatorFiles(password: password, into: self.directory, files)
+            try identity.write(into: self.directory, files)
         }
     }
 
     /// Obtains an identity from the cluster that issued `token`, and writes it, `node.conf` last.
-    private func join(_ text: String) async throws(NodeError) {
+    private func join(_ text: String) async throws {
         guard let token = JoinToken(text: text) else {
-            throw .cannotJoin("invalid join token; copy all of it from `holdfast node add`")
+            throw NodeError.cannotJoin(
+                "invalid join token; copy all of it from `holdfast node add`")
         }
         guard self.options.addresses.zone == nil else {
-            throw .cannotJoin("the token sets the zone; pass --zone to `holdfast node add` instead")
+            throw NodeError.cannotJoin(
+                "the token sets the zone; pass --zone to `holdfast node add` instead")
         }
         let bare = NodeConfiguration(
             cluster: token.cluster, node: token.node, zone: "", roles: .all, peers: [:], voters: [],
@@ -175,11 +160,4 @@ package struct NodeSetup: Sendable {
 
     func path(_ name: String) -> String { self.directory + "/" + name }
 
-    func onDisk<Value: Sendable>(
-        _ work: @escaping @Sendable (any FileSystem) throws(NodeError) -> Value
-    ) async throws(NodeError) -> Value {
-        let files = self.environment.files
-        return try await self.environment.blocking(.disk) { () throws(NodeError) in try work(files)
-        }
-    }
 }

@@ -18,14 +18,15 @@ import Telemetry
 extension NodeStartup {
     func openMeta(
         peers: any Peers, _ cluster: ClusterClient, isAfterDiskFailure: Bool
-    ) async throws(NodeError) -> MetaNode? {
+    ) async throws -> MetaNode? {
         guard self.configuration.roles.contains(.meta), let keys = self.identity.masterKeys
         else {
             return nil
         }
         let directory = self.options.dataDirectory + "/meta"
-        try await self.makeDirectory(directory)
-        try await self.makeDirectory(directory + "/state")
+        for path in [directory, directory + "/state"] {
+            try await self.environment.withFiles { try $0.makeDirectoryDurably(path) }
+        }
         let preferred = (self.identity.bootstrap?.groupTable.groups ?? []).compactMap { group in
             group.preferredLeader.map { (group.id, $0) }
         }
@@ -56,15 +57,13 @@ extension NodeStartup {
                 logger: self.logger.component("meta"))
         } catch {
             switch error {
-            case .damaged(let reason): throw .damaged(directory: directory, reason: reason)
-            case .store(let reason): throw .store(reason)
+            case .damaged(let reason): throw NodeError.damaged(directory: directory, reason: reason)
+            case .store(let reason): throw NodeError.store(reason)
             }
         }
     }
 
-    func openStore(
-        clock: ClockView, isAfterDiskFailure: Bool
-    ) async throws(NodeError) -> DiskSet? {
+    func openStore(clock: ClockView, isAfterDiskFailure: Bool) async throws -> DiskSet? {
         guard self.configuration.roles.contains(.store) else { return nil }
         let store = ChunkStoreSettings(
             directory: self.options.dataDirectory, reserveBytes: self.options.reserveBytes,
@@ -77,7 +76,7 @@ extension NodeStartup {
                 settings, in: self.environment, loop: self.loop, stores: self.stores,
                 registry: self.registry, logger: self.logger.component("store"),
                 clock: { clock.time })
-        } catch { throw .store("\(error)") }
+        } catch { throw NodeError.store("\(error)") }
     }
 
     func makeMaintenance(_ store: DiskSet, _ cluster: ClusterClient) -> StoreMaintenance {
@@ -110,7 +109,7 @@ extension NodeStartup {
 
     func startEdge(
         _ access: ObjectAccess, _ cluster: ClusterClient
-    ) async throws(NodeError) -> (node: EdgeNode, certificate: PublicCertificate)? {
+    ) async throws -> (node: EdgeNode, certificate: PublicCertificate)? {
         if !self.options.acme.host.isEmpty {
             self.logger.warning("--cache-acme-host is ignored; use holdfast config set acme")
         }
@@ -131,18 +130,10 @@ extension NodeStartup {
         do throws(StreamError) {
             try await edge.start(http: self.configuration.edge, https: self.configuration.https)
         } catch {
-            throw .cannotListen(
+            throw NodeError.cannotListen(
                 option: edge.addresses.edge == nil ? "--http-listen" : "--https-listen", error)
         }
         return (edge, site)
     }
 
-    private func makeDirectory(_ path: String) async throws(NodeError) {
-        let files = self.environment.files
-        do throws(FileError) {
-            try await self.environment.blocking(.disk) { () throws(FileError) in
-                try files.makeDirectoryDurably(path)
-            }
-        } catch { throw .file("\(error)") }
-    }
 }

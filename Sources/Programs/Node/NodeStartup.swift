@@ -61,17 +61,15 @@ struct NodeStartup: Sendable {
     /// Checks that the data directory belongs to this node, and loads the known peers.
     ///
     /// - Returns: The disk failure that stopped the previous process, if there was one.
-    func openDataDirectory() async throws(NodeError) -> DiskFailureRecord? {
-        let files = self.environment.files
-        let failure = try await self.environment.blocking(.disk) {
-            () throws(NodeError) -> DiskFailureRecord? in
+    func openDataDirectory() async throws -> DiskFailureRecord? {
+        let failure = try await self.environment.withFiles { files in
             let failure = try self.data.pendingFailure(at: self.environment.wallClock, files)
             try self.data.claim(files)
             try self.security.known.read(from: self.options.identityDirectory, files)
             return failure
         }
         guard !self.security.known.removed.contains(self.configuration.node) else {
-            throw .cannotJoin(
+            throw NodeError.cannotJoin(
                 "node \(self.configuration.node) was removed. To use this machine again, add it as "
                     + "a new node with `holdfast node add`")
         }
@@ -83,9 +81,8 @@ struct NodeStartup: Sendable {
         return failure
     }
 
-    func markRecovered(from failure: DiskFailureRecord) async throws(NodeError) {
-        let files = self.environment.files
-        try await self.environment.blocking(.disk) { () throws(NodeError) in
+    func markRecovered(from failure: DiskFailureRecord) async throws {
+        try await self.environment.withFiles { files in
             try self.data.markRecovered(failure, at: self.environment.wallClock, files)
         }
     }
@@ -131,9 +128,9 @@ struct NodeStartup: Sendable {
     }
 
     /// Listens for peers, and keeps their addresses up to date as the membership changes.
-    func connect(_ peers: PeerConnections, _ cluster: ClusterClient) throws(NodeError) {
+    func connect(_ peers: PeerConnections, _ cluster: ClusterClient) throws {
         do throws(StreamError) { try peers.listen(on: self.configuration.peer) } catch {
-            throw .cannotListen(option: "--peer-listen", error)
+            throw NodeError.cannotListen(option: "--peer-listen", error)
         }
         peers.setAddresses(
             self.security.known.addresses(besides: self.configuration),
@@ -211,7 +208,7 @@ struct NodeStartup: Sendable {
 
     func startAdmin(
         _ source: any AdminSource, purge: @escaping @Sendable () async -> Bool
-    ) async throws(NodeError) -> HTTPServer {
+    ) async throws -> HTTPServer {
         let own = [self.configuration.admin, self.configuration.peers[self.configuration.node]]
         let names = self.options.addresses.adminHosts + own.compactMap { $0?.host.lowercased() }
         let responder = AdminAPI(
@@ -221,7 +218,7 @@ struct NodeStartup: Sendable {
         settings.connectionLimit = self.options.peers.maxUnauthenticated
         let admin = HTTPServer(self.environment, settings: settings, responder: responder)
         do throws(StreamError) { _ = try await admin.start(on: self.configuration.admin) } catch {
-            throw .cannotListen(option: "--admin-listen", error)
+            throw NodeError.cannotListen(option: "--admin-listen", error)
         }
         return admin
     }

@@ -60,7 +60,7 @@ package struct OperatorIdentity: Sendable {
         // A node's routes may only work on its own machine.
         configuration.routes = [:]
         let known = KnownNodes()
-        do throws(NodeError) { try known.read(from: clusterDirectory, files) } catch {
+        do { try known.read(from: clusterDirectory, files) } catch {
             throw .refused("\(error)")
         }
         configuration.peers.merge(known.addresses) { $1 }
@@ -153,7 +153,7 @@ package struct OperatorIdentity: Sendable {
             for number in numbers.sorted() {
                 let identity = "\(directory)/\(prefix)\(number)/identity"
                 let configuration = identity + "/" + NodeIdentity.File.configuration
-                if try files.status(configuration) != nil { found.append(identity) }
+                if try files.exists(configuration) { found.append(identity) }
             }
             return found
         } catch { throw .unreadable(path: directory, "\(error)") }
@@ -192,7 +192,7 @@ package struct OperatorIdentity: Sendable {
     private static func exists(_ path: String, _ files: any FileSystem) throws(OperatorError)
         -> Bool
     {
-        do throws(FileError) { return try files.status(path) != nil } catch {
+        do throws(FileError) { return try files.exists(path) } catch {
             throw .unreadable(path: path, "\(error)")
         }
     }
@@ -213,7 +213,7 @@ package struct OperatorIdentity: Sendable {
 
     static func text(_ path: String, _ files: any FileSystem) throws(OperatorError) -> String {
         do throws(FileError) {
-            return String(decoding: try files.contents(of: path), as: UTF8.self)
+            return try files.text(of: path)
         } catch { throw .unreadable(path: path, "\(error)") }
     }
 }

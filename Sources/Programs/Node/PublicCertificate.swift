@@ -132,21 +132,19 @@ extension PublicCertificate: ACMEStore {
     }
 
     package func load() async throws -> ACMERecord {
-        let (files, path) = (self.startup.environment.files, self.path)
-        let bytes = try await self.startup.environment.blocking(.disk) {
-            try files.status(path) == nil ? ACMERecord().encoded : files.contents(of: path)
+        let bytes = try await self.startup.environment.withFiles {
+            try $0.exists(self.path) ? $0.contents(of: self.path) : ACMERecord().encoded
         }
         guard let record = try? ACMERecord(decoding: bytes) else {
-            throw NodeError.file("\(path) is damaged; delete it to order a new certificate")
+            throw NodeError.file("\(self.path) is damaged; delete it to order a new certificate")
         }
         try await self.show(record.state, keyPEM: record.keys.certificate)
         return record
     }
 
     package func save(_ record: ACMERecord) async throws {
-        let (files, path) = (self.startup.environment.files, self.path)
-        try await self.startup.environment.blocking(.disk) {
-            try files.replace(path, with: record.encoded)
+        try await self.startup.environment.withFiles {
+            try $0.replace(self.path, with: record.encoded)
         }
         try await self.show(record.state, keyPEM: record.keys.certificate)
     }

@@ -29,14 +29,10 @@ struct ServerCertificateWatcher {
     /// During a renewal, the certificate and the key briefly don't match. The old pair stays in
     /// use.
     private func reload() async -> String? {
-        let files = self.environment.files
-        let pair: CertifiedKey
-        do throws(FileError) {
-            pair = try await self.environment.blocking(.disk) { () throws(FileError) in
-                try NodeIdentity.readServerPair(self.directory, files)
+        do {
+            let pair = try await self.environment.withFiles {
+                try NodeIdentity.readServerPair(self.directory, $0)
             }
-        } catch { return "\(error)" }
-        do throws(CertificateError) {
             if try self.certificate.replace(with: pair) {
                 self.logger.info("reloaded the HTTPS certificate")
             }

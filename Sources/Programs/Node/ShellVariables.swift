@@ -104,8 +104,7 @@ package struct ShellVariables: Equatable, Sendable {
         let listeners = identities.filter { !removed.contains($0.node) }.map { Listeners($0) }
         guard !listeners.isEmpty else { return }
         do throws(FileError) {
-            guard try files.status(path) != nil else { return }
-            let text = String(decoding: try files.contents(of: path), as: UTF8.self)
+            guard let text = try files.textIfExists(path) else { return }
             let changed = Self.replacingAddresses(in: text, by: listeners)
             if changed != text { try files.replace(path, with: Array(changed.utf8)) }
         } catch { throw .unreadable(path: path, "\(error)") }
@@ -113,9 +112,6 @@ package struct ShellVariables: Equatable, Sendable {
 
     /// Quotes text as one word for a POSIX shell.
     private static func quoted(_ text: String) -> String {
-        "'"
-            + text.split(separator: "'", omittingEmptySubsequences: false).joined(
-                separator: "'\\''")
-            + "'"
+        "'" + text.replacing("'", with: "'\\''") + "'"
     }
 }

@@ -24,21 +24,14 @@ struct VersionGuard: Sendable {
     /// Returns the saved version, or `nil` if the file is missing or corrupt.
     ///
     /// - Throws: `NodeError.unsupportedVersion` if it is too new. One that is too old may be stale.
-    func checkSavedVersion() async throws(NodeError) -> ClusterVersion? {
-        let (environment, supported) = (
-            self.startup.environment, self.startup.options.supportedVersions
-        )
-        let text: String?
-        do throws(FileError) {
-            text = try await environment.blocking(.disk) { () throws(FileError) in
-                try self.startup.data.text(of: self.path, environment.files)
-            }
-        } catch { throw .file("\(error)") }
+    func checkSavedVersion() async throws -> ClusterVersion? {
+        let supported = self.startup.options.supportedVersions
+        let text = try await self.startup.environment.withFiles { try $0.textIfExists(self.path) }
         guard let text, let number = UInt16(text.prefix { $0 != " " }) else { return nil }
         let version = ClusterVersion(number)
         guard text == Self.text(of: version) else { return nil }
         guard version <= supported.upperBound else {
-            throw .unsupportedVersion(version, supported: supported)
+            throw NodeError.unsupportedVersion(version, supported: supported)
         }
         return version
     }
@@ -59,10 +52,9 @@ struct VersionGuard: Sendable {
     }
 
     private func save(_ version: ClusterVersion) async -> Bool {
-        let environment = self.startup.environment
-        do throws(FileError) {
-            try await environment.blocking(.disk) { () throws(FileError) in
-                try environment.files.replace(self.path, with: Array(Self.text(of: version).utf8))
+        do {
+            try await self.startup.environment.withFiles {
+                try $0.replace(self.path, with: Array(Self.text(of: version).utf8))
             }
             return true
         } catch {

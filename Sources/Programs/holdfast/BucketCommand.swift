@@ -31,8 +31,7 @@ enum BucketCommand {
     private static let verbs: [Verb] = [
         Verb("list", "[--json]") { call in
             let buckets = try await BucketClient(call.drives()).buckets()
-            try ExitStatus.check(
-                ListedRows.write(buckets, call.options, json: \.self, cells: Self.bucketCells))
+            try call.list(buckets, json: \.self, cells: Self.bucketCells)
         },
         Verb("create", "BUCKET") { call in
             try await BucketClient(call.drives()).create(call.operands[0])
@@ -66,8 +65,7 @@ enum BucketCommand {
         },
         Verb("key list", "[--json]") { call in
             let keys = try await BucketClient(call.drives()).keys()
-            try ExitStatus.check(
-                ListedRows.write(keys, call.options, json: \.self, cells: Self.keyCells))
+            try call.list(keys, json: \.self, cells: Self.keyCells)
         },
         Verb("key delete", "ID") { call in
             try await BucketClient(call.drives()).deleteKey(call.operands[0])

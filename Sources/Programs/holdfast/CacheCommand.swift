@@ -85,8 +85,7 @@ enum CacheCommand {
     }
 
     private static func addresses(_ call: Invocation) async throws -> [SocketAddress] {
-        let files = call.environment.files
-        return try await call.environment.blocking(.disk) {
+        try await call.environment.withFiles { files in
             try ClientSettings.adminAddresses(
                 call.options, variables: ProgramEnvironment.variables, files: files)
         }

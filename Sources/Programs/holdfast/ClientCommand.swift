@@ -59,8 +59,7 @@ enum ClientCommand {
         variables: [String: String] = ProgramEnvironment.variables,
         adjust: (inout FileClientOptions) -> Void = { _ in }
     ) async throws -> FileClient {
-        let files = environment.files
-        let settings = try await environment.blocking(.disk) {
+        let settings = try await environment.withFiles { files in
             try ClientSettings(options, variables: variables, files: files)
         }
         var wanted = settings.options
@@ -194,13 +193,9 @@ enum ClientCommand {
     }
 
     static func text(ofFile path: String, _ environment: RealEnvironment) async throws -> String {
-        let files = environment.files
-        do throws(FileError) {
-            let bytes = try await environment.blocking(.disk) { () throws(FileError) in
-                try files.contents(of: path)
-            }
-            return String(decoding: bytes, as: UTF8.self)
-        } catch { throw FileClientError.file(error) }
+        do {
+            return try await environment.withFiles { try $0.text(of: path) }
+        } catch let error as FileError { throw FileClientError.file(error) }
     }
 
     /// Runs `cleanUp` and exits on SIGINT or SIGTERM. The caller closes the returned stream once
@@ -211,12 +206,7 @@ enum ClientCommand {
         _ environment: RealEnvironment, result: @escaping @Sendable () -> String,
         _ cleanUp: @escaping @Sendable () async -> Void
     ) async throws -> SignalStream {
-        let signals: SignalStream
-        do throws(StreamError) {
-            signals = try await environment.catchSignals([.interrupt, .terminate])
-        } catch {
-            throw CommandError.failed("cannot install signal handlers: \(error)")
-        }
+        let signals = try await environment.catchStopSignals()
         environment.loops[0].spawn {
             guard let signal = await signals.next() else { return }
             let end: @Sendable () -> Never = {
@@ -254,6 +244,15 @@ enum ClientCommand {
         }
         try await work()
         display.warnIfNoFiles()
+    }
+}
+
+extension RealEnvironment {
+    /// Catches SIGINT and SIGTERM until the stream is closed.
+    func catchStopSignals() async throws -> SignalStream {
+        do { return try await self.catchSignals([.interrupt, .terminate]) } catch {
+            throw CommandError.failed("cannot install signal handlers: \(error)")
+        }
     }
 }
 

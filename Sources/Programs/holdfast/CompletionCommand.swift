@@ -31,6 +31,6 @@ enum CompletionCommand {
                         name: $0.name, summary: $0.summary, parser: $0.parser, verbs: $0.completions
                     )
                 } + [help])
-            return Terminal.write(script.text(for: shell), to: .output) ? 0 : 1
+            return ExitStatus.writing(script.text(for: shell))
         })
 }

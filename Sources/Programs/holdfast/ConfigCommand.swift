@@ -53,8 +53,8 @@ enum ConfigCommand {
         let items = (chosen.map { [$0] } ?? ConfigSection.all).flatMap { section in
             section.fields.map { (values: config[section], field: $0) }
         }
-        let status = ListedRows.write(
-            items, call.options, header: ["SECTION", "NAME", "VALUE"],
+        try call.list(
+            items, header: ["SECTION", "NAME", "VALUE"],
             json: { values, field -> JSONLine.Object in
                 [
                     "section": values.section.name, "name": field.name,
@@ -62,7 +62,6 @@ enum ConfigCommand {
                 ]
             },
             cells: { [$0.values.section.name, $0.field.name, Self.text(of: $0.field, $0.values)] })
-        try ExitStatus.check(status)
         guard let chosen, !call.options.flag("json") else { return }
         let input = chosen.testInput.map { " [\($0)]" } ?? ""
         let test = chosen.testHelp.map { "holdfast config test \(chosen.name)\(input): \($0)" }

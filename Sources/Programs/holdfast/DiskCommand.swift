@@ -69,12 +69,11 @@ struct DiskCommand: Sendable {
     private func list() async throws {
         let header = ["ID", "PATH", "STATE", "CHUNKS", "USED", "FREE", "SIZE", ""]
         let disks = try await self.reports()
-        let status = ListedRows.write(disks, self.call.options, header: header, json: { $0 }) {
+        try self.call.list(disks, header: header, json: { $0 }) {
             let sizes = [$0.usedBytes, $0.usableBytes, $0.capacityBytes]
             return [$0.id, $0.path, $0.state.rawValue, $0.capacityBytes > 0 ? "\($0.chunks)" : "-"]
                 + sizes.map { TransferText.size($0) } + [$0.cause ?? ""]
         }
-        try ExitStatus.check(status)
     }
 
     private func add() async throws {
@@ -165,12 +164,11 @@ struct DiskCommand: Sendable {
     private func edit<Value: Sendable>(
         _ change: @escaping @Sendable (inout DiskList) throws -> Value
     ) async throws -> Value {
-        let files = self.call.environment.files
         _ = try await self.node()
         let disks = await self.reportsIfRunning() ?? []
         ProgramEnvironment.keepNewFilesPrivate()
         try ProgramEnvironment.becomeOwner(of: self.directory)
-        return try await self.call.environment.blocking(.disk) {
+        return try await self.call.environment.withFiles { files in
             let lock = try files.open(self.directory + "/disks.lock", .openOrCreate)
             defer { lock.close() }
             guard try lock.tryLock() else { throw CommandError.failed("the list is being changed") }
@@ -189,10 +187,9 @@ struct DiskCommand: Sendable {
 
     /// Returns the node's ID. Its marker reads "cluster ID node ID format N".
     private func node() async throws -> UInt32? {
-        let files = self.call.environment.files
-        return try await self.call.environment.blocking(.disk) {
+        try await self.call.environment.withFiles { files in
             try DataDirectory.checkFormat(of: self.directory, files)
-            guard try files.status(self.directory + "/index") != nil else {
+            guard try files.exists(self.directory + "/index") else {
                 throw CommandError.usage("no store has run in \(self.directory); see --data")
             }
             let words = try files.contents(of: self.directory + "/node").split(separator: 0x20)

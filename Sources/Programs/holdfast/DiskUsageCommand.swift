@@ -62,12 +62,9 @@ private struct UsageText {
             ])
         }
         let size = self.inBytes ? "\(usage.sizeBytes)" : TransferText.size(usage.sizeBytes)
-        return Self.right(size, self.inBytes ? Self.exactColumns : Self.sizeColumns)
-            + Self.right("\(usage.objects)", Self.countColumns)
+        return " \(size)".rightAligned(in: self.inBytes ? Self.exactColumns : Self.sizeColumns)
+            + " \(usage.objects)".rightAligned(in: Self.countColumns)
             + "  \(TransferText.printable(usage.name))\n"
     }
 
-    private static func right(_ text: String, _ columns: Int) -> String {
-        String(repeating: " ", count: max(1, columns - text.count)) + text
-    }
 }

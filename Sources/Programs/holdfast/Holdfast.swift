@@ -97,7 +97,7 @@ enum Holdfast {
     }
 
     private static func exit(help: String) -> Never {
-        Self.exit(Terminal.write(help, to: .output) ? 0 : 1)
+        Self.exit(ExitStatus.writing(help))
     }
 
     private static func exit(usage text: String, seeAlso: String = "holdfast --help") -> Never {

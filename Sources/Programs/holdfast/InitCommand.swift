@@ -100,11 +100,8 @@ struct InitCommand {
     /// Creates the files. Never changes an existing file.
     func run(in environment: any Environment) async throws {
         ProgramEnvironment.keepNewFilesPrivate()
-        let files = environment.files
         let directory = self.directory
-        try await environment.blocking(.disk) {
-            try Self.checkIsNew(directory, files)
-        }
+        try await environment.withFiles { try Self.checkIsNew(directory, $0) }
         let passwords = PasswordHashing(environment)
         let password = passwords.generatePassword()
         let record = try await passwords.record(of: password)
@@ -114,8 +111,8 @@ struct InitCommand {
                 nodes: self.plans, dataGroups: self.dataGroups, now: environment.wallClock,
                 password: record, randomness: environment.randomBytes)
         } catch { throw CommandError.failed("cannot create the cluster: \(error)") }
-        do throws(FileError) {
-            try await environment.blocking(.disk) { () throws(FileError) in
+        do {
+            try await environment.withFiles { files in
                 for identity in cluster.identities {
                     try identity.write(
                         into: "\(directory)/node-\(identity.configuration.node)/identity", files)
@@ -131,15 +128,12 @@ struct InitCommand {
     }
 
     private static func checkIsNew(_ directory: String, _ files: any FileSystem) throws {
-        let isCluster = try files.status(directory + "/env") != nil
-        let exists = try files.status(directory) != nil
-        let isEmpty = exists ? try files.list(directory).isEmpty : true
-        guard !isCluster else {
+        guard try !files.exists(directory + "/env") else {
             throw CommandError.failed(
                 "\(directory) already contains a cluster, whose keys would be overwritten; "
                     + "choose another --dir, or remove the cluster and its data first")
         }
-        guard isEmpty else {
+        guard try !files.exists(directory) || files.list(directory).isEmpty else {
             throw CommandError.failed(
                 "\(directory) is not empty (an earlier init may have been interrupted); remove "
                     + "it or choose another --dir")

@@ -37,20 +37,27 @@ struct Invocation: Sendable {
                 directory: directory, via: address, in: environment)
             return (try ClusterOperator(identity, in: environment), identity)
         }
-        let (files, now) = (environment.files, environment.wallClock)
-        let identity = try await environment.blocking(.disk) {
-            try OperatorIdentity(clusterDirectory: directory, now: now, files)
+        let identity = try await environment.withFiles {
+            try OperatorIdentity(clusterDirectory: directory, now: environment.wallClock, $0)
         }
         return (try ClusterOperator(identity, in: environment), identity)
     }
 
     func cluster() async throws -> ClusterOperator { try await self.connect().cluster }
 
+    /// Prints a table, or with `--json` one object per line. Fails if the output is closed.
+    func list<Item>(
+        _ items: [Item], header: [String]? = nil, json: (Item) -> some Encodable,
+        cells: (Item) -> [String]
+    ) throws {
+        try ExitStatus.check(
+            ListedRows.write(items, self.options, header: header, json: json, cells: cells))
+    }
+
     /// Reads a file that an operator has named.
     func contents(of path: String) async throws -> [UInt8] {
-        let files = self.environment.files
         do {
-            return try await self.environment.blocking(.disk) { try files.contents(of: path) }
+            return try await self.environment.withFiles { try $0.contents(of: path) }
         } catch { throw OperatorError.unreadable(path: path, "\(error)") }
     }
 }

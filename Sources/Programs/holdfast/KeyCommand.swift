@@ -200,16 +200,9 @@ enum KeyCommand {
     ) async throws -> SignerPublicKey {
         let text = String(decoding: try await call.contents(of: file), as: UTF8.self)
         do throws(SignerKeyError) { return try SignerPublicKey(pem: text) } catch {
-            let reason =
-                switch error {
-                case .isPrivate:
-                    "expected a public key, but found a private key; extract the public key with "
-                        + "openssl pkey -in \(file) -pubout"
-                case .unreadable: "no PEM public key found"
-                case .unsupportedType:
-                    "unsupported key type: expected RSA with 2048 to 4096 bits, or ECDSA on P-256"
-                }
-            throw OperatorError.unreadable(path: file, reason)
+            let advice = "; extract the public key with openssl pkey -in \(file) -pubout"
+            throw OperatorError.unreadable(
+                path: file, "\(error)\(error == .isPrivate ? advice : "")")
         }
     }
 }

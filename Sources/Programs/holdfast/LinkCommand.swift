@@ -74,7 +74,7 @@ enum LinkCommand {
         }
         let isList = options.flag("list")
         let lines = urls.map { (isList ? $0.target : $0.url) + "\n" }
-        return Terminal.write(lines.joined(), to: .output) ? 0 : 1
+        return ExitStatus.writing(lines.joined())
     }
 
     /// Warns if a new link doesn't lead to an object.
@@ -192,25 +192,16 @@ enum LinkCommand {
             case .pattern: "paths matching \(link.target)"
             }
         let left = link.expirySeconds - now.seconds
-        var lines = [
-            "target", TransferText.printable(place), "allows", verbs.joined(separator: ", "),
-        ]
-        if let starts = link.starts { lines += ["starts", starts] }
-        lines += [
-            "expires",
-            left > 0
-                ? "\(link.expires), in \(TransferText.span(seconds: UInt64(left)))" : link.expires,
-        ]
-        if let network = link.network { lines += ["network", network] }
-        if let limit = link.bodyLimitBytes { lines += ["limit", "\(limit) bytes per upload"] }
+        let remaining = left > 0 ? ", in \(TransferText.span(seconds: UInt64(left)))" : ""
+        var rows = [["target", place], ["allows", verbs.joined(separator: ", ")]]
+        if let starts = link.starts { rows.append(["starts", starts]) }
+        rows.append(["expires", link.expires + remaining])
+        if let network = link.network { rows.append(["network", network]) }
+        if let limit = link.bodyLimitBytes { rows.append(["limit", "\(limit) bytes per upload"]) }
         if link.version != nil {
-            lines += ["version", "only the one that was current when the link was created"]
+            rows.append(["version", "only the one that was current when the link was created"])
         }
-        lines += ["valid", shown.reason.map { "no: \(TransferText.printable($0))" } ?? "yes"]
-        return stride(from: 0, to: lines.count, by: 2).map { place in
-            let name = lines[place]
-            return name + String(repeating: " ", count: 9 - name.count) + lines[place + 1] + "\n"
-        }.joined()
+        return ListedRows.text(rows + [["valid", shown.reason.map { "no: \($0)" } ?? "yes"]])
     }
 }
 
@@ -263,9 +254,7 @@ enum SignedURLArguments {
             guard !options.isGiven("bucket") else {
                 throw CommandError.option("bucket", requires: "--list")
             }
-            let count = try options.value("count").map { text in
-                try Self.count(text)
-            }
+            let count = try options.value("count").map(Self.count)
             return (try ClientCommand.path(word), count)
         }
         guard words.count == 2, let prefix = words.first, let number = words.last else {

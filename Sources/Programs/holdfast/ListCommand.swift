@@ -83,7 +83,7 @@ struct ObjectList {
         let lines = buckets.map { bucket in
             self.isJSON
                 ? JSONLine.object(["bucket": bucket.name, "created": bucket.created])
-                : Self.padded(ListTime.text(bucket.created), to: ListTime.columns, atStart: false)
+                : ListTime.text(bucket.created).leftAligned(in: ListTime.columns)
                     + "  \(TransferText.printable(bucket.name))\n"
         }
         return Terminal.write(lines.joined(), to: .output)
@@ -100,7 +100,7 @@ struct ObjectList {
             }
             let owner = place.sharedBy.map { " by \($0)" } ?? ""
             let name = place.name == place.path ? "" : "  \(place.name)"
-            return Self.padded(ListTime.text(place.shared), to: ListTime.columns, atStart: false)
+            return ListTime.text(place.shared).leftAligned(in: ListTime.columns)
                 + TransferText.printable("  \(place.path)\(name)  (shared\(owner), \(place.role))")
                 + "\n"
         }
@@ -190,12 +190,8 @@ struct ObjectList {
         let end = TransferText.printable(name) + "\n"
         guard self.isLong else { return end }
         let size = bytes.map { self.isHuman ? TransferText.size($0) : "\($0)" } ?? "folder"
-        return Self.padded(ListTime.text(time), to: ListTime.columns, atStart: false) + "  "
-            + Self.padded(size, to: Self.sizeColumns, atStart: true) + "  " + end
+        return ListTime.text(time).leftAligned(in: ListTime.columns) + "  "
+            + size.rightAligned(in: Self.sizeColumns) + "  " + end
     }
 
-    private static func padded(_ text: String, to columns: Int, atStart: Bool) -> String {
-        let blanks = String(repeating: " ", count: max(0, columns - text.count))
-        return atStart ? blanks + text : text + blanks
-    }
 }

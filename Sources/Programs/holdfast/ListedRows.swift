@@ -13,11 +13,22 @@ enum ListedRows {
             options.flag("json")
             ? items.map { JSONLine.text(json($0)) }.joined()
             : Self.text((header.map { [$0] } ?? []) + items.map(cells))
-        return Terminal.write(text, to: .output) ? ExitStatus.success : ExitStatus.failure
+        return ExitStatus.writing(text)
     }
 
     /// Returns a table with aligned columns, escaping control characters.
     static func text(_ rows: [[String]]) -> String {
         TextTable.lines(rows.map { $0.map(TransferText.printable) }).map { $0 + "\n" }.joined()
+    }
+}
+
+extension String {
+    /// Adds spaces after the text until it fills a column.
+    func leftAligned(in columns: Int) -> String { self + self.padding(to: columns) }
+
+    func rightAligned(in columns: Int) -> String { self.padding(to: columns) + self }
+
+    private func padding(to columns: Int) -> String {
+        String(repeating: " ", count: Swift.max(0, columns - self.count))
     }
 }

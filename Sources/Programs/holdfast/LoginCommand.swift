@@ -54,14 +54,11 @@ enum LoginCommand {
         parser: ClientCommand.parser(operands: 0...0, operandName: ""),
         run: { options, environment in
             let drives = try await ClientCommand.drives(options, environment, for: "logout")
-            let files = environment.files
             try await drives.signOut()
             guard let file = ClientSettings.sessionFile(ProgramEnvironment.variables) else {
                 return ExitStatus.success
             }
-            try await environment.blocking(.disk) {
-                if try files.status(file) != nil { try files.remove(file) }
-            }
+            try await environment.withFiles { if try $0.exists(file) { try $0.remove(file) } }
             if ClientSettings.stateDirectory(ProgramEnvironment.variables) != nil {
                 try await SyncRegistry(environment).reportLogout()
             }
@@ -198,9 +195,8 @@ enum LoginCommand {
         _ lines: [String], to path: String, _ environment: RealEnvironment
     ) async throws {
         ProgramEnvironment.keepNewFilesPrivate()
-        let files = environment.files
         let text = lines.map { $0 + "\n" }.joined()
-        try await environment.blocking(.disk) {
+        try await environment.withFiles { files in
             let folder = path.splitBytes(separator: "/").dropLast().map { "/" + $0 }.joined()
             try files.makeDirectory(folder)
             try files.replace(path, with: Array(text.utf8))

@@ -40,7 +40,7 @@ enum MailCommand {
                 "signIns": found.signIns, "health": found.health,
             ]
             let text = options.flag("json") ? JSONLine.text(line) : ListedRows.text(rows)
-            return Terminal.write(text, to: .output) ? ExitStatus.success : ExitStatus.failure
+            return ExitStatus.writing(text)
         })
 
     private static let topics = ["shares", "files", "sign-ins", "health"]

@@ -165,22 +165,22 @@ enum NodeCommand {
     /// nodes, so that `cluster/up` doesn't start them.
     private static func updateDirectory(removed: Set<NodeID>, _ call: Invocation) async throws {
         ProgramEnvironment.keepNewFilesPrivate()
-        let (directory, files) = (try call.options.clusterDirectory(), call.environment.files)
-        try await call.environment.blocking(.disk) { () throws(OperatorError) in
+        let directory = try call.options.clusterDirectory()
+        try await call.environment.withFiles { files in
             try ShellVariables.update(clusterDirectory: directory, without: removed, files)
             do throws(FileError) {
                 let path = ShellVariables.path(in: directory)
-                if try files.status(path) != nil {
+                if try files.exists(path) {
                     try ProgramEnvironment.giveToDirectoryOwner(path)
                 }
-            } catch { throw .unreadable(path: directory, "\(error)") }
+            } catch { throw OperatorError.unreadable(path: directory, "\(error)") }
             for node in removed {
                 let path = "\(directory)/node-\(node)"
                 do throws(FileError) {
-                    guard try files.status(path) != nil, try files.status(path + "/removed") == nil
+                    guard try files.exists(path), try files.status(path + "/removed") == nil
                     else { continue }
                     try files.replace(path + "/removed", with: [])
-                } catch { throw .refused("cannot mark \(path) as removed: \(error)") }
+                } catch { throw OperatorError.refused("cannot mark \(path) as removed: \(error)") }
             }
         }
     }

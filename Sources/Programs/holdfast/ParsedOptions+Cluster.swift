@@ -37,8 +37,7 @@ extension ParsedOptions {
 
     /// Returns the admin ports in `--admin`, or else those of the nodes in `clusterDirectory()`.
     func adminAddresses(in environment: RealEnvironment) async throws -> [SocketAddress] {
-        let files = environment.files
-        return try await environment.blocking(.disk) {
+        try await environment.withFiles { files in
             if !(self.declares("dir") && self.isGiven("dir")) || self.isGiven("admin") {
                 do {
                     return try ClientSettings.adminAddresses(

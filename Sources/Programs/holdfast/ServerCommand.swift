@@ -79,10 +79,7 @@ struct ServerCommand {
     /// Returns after the node has shut down.
     func run(in environment: RealEnvironment) async throws {
         ProgramEnvironment.keepNewFilesPrivate()
-        let signals: SignalStream
-        do throws(StreamError) {
-            signals = try await environment.catchSignals([.terminate, .interrupt])
-        } catch { throw CommandError.failed("cannot install signal handlers: \(error)") }
+        let signals = try await environment.catchStopSignals()
         defer { signals.close() }
         let running = Mutex(Running())
         let end = environment.loops[0].spawn {
@@ -105,7 +102,7 @@ struct ServerCommand {
         let stop = try await self.start(identity, in: environment)
         var password: String?
         // A full or read-only disk must not stop a node that can serve.
-        do throws(NodeError) {
+        do {
             password = try await setup.started(with: identity.configuration)
         } catch {
             ErrorLine.note("operator commands may not find this node: \(error)")
@@ -116,11 +113,11 @@ struct ServerCommand {
 
     private func start(
         _ identity: NodeIdentity, in environment: RealEnvironment
-    ) async throws(NodeError) -> Stop {
+    ) async throws -> Stop {
         let security: NodeSecurity
         do throws(CertificateError) { security = try NodeSecurity(identity, in: environment) } catch
         {
-            throw .identity(path: self.options.identityDirectory, reason: "\(error)")
+            throw NodeError.identity(path: self.options.identityDirectory, reason: "\(error)")
         }
         var options = self.options
         if let limit = ResourceLimits.raiseDescriptorLimit(),

@@ -169,8 +169,7 @@ struct ShareCommand {
     }
 
     private static func say(_ text: String) -> Int32 {
-        Terminal.write(TransferText.printable(text) + "\n", to: .output)
-            ? ExitStatus.success : ExitStatus.failure
+        ExitStatus.writing(TransferText.printable(text) + "\n")
     }
 
     // MARK: - Lists

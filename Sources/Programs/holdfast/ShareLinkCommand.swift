@@ -103,12 +103,12 @@ struct ShareLinkCommand {
             guard try await drives.change(link: id, to: file, wanted) else {
                 return Self.notFound(id, file)
             }
-            return Self.write("link updated; the URL is unchanged\n")
+            return ExitStatus.writing("link updated; the URL is unchanged\n")
         case .revoke(let id):
             guard try await drives.revoke(link: id, to: file) else {
                 return Self.notFound(id, file)
             }
-            return Self.write("link revoked\n")
+            return ExitStatus.writing("link revoked\n")
         }
     }
 
@@ -116,7 +116,7 @@ struct ShareLinkCommand {
     private static func deliver(
         _ url: String, to file: FileDocument, _ drives: DriveClient, _ options: ParsedOptions
     ) async throws -> Int32 {
-        let status = Self.write(url + "\n")
+        let status = ExitStatus.writing(url + "\n")
         guard let addresses = options.value("email").map(SettingSources.list) else { return status }
         let id = TokenHash(of: String(url.suffix(BearerToken.textBytes))).id
         try await drives.mail(link: id, to: file, addresses: addresses)
@@ -150,10 +150,6 @@ struct ShareLinkCommand {
             throw CommandError.usage("options '--upload' and '--downloads' cannot be used together")
         }
         return wanted
-    }
-
-    private static func write(_ text: String) -> Int32 {
-        Terminal.write(text, to: .output) ? ExitStatus.success : ExitStatus.failure
     }
 
     static func line(_ listed: ShareLinkDocument, drive: String? = nil, item: String? = nil)

@@ -113,10 +113,6 @@ private enum StatText {
     }
 
     private static func table(_ rows: [(name: String, value: String)]) -> String {
-        let width = rows.map(\.name.count).max() ?? 0
-        return rows.map { row in
-            row.name + String(repeating: " ", count: width - row.name.count + 2)
-                + TransferText.printable(row.value) + "\n"
-        }.joined()
+        ListedRows.text(rows.map { [$0.name, $0.value] })
     }
 }

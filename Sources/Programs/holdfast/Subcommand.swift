@@ -114,6 +114,11 @@ enum ExitStatus {
         if status != Self.success { throw CommandError("", status: status) }
     }
 
+    /// Writes a command's result to standard output, and returns `failure` if that is closed.
+    static func writing(_ text: String) -> Int32 {
+        Terminal.write(text, to: .output) ? Self.success : Self.failure
+    }
+
     /// Returns the status after a transfer of many files.
     ///
     /// - Parameter first: The first error that was reported.
@@ -181,8 +186,7 @@ enum OutputLine {
 
     /// Writes a line with its control characters escaped, and fails if the output is closed.
     static func report(_ text: String) throws {
-        let isWritten = Terminal.write(TransferText.printable(text) + "\n", to: .output)
-        try ExitStatus.check(isWritten ? ExitStatus.success : ExitStatus.failure)
+        try ExitStatus.check(ExitStatus.writing(TransferText.printable(text) + "\n"))
     }
 }
 

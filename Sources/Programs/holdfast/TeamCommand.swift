@@ -27,16 +27,14 @@ enum TeamCommand {
     private static let verbs: [Verb] = [
         Verb("list", "[--json]") { call in
             let teams = try await call.drives().teams()
-            try ExitStatus.check(
-                ListedRows.write(teams, call.options, json: Self.line, cells: Self.cells))
+            try call.list(teams, json: Self.line, cells: Self.cells)
         },
         Verb("members", "TEAM [--json]") { call in
             let members = try await call.drives().team(call.operands[0]).members
             let line = { (member: TeamDocument.Member) in
                 ["user": member.username, "role": member.role]
             }
-            try ExitStatus.check(
-                ListedRows.write(members, call.options, json: line) { [$0.username, $0.role] })
+            try call.list(members, json: line) { [$0.username, $0.role] }
         },
         Verb(
             "add", "TEAM USER [--role viewer|uploader|editor|manager]",

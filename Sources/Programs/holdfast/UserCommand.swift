@@ -82,9 +82,7 @@ enum UserCommand {
         user.changes = try Self.profile(call.options)
         let password = try await Self.password(call)
         user.password = password
-        _ = try await call.cluster().withAccounts { accounts in
-            try await accounts.create(user)
-        }
+        try await call.cluster().withAccounts { try await $0.create(user) }
         if !call.options.isGiven("password-file") { OutputLine.write(password) }
     }
 
@@ -102,13 +100,10 @@ enum UserCommand {
                 "detail": row.detail, "invitation": row.invitationPath.map { edge + $0 },
             ]
         }
-        try ExitStatus.check(
-            ListedRows.write(
-                file.rows, call.options, header: ["ROW", "NAME", "STATUS"], json: line
-            ) {
-                let more = [$0.invitationPath.map { edge + $0 }, $0.detail].compactMap { $0 }
-                return ["\($0.number)", $0.name, "\($0.status)"] + more
-            })
+        try call.list(file.rows, header: ["ROW", "NAME", "STATUS"], json: line) {
+            let more = [$0.invitationPath.map { edge + $0 }, $0.detail].compactMap { $0 }
+            return ["\($0.number)", $0.name, "\($0.status)"] + more
+        }
         guard file.count(.invalid) == 0 else {
             throw OperatorError.refused("nobody was added; fix the invalid rows")
         }
@@ -131,16 +126,12 @@ enum UserCommand {
         let name = try Self.name(call.operands[0])
         var changes = UserChanges()
         edit(&changes)
-        _ = try await call.cluster().withAccounts { accounts in
-            try await accounts.change(name, changes)
-        }
+        try await call.cluster().withAccounts { try await $0.change(name, changes) }
     }
 
     private static func reset(_ call: Invocation) async throws {
         let (name, password) = (try Self.name(call.operands[0]), try await Self.password(call))
-        try await call.cluster().withAccounts { accounts in
-            try await accounts.setPassword(password, of: name)
-        }
+        try await call.cluster().withAccounts { try await $0.setPassword(password, of: name) }
         if !call.options.isGiven("password-file") { OutputLine.write(password) }
     }
 
@@ -158,22 +149,17 @@ enum UserCommand {
 
     private static func resetTwoFactor(_ call: Invocation) async throws {
         let name = try Self.name(call.operands[0])
-        try await call.cluster().withAccounts { accounts in
-            try await accounts.removeTwoFactor(of: name)
-        }
+        try await call.cluster().withAccounts { try await $0.removeTwoFactor(of: name) }
     }
 
     private static func setQuota(_ call: Invocation) async throws {
         let (name, bytes) = (try Self.name(call.operands[0]), try Self.quota(call.options))
-        try await call.cluster().withAccounts { accounts in
-            try await accounts.setQuota(bytes, of: name)
-        }
+        try await call.cluster().withAccounts { try await $0.setQuota(bytes, of: name) }
     }
 
     private static func remove(_ call: Invocation) async throws {
-        let (name, newOwner) = (
-            try Self.name(call.operands[0]), try Self.newOwner(call).map(Self.name)
-        )
+        let name = try Self.name(call.operands[0])
+        let newOwner = try Self.newOwner(call).map(Self.name)
         try await call.cluster().withAccounts { accounts in
             for (bucket, owner) in try await accounts.remove(name, newOwner: newOwner) {
                 let reason = newOwner == nil ? ", because it has object lock" : ""
@@ -269,12 +255,9 @@ enum UserCommand {
     }
 
     private static func list(_ call: Invocation) async throws {
-        let users = try await call.cluster().withAccounts { accounts in
-            try await accounts.users()
-        }
+        let users = try await call.cluster().withAccounts { try await $0.users() }
         let header = ["NAME", "USED", "LAST SIGN-IN", "FLAGS", "DISPLAY NAME", "EMAIL"]
-        try ExitStatus.check(
-            ListedRows.write(users, call.options, header: header, json: Self.line, cells: Self.row))
+        try call.list(users, header: header, json: Self.line, cells: Self.row)
     }
 
     private static func row(of listed: ListedUser) -> [String] {

@@ -29,20 +29,17 @@ enum VerifyCommand {
         parser: OptionParser(flags: ["json", "quiet"], operands: 1...1, operandName: "DIR"),
         run: { options, environment in
             let directory = options.operands[0]
-            let files = environment.files
-            do throws(NodeError) {
-                try await environment.blocking(.disk) { () throws(NodeError) in
-                    try DataDirectory.checkFormat(of: directory, files)
-                }
+            do {
+                try await environment.withFiles { try DataDirectory.checkFormat(of: directory, $0) }
             } catch { throw CommandError.usage("\(error)") }
-            return try await environment.blocking(.disk) {
+            return try await environment.withFiles { files in
                 let list = try DiskList(of: directory, files)
                 guard !list.entries.isEmpty else {
                     return try Self.verify(directory, index: nil, options, files) ? 0 : 1
                 }
                 var unverified = list.entries
                 for path in list.entries.map(\.path) {
-                    do throws {
+                    do {
                         guard let id = try DiskList.id(at: path, files),
                             unverified.contains(where: { $0.id == id })
                         else { throw CommandError.failed("\(path) is not mounted") }

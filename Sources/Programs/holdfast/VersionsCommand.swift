@@ -177,14 +177,11 @@ enum VersionsCommand {
     private static let versionColumns = 28
 
     private static func text(_ version: RemoteVersion) -> String {
-        func blanks(_ text: String, _ columns: Int) -> String {
-            String(repeating: " ", count: max(0, columns - text.count))
-        }
         let size = version.isDeleted ? "deleted" : "\(version.sizeBytes)"
         let name = TransferText.printable(version.version)
         return "\(version.isLatest ? "*" : " ") \(ListTime.text(version.lastModified))  "
-            + "\(blanks(size, Self.sizeColumns))\(size)  \(name)"
-            + blanks(name, Self.versionColumns)
+            + size.rightAligned(in: Self.sizeColumns) + "  "
+            + name.leftAligned(in: Self.versionColumns)
             + "  \(TransferText.printable(version.key))\n"
     }
 }

@@ -29,12 +29,12 @@ enum WebhookCommand {
             let drives = try await call.drives()
             let folder = try await drives.file(named: call.operands[0])
             let created = try await drives.createWebhook(on: folder, url: call.operands[1])
-            try Self.write([created], call) { [$0.id, $0.secret] }
+            try call.list([created], json: \.self) { [$0.id, $0.secret] }
             ErrorLine.note("save the secret now; it can't be shown again")
         },
         Verb("list", "[--all] [--json]") { call in
             let webhooks = try await call.drives().webhooks(ofAllUsers: call.options.flag("all"))
-            try Self.write(webhooks, call) {
+            try call.list(webhooks, json: \.self) {
                 [$0.id, $0.path ?? $0.createdBy, $0.url ?? $0.host, $0.status, $0.detail ?? ""]
             }
         },
@@ -45,7 +45,9 @@ enum WebhookCommand {
                     "webhook \(call.operands[0]) not found; see holdfast webhook list",
                     status: ExitStatus.notFound)
             }
-            try Self.write(webhook.deliveries, call) { [ListTime.text($0.time), $0.id, $0.detail] }
+            try call.list(webhook.deliveries, json: \.self) {
+                [ListTime.text($0.time), $0.id, $0.detail]
+            }
         },
         Verb("test", "ID", help: "send a test message, and say how that went") { call in
             let delivery = try await call.drives().testWebhook(call.operands[0])
@@ -63,9 +65,4 @@ enum WebhookCommand {
         },
     ]
 
-    private static func write<Document: APIDocument>(
-        _ documents: [Document], _ call: Invocation, cells: (Document) -> [String]
-    ) throws {
-        try ExitStatus.check(ListedRows.write(documents, call.options, json: \.self, cells: cells))
-    }
 }

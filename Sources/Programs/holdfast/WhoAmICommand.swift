@@ -39,6 +39,6 @@ enum WhoAmICommand {
             let text =
                 options.flag("json")
                 ? JSONLine.text(line) : ListedRows.text(rows.filter { !$0[1].isEmpty })
-            return Terminal.write(text, to: .output) ? ExitStatus.success : ExitStatus.failure
+            return ExitStatus.writing(text)
         })
 }

@@ -46,7 +46,7 @@ package final class SimulatedCache: Sendable {
     package func start() {
         let environment = self.machine.environment
         environment.simulatedLoops[0].spawn {
-            do throws(NodeError) {
+            do {
                 let process = try await CacheNodeProcess(
                     self.identity, self.cluster.nodeOptions,
                     security: self.cluster.security(of: self.identity), in: environment,

@@ -221,14 +221,14 @@ package final class SimulatedCluster: Sendable {
         var options = self.nodeOptions
         options.maxClusterVersion = (member.release ?? self.settings.release).rawValue
         let started: Result<Node, NodeError>
-        do throws(NodeError) {
+        do {
             started = .success(
                 try await Node.start(
                     identity, options, security: security, in: environment,
                     stores: SimulatedStoreFactory(machine),
                     mail: SimulatedMailServer.Transport(
                         server: self.mailServer, loop: environment.loops[0])))
-        } catch { started = .failure(error) }
+        } catch { started = .failure(error as? NodeError ?? .file("\(error)")) }
         self.change(machine) { member in
             switch started {
             case .success(let node): member.process?.node = node

@@ -127,7 +127,7 @@ import Testing
 
     private func outcome(_ disk: TestDisk, expectedMarker: String?) throws -> Outcome {
         let directory = try self.directory()
-        do throws(NodeError) { try directory.claim(disk.files) } catch {
+        do { try directory.claim(disk.files) } catch let error as NodeError {
             switch error {
             case .foreignData("/data", found: expectedMarker, expected: self.ours): return .foreign
             case .dataGone("/data"): return .gone

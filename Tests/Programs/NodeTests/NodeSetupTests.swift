@@ -26,7 +26,7 @@ import Testing
                 try NodeSetupTests.options(arguments), machine: "files1", in: environment)
             let result = Outcome()
             environment.loops[0].spawn {
-                do throws(NodeError) {
+                do {
                     let identity = try await setup.identity(joining: nil)
                     let password = try await setup.started(with: identity.configuration)
                     result.value.withLock { $0 = .success((identity, password)) }
@@ -38,7 +38,7 @@ import Testing
     }
 
     private final class Outcome: Sendable {
-        let value = Mutex<Result<(NodeIdentity, password: String?), NodeError>?>(nil)
+        let value = Mutex<Result<(NodeIdentity, password: String?), any Error>?>(nil)
     }
 
     private static func options(_ arguments: String) throws -> NodeOptions {

@@ -29,7 +29,7 @@ package struct JoiningNode: Sendable {
     /// - Throws: `NodeError.cannotJoin`.
     package func join(
         address: SocketAddress, serverNames: [String], bootID: String? = nil
-    ) async throws(NodeError) {
+    ) async throws {
         let (environment, directory) = (self.environment, self.directory)
         do {
             let node = try await environment.blocking(.disk) { try self.loadOrCreateKey() }
@@ -49,23 +49,20 @@ package struct JoiningNode: Sendable {
                 intermediate: try granted.intermediate.map { try CertificateAuthority(text: $0) },
                 masterKeys: try granted.masterKeys.map { try MasterKeyRing(text: $0) },
                 bootstrap: nil)
-            try await environment.blocking(.disk) {
-                try identity.write(into: directory, environment.files)
-            }
+            try await environment.withFiles { try identity.write(into: directory, $0) }
         } catch EnrollmentError.refused(let reason) {
-            throw .cannotJoin("\(reason). Get a new token with `holdfast node add`")
+            throw NodeError.cannotJoin("\(reason). Get a new token with `holdfast node add`")
         } catch EnrollmentError.unavailable(let reason) {
-            throw .cannotJoin(
+            throw NodeError.cannotJoin(
                 "\(reason). Check that the cluster is running and that this machine reaches that "
                     + "address, then try again")
-        } catch { throw .cannotJoin("\(error)") }
+        } catch { throw NodeError.cannotJoin("\(error)") }
     }
 
     private func loadOrCreateKey() throws -> CertifiedKey {
         let (files, now) = (self.environment.files, self.environment.wallClock)
         let path = self.directory + "/" + NodeIdentity.File.nodeKey
-        if try files.status(path) != nil {
-            let saved = String(decoding: try files.contents(of: path), as: UTF8.self)
+        if let saved = try files.textIfExists(path) {
             return try CertifiedKey.selfSigned(keyPEM: saved, now: now)
         }
         let pair = try CertifiedKey.selfSigned(now: now)

@@ -135,8 +135,7 @@ final class NodeCredentials: ChannelSecurity {
             _ = try self.server.replace(with: self.server.pair.with(certificatePEM: pem))
         }
         if let text = credentials.masterKeys {
-            let bytes = try files.contents(of: directory + "/" + File.masterKeys)
-            let held = try MasterKeyRing(text: String(decoding: bytes, as: UTF8.self))
+            let held = try MasterKeyRing(text: files.text(of: directory + "/" + File.masterKeys))
             let added = try MasterKeyRing(text: text).keys.filter { held[$0.id] == nil }
             guard let ring = MasterKeyRing(held.keys + added) else {
                 throw MasterKeyFilesError.tooManyKeys

@@ -26,7 +26,9 @@ package struct OperatorAuthority: Sendable {
     package func invite(
         roles: NodeRoles, zone: String? = nil, url: PublicURL? = nil, lifetime: Duration
     ) async throws(OperatorError) -> JoinToken {
-        let root = try self.rootCertificate()
+        let root = try Self.certifying { () throws(CertificateError) in
+            try CertificateChain(pem: self.root.pem.certificatePEM)
+        }
         let nodes = try await self.admin.nodes()
         let site = url.map { CacheSite(url: $0.description) }
         if let site { try Self.checkHasOwnHost(site, among: nodes) }
@@ -119,12 +121,6 @@ package struct OperatorAuthority: Sendable {
     ) -> [JoinToken.Contact] {
         nodes.filter { $0.isPeer && $0.roles.contains(role) }.compactMap { record in
             SocketAddress(record.address).map { JoinToken.Contact(node: record.id, address: $0) }
-        }
-    }
-
-    private func rootCertificate() throws(OperatorError) -> CertificateChain {
-        try Self.certifying { () throws(CertificateError) in
-            try CertificateChain(pem: self.root.pem.certificatePEM)
         }
     }
 

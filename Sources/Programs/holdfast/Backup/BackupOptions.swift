@@ -64,18 +64,16 @@ enum BackupOptions {
     static func masterKeys(
         _ options: ParsedOptions, _ environment: RealEnvironment
     ) async throws -> MasterKeyRing {
-        let files = environment.files
         if let path = options.value("master-keys") {
             do {
-                return try await environment.blocking(.disk) { () throws -> MasterKeyRing in
-                    try MasterKeyRing(
-                        text: String(decoding: try files.contents(of: path), as: UTF8.self))
+                return try await environment.withFiles {
+                    try MasterKeyRing(text: $0.text(of: path))
                 }
             } catch { throw CommandError.failed("--master-keys: \(error)") }
         }
         do {
             let directory = try options.clusterDirectory()
-            return try await environment.blocking(.disk) { () throws -> MasterKeyRing in
+            return try await environment.withFiles { files in
                 let identities = try OperatorIdentity.identityDirectories(in: directory, files)
                 let keys = try MasterKeyFiles(identityDirectories: identities, files).keys
                 guard let ring = MasterKeyRing(keys) else { throw MasterKeyFilesError.tooManyKeys }

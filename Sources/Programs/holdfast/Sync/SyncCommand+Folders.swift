@@ -90,9 +90,7 @@ extension SyncCommand {
         guard !verbs.contains(word), Suggestion.nearest(to: word, among: verbs) != nil else {
             return
         }
-        let local = try await self.registry.withFiles { files in
-            try files.status(path)
-        }
+        let local = try await self.registry.withFiles { try $0.status(path) }
         if local == nil { throw CommandError.unknownCommand(word, of: "sync", verbs) }
     }
 
@@ -132,9 +130,7 @@ extension SyncCommand {
         where folder.contains(await self.registry.resolve(own)) {
             throw CommandError.usage("cannot sync \(folder.path): it contains this device's \(own)")
         }
-        let local = try await self.registry.withFiles { files in
-            try files.status(folder.path)
-        }
+        let local = try await self.registry.withFiles { try $0.status(folder.path) }
         guard local?.isDirectory != false else {
             throw CommandError.usage("\(folder.path) is not a folder")
         }
@@ -146,9 +142,7 @@ extension SyncCommand {
             _ = try await RemoteFolder.open(path, createsMissing: true, client: client)
             if !self.options.flag("quiet") { ErrorLine.note("created \(path) on the server") }
         }
-        try await self.registry.withFiles { files in
-            try files.makeDirectoryDurably(folder.statePath)
-        }
+        try await self.registry.withFiles { try $0.makeDirectoryDurably(folder.statePath) }
     }
 
     func applyingSettings(to saved: SyncedFolder) async throws -> SyncedFolder {

@@ -232,7 +232,7 @@ struct SyncCommand {
             }
         } else {
             let text = all.map { $0.report.text($0.folder) }.joined(separator: "\n")
-            status = Terminal.write(text, to: .output) ? ExitStatus.success : ExitStatus.failure
+            status = ExitStatus.writing(text)
         }
         try ExitStatus.check(status)
     }
@@ -295,9 +295,7 @@ struct SyncCommand {
             try ConflictCopy.all(at: path, in: folder, files)
         }
         if copies.isEmpty {
-            let kind = try await self.registry.withFiles { files in
-                try files.kind(path)
-            }
+            let kind = try await self.registry.withFiles { try $0.kind(path) }
             guard kind != nil else { throw FileClientError.noSuchFile(path: path) }
             ErrorLine.note("no conflicts in \(path)")
         }
@@ -332,7 +330,7 @@ struct SyncCommand {
         await self.registry.signOut(folder, self.options)
         let isPresent = try await self.registry.withFiles { [registry] files in
             try files.removeTree(registry.directory(of: folder))
-            return try files.status(folder.path) != nil
+            return try files.exists(folder.path)
         }
         let shares =
             isPresent

@@ -178,10 +178,7 @@ final class SyncProcess: Sendable {
     }
 
     private func closeOnSignal(_ listener: any Listener) async throws -> SignalStream {
-        let signals: SignalStream
-        do throws(StreamError) {
-            signals = try await self.environment.catchSignals([.interrupt, .terminate])
-        } catch { throw CommandError.failed("cannot install signal handlers: \(error)") }
+        let signals = try await self.environment.catchStopSignals()
         let loop = self.environment.loops[0]
         loop.spawn {
             guard let signal = await signals.next() else { return }

@@ -107,10 +107,7 @@ struct SyncRegistry: Sendable {
     func withFiles<Value: Sendable>(
         _ work: @escaping @Sendable (any FileSystem) throws -> Value
     ) async throws -> Value {
-        let files = self.environment.files
-        return try await self.environment.blocking(.disk) {
-            try work(files)
-        }
+        try await self.environment.withFiles(work)
     }
 
     func write(_ value: some Encodable, _ path: String) async throws {

@@ -51,9 +51,7 @@ struct SyncUnit {
 
     /// Stops the service and deletes its unit file, if there is one.
     func uninstall() async throws {
-        let exists = try await self.registry.withFiles { files in
-            try files.status(self.path) != nil
-        }
+        let exists = try await self.registry.withFiles { try $0.exists(self.path) }
         guard exists else { return }
         // Without a running systemd there is nothing to stop.
         do { try await self.systemctl("disable", "--now", self.name) } catch {
