@@ -31,6 +31,13 @@ package struct SimulationOutcome: Equatable, Sendable {
     package let unfinished: [String]
     /// See `Simulator.blockingCallsOnLoops`.
     package let blockingCallsOnLoops: Int
+
+    /// What fails any simulation: it didn't finish, or a call blocked a loop.
+    package var violations: [String] {
+        let count = self.blockingCallsOnLoops
+        return (self.ending == .finished ? [] : ["the run did not finish: \(self.ending)"])
+            + (count == 0 ? [] : ["\(count) calls blocked a loop"])
+    }
 }
 
 extension SimulationOutcome.Ending: CustomStringConvertible {

@@ -75,7 +75,8 @@ package final class Simulator: @unchecked Sendable {
     private var failure: SimulationOutcome.Ending?
     /// The simulating thread, or 0 between runs. It is atomic because escaped tasks read it.
     private let thread = Atomic<UInt>(0)
-    private let foreign = ForeignJobs()
+    /// The jobs that other threads tried to enqueue, which means that a task has escaped.
+    private let foreignJobCount = Atomic<Int>(0)
     private var nonces = NonceLedger()
 
     private struct QueuedJob {
@@ -181,10 +182,10 @@ package final class Simulator: @unchecked Sendable {
             } else if let ending = self.fireOneTimer(deadline) {
                 return ending
             }
-            let escaped = holdfast_simulation_escaped_jobs()
-            if escaped > 0 || self.foreign.count > 0 {
-                return .escaped(jobs: Int(escaped) + self.foreign.count)
-            }
+            let escaped =
+                Int(holdfast_simulation_escaped_jobs())
+                + self.foreignJobCount.load(ordering: .acquiring)
+            if escaped > 0 { return .escaped(jobs: escaped) }
         }
     }
 
@@ -224,8 +225,21 @@ package final class Simulator: @unchecked Sendable {
     }
 
     /// Returns the names of the root tasks that have neither finished nor died with their process.
-    package func unfinishedRoots() -> [String] {
+    private func unfinishedRoots() -> [String] {
         self.roots.filter { !$0.isFinished && !$0.loop.isDead }.map(\.name)
+    }
+
+    /// Repeats `condition` until it is true. Returns `false` on a timeout or cancellation.
+    @discardableResult
+    package func poll(
+        every interval: Duration, within limit: Duration, until condition: () async throws -> Bool
+    ) async rethrows -> Bool {
+        let end = self.now + limit
+        while try await !condition() {
+            guard self.now < end else { return false }
+            do { try await self.loop.sleep(for: interval) } catch { return false }
+        }
+        return true
     }
 
     /// Starts counting the steps of some machines, and optionally crashes them before one step. It
@@ -289,7 +303,7 @@ extension Simulator {
 
     func enqueue(_ job: UnownedJob, on loop: SimulatedLoop) {
         guard self.isConfined else {
-            self.foreign.add()
+            self.foreignJobCount.wrappingAdd(1, ordering: .releasing)
             return
         }
         guard !loop.isDead else { return }
@@ -321,9 +335,7 @@ extension Simulator {
     }
 
     /// Stops waiting for the root tasks of dead processes.
-    func loopsDied() {
-        self.unfinishedRootCount = self.roots.count { !$0.isFinished && !$0.loop.isDead }
-    }
+    func loopsDied() { self.unfinishedRootCount = self.unfinishedRoots().count }
 
     /// Writes a line about `subject` to the trace.
     package func note(_ subject: String, _ text: String) {

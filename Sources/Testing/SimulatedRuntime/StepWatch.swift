@@ -79,20 +79,14 @@ package final class StepWatch: @unchecked Sendable {
         guard let crash, self.count == crash.step else { return }
         self.isOver = true
         self.interrupted = (step, machine.name)
-        for machine in self.machines {
-            switch crash.kind {
-            case .killed: machine.crash()
-            case .powerCut: machine.powerCut()
-            }
-        }
+        for machine in self.machines { machine.crash(by: crash.kind) }
     }
 }
 
 extension SimulatedNode {
     /// Reports an imminent step, and returns whether the process is still alive to take it.
     func survives(_ step: MachineStep) -> Bool {
-        guard let watch = self.simulator.stepWatch else { return self.isRunning }
-        if self.isRunning { watch.willTake(step, of: self) }
+        if self.isRunning { self.simulator.stepWatch?.willTake(step, of: self) }
         return self.isRunning
     }
 }

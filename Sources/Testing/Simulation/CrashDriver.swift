@@ -3,22 +3,20 @@ import IORuntime
 import ObjectAccess
 import Primitives
 import SimulatedRuntime
-import Synchronization
 
 /// Runs a `CrashScenario` on a cluster, and compares the final state with what was acknowledged.
-final class CrashDriver: Sendable {
-    private struct State {
-        var objects = AcknowledgedObjects()
-        var violations: [String] = []
-        var watch: StepWatch?
-    }
-
+///
+/// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
+final class CrashDriver: @unchecked Sendable {
+    private(set) var violations: [String] = []
+    /// The step counter, or `nil` if the scenario failed during its setup.
+    private(set) var watch: StepWatch?
     private let cluster: SimulatedCluster
     private let client: SimulatedClient
     private let scenario: CrashScenario
     private let point: CrashPoint?
     private let bodies = ObjectBodies()
-    private let state: Mutex<State>
+    private var objects = AcknowledgedObjects()
 
     /// How long a crashed machine stays down.
     private static let downtime: Duration = .milliseconds(700)
@@ -36,13 +34,7 @@ final class CrashDriver: Sendable {
         self.client = SimulatedClient(cluster, bucket: bucket)
         self.scenario = scenario
         self.point = point
-        self.state = Mutex(State())
     }
-
-    var violations: [String] { self.state.withLock { $0.violations } }
-
-    /// The step counter, or `nil` if the scenario failed during its setup.
-    var watch: StepWatch? { self.state.withLock { $0.watch } }
 
     private var loop: any EventLoop { self.cluster.simulator.loop }
 
@@ -71,7 +63,7 @@ final class CrashDriver: Sendable {
         let watch = self.cluster.simulator.watchSteps(
             of: self.point?.victims(in: self.cluster) ?? self.cluster.machines,
             until: self.point?.crash)
-        self.state.withLock { $0.watch = watch }
+        self.watch = watch
         let supervisor = self.loop.spawn { await self.superviseRestarts() }
         for action in self.scenario.actions { try await self.perform(action) }
         try await self.loop.sleep(for: Self.coolDown)
@@ -100,23 +92,19 @@ final class CrashDriver: Sendable {
         switch action {
         case .put(let text, let sizeBytes):
             let (key, body) = (Self.key(text), self.bodies.make(sizeBytes: sizeBytes))
-            let wasApplied = try await self.sendOnce(action) { machine in
+            try await self.write(body.value, to: key, action) { machine in
                 await self.client.put(key, body.body, through: machine)
             }
-            self.note(key, body.value, wasApplied)
         case .delete(let text):
             let key = Self.key(text)
-            let wasApplied = try await self.sendOnce(action) { machine in
+            try await self.write(nil, to: key, action) { machine in
                 await self.client.delete(key, through: machine)
             }
-            self.note(key, nil, wasApplied)
         case .copy(let source, let target):
             let (source, target) = (Self.key(source), Self.key(target))
-            let content = self.state.withLock { $0.objects.possible(source)[0] }
-            let wasApplied = try await self.sendOnce(action) { machine in
+            try await self.write(self.objects.possible(source)[0], to: target, action) { machine in
                 await self.client.copy(source, to: target, through: machine)
             }
-            self.note(target, content, wasApplied)
         case .upload(let text, let partBytes):
             try await self.upload(action, Self.key(text), partBytes)
         case .awaitReclaim: try await self.checkStores()
@@ -145,16 +133,6 @@ final class CrashDriver: Sendable {
         return key
     }
 
-    private func note(_ key: ObjectKey, _ content: UInt64?, _ wasApplied: Bool?) {
-        self.state.withLock { state in
-            switch wasApplied {
-            case true?: state.objects.acknowledged(key, content)
-            case false?: break
-            case nil: state.objects.unknownOutcome(key, content)
-            }
-        }
-    }
-
     /// Retries each request whose outcome is unknown, as S3 clients do. All of them are idempotent.
     private func upload(_ action: ScenarioAction, _ key: ObjectKey, _ partBytes: [Int]) async throws
     {
@@ -176,41 +154,34 @@ final class CrashDriver: Sendable {
             }
             guard stored != nil else { return }
         }
-        self.note(key, value, nil)
+        self.objects.unknownOutcome(key, value)
         let etag = ObjectBodies.uploadETag(of: value)
         let completed = try await self.sendUntilSuccess(action) { machine in
             await self.client.completeUpload(opened, of: key, etag: etag, through: machine)
         }
-        if completed != nil { self.note(key, value, true) }
+        if completed != nil { self.objects.acknowledged(key, value) }
     }
 
-    /// Sends a request, and retries it only while it has certainly not been applied.
-    ///
-    /// - Returns: `true` on success, `nil` if the outcome is unknown, and `false` after a
-    ///   violation.
-    private func sendOnce<Value: Sendable>(
-        _ action: ScenarioAction, _ request: (SimulatedNode) async -> SimulatedClient.Reply<Value>
-    ) async throws -> Bool? {
+    /// Sends a write and records it. It is retried only while it has certainly not been applied.
+    private func write<Value: Sendable>(
+        _ content: UInt64?, to key: ObjectKey, _ action: ScenarioAction,
+        _ request: (SimulatedNode) async -> SimulatedClient.Reply<Value>
+    ) async throws {
         let end = self.loop.now + Self.timeout
         while true {
             if let machine = self.cluster.running.first {
                 switch await request(machine) {
-                case .success: return true
-                case nil: return nil
+                case .success: return self.objects.acknowledged(key, content)
+                case nil: return self.objects.unknownOutcome(key, content)
                 case .failure(let error):
                     switch error.classification {
                     case .notApplied, .unreadable: break
-                    case .unknown: return nil
-                    case .unexpected:
-                        self.recordViolation("\(action) failed: \(error)")
-                        return false
+                    case .unknown: return self.objects.unknownOutcome(key, content)
+                    case .unexpected: return self.recordViolation("\(action) failed: \(error)")
                     }
                 }
             }
-            guard self.loop.now < end else {
-                self.recordViolation("\(action) timed out")
-                return false
-            }
+            guard self.loop.now < end else { return self.recordViolation("\(action) timed out") }
             try await self.loop.sleep(for: Self.pause)
         }
     }
@@ -242,7 +213,7 @@ final class CrashDriver: Sendable {
 
     /// Reads every object through every node, both through `ObjectAccess` and over HTTP.
     private func readBack() async throws {
-        for key in self.state.withLock({ $0.objects.keys }) {
+        for key in self.objects.keys {
             for machine in self.cluster.machines {
                 try await self.check(key, through: machine) {
                     switch await self.client.get(key, through: machine) {
@@ -286,10 +257,8 @@ final class CrashDriver: Sendable {
                 "\(key) through \(machine.name): read bytes that were never stored")
         }
         let found = content ?? nil
-        let (possible, isPossible) = self.state.withLock { state in
-            (state.objects.possible(key), state.objects.settled(key, found))
-        }
-        guard !isPossible else { return }
+        let possible = self.objects.possible(key)
+        if self.objects.settled(key, found) { return }
         let name = { (content: UInt64?) in content.map { "body \($0)" } ?? "nothing" }
         let acknowledged = possible.map(name).joined(separator: " or ")
         self.recordViolation(
@@ -305,6 +274,6 @@ final class CrashDriver: Sendable {
 
     private func recordViolation(_ violation: String) {
         self.cluster.simulator.note("violation", violation)
-        self.state.withLock { $0.violations.append(violation) }
+        self.violations.append(violation)
     }
 }

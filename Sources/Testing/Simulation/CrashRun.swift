@@ -96,9 +96,6 @@ package final class CrashRun {
         self.point = point
     }
 
-    /// Calls `line` with each line of the trace as it is written.
-    package func follow(_ line: @escaping (String) -> Void) { self.simulator.trace.echo = line }
-
     /// Runs the scenario and its checks, and discards the simulator.
     ///
     /// - Throws: An error if a replica's state cannot be read. Failed checks are in the report.
@@ -107,15 +104,10 @@ package final class CrashRun {
         let driver = self.driver
         self.simulator.spawn("scenario") { await driver.run() }
         let outcome = self.simulator.run(for: Self.limit)
-        var violations: [String] = []
+        var violations = outcome.violations
         if outcome.ending == .finished {
             var replicas = ReplicaChecker()
             violations += try replicas.settle(self.cluster)
-        } else {
-            violations.append("the run did not finish: \(outcome.ending)")
-        }
-        if outcome.blockingCallsOnLoops > 0 {
-            violations.append("\(outcome.blockingCallsOnLoops) calls blocked a loop")
         }
         let watch = driver.watch
         let report = CrashReport(

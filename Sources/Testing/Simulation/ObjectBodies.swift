@@ -3,35 +3,26 @@ import Cryptography
 import ObjectAccess
 import Primitives
 import SimulatedRuntime
-import Synchronization
 
 /// Generates object bodies from unique numbers, so that any read identifies the write that it saw.
 ///
 /// After its first piece, a body with an even number consists of pieces from a small pool. Such
 /// bodies share chunks if their puts declare the pieces.
-final class ObjectBodies: Sendable {
-    private struct State {
-        var last: UInt64 = 0
-        var sizes: [UInt64: Int] = [:]
-        /// The bodies' numbers by their MD5 in hexadecimal, which is the ETag of a single put.
-        var values: [String: UInt64] = [:]
-    }
-
+final class ObjectBodies {
     private static let pieceBytes = 64 << 10
     private static let poolCount: UInt64 = 16
 
-    private let state = Mutex(State())
+    private var sizes: [UInt64: Int] = [:]
+    /// The bodies' numbers by their MD5 in hexadecimal, which is the ETag of a single put.
+    private var values: [String: UInt64] = [:]
 
     /// Returns a new number and its body, which has at least 8 bytes.
     func make(sizeBytes: Int) -> (value: UInt64, body: [UInt8]) {
-        self.state.withLock { state in
-            state.last += 1
-            let value = state.last
-            let body = Self.body(of: value, sizeBytes: max(8, sizeBytes))
-            state.sizes[value] = body.count
-            state.values[Hex.encode(MD5.hash(body))] = value
-            return (value, body)
-        }
+        let value = UInt64(self.sizes.count + 1)
+        let body = Self.body(of: value, sizeBytes: max(8, sizeBytes))
+        self.sizes[value] = body.count
+        self.values[Hex.encode(MD5.hash(body))] = value
+        return (value, body)
     }
 
     /// Returns the chunks that a put declares for deduplication: none, unless the body is pooled.
@@ -58,13 +49,8 @@ final class ObjectBodies: Sendable {
     func value(
         ofBodyWith head: ObjectHead, having part: [UInt8], in range: Range<Int>
     ) -> UInt64? {
-        let known = self.state.withLock { state -> (UInt64, Int)? in
-            let ofUpload = UInt64(head.etag.text.dropFirst("upload-".count))
-            return (state.values[head.etag.text] ?? ofUpload).flatMap { value in
-                state.sizes[value].map { (value, $0) }
-            }
-        }
-        guard let (value, sizeBytes) = known else { return nil }
+        let value = self.values[head.etag.text] ?? UInt64(head.etag.text.dropFirst("upload-".count))
+        guard let value, let sizeBytes = self.sizes[value] else { return nil }
         let wanted = Self.body(of: value, sizeBytes: sizeBytes)
         return part == Array(wanted[range.clamped(to: 0..<sizeBytes)]) ? value : nil
     }
@@ -73,7 +59,7 @@ final class ObjectBodies: Sendable {
     func value(of body: [UInt8]) -> UInt64? {
         guard body.count >= 8 else { return nil }
         let value = body[..<8].reversed().reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
-        let size = self.state.withLock { $0.sizes[value] }
+        let size = self.sizes[value]
         guard let size, body == Self.body(of: value, sizeBytes: size) else { return nil }
         return value
     }

@@ -4,23 +4,12 @@ import Linearizability
 import ObjectAccess
 import Primitives
 import SimulatedRuntime
-import Synchronization
 
 /// Sequential clients that put, get and delete a few objects through random nodes, and record the
 /// history. It must be linearizable (P1, P2), and every read must return one stored body (P3).
-package final class ObjectWorkload: SimulatedWorkload {
-    fileprivate struct State {
-        var random: SeededGenerator
-        var violations: [String] = []
-        /// The known ETag of each value, for conditional puts.
-        var etags: [UInt64: ObjectETag] = [:]
-        /// The last observed value of each object.
-        var seen: [ObjectKey: UInt64] = [:]
-        var checkedOperations = 0
-        /// The acknowledged versions, if the bucket is versioned.
-        var versions: [StoredVersion] = []
-    }
-
+///
+/// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
+package final class ObjectWorkload: SimulatedWorkload, @unchecked Sendable {
     /// A version that must remain readable, and the number of its body.
     struct StoredVersion: Sendable {
         let key: ObjectKey
@@ -42,7 +31,15 @@ package final class ObjectWorkload: SimulatedWorkload {
     let history = ObjectHistory()
     private let cluster: SimulatedCluster
     private let bodies = ObjectBodies()
-    private let state: Mutex<State>
+    private var random: SeededGenerator
+    /// The known ETag of each value, for conditional puts.
+    private var etags: [UInt64: ObjectETag] = [:]
+    /// The last observed value of each object.
+    private var seen: [ObjectKey: UInt64] = [:]
+    /// The acknowledged versions, if the bucket is versioned.
+    private(set) var versions: [StoredVersion] = []
+    package private(set) var violations: [String] = []
+    package private(set) var checkedOperations = 0
 
     package init(_ cluster: SimulatedCluster, span: Duration, random: SeededGenerator) {
         guard let bucket = BucketName(Self.buckets[0]) else {
@@ -50,16 +47,10 @@ package final class ObjectWorkload: SimulatedWorkload {
         }
         self.client = SimulatedClient(cluster, bucket: bucket)
         self.cluster = cluster
-        self.state = Mutex(State(random: random))
+        self.random = random
     }
 
-    package var violations: [String] { self.state.withLock { $0.violations } }
-    package var checkedOperations: Int { self.state.withLock { $0.checkedOperations } }
-    var versions: [StoredVersion] { self.state.withLock { $0.versions } }
-
-    private func makeGenerator() -> SeededGenerator {
-        self.state.withLock { SeededGenerator(seed: $0.random.next()) }
-    }
+    private func makeGenerator() -> SeededGenerator { SeededGenerator(seed: self.random.next()) }
 
     /// Creates the bucket, and a body for every object, so that there is data to lose.
     package func setUp() async throws {
@@ -114,8 +105,7 @@ package final class ObjectWorkload: SimulatedWorkload {
             case ..<75: await self.upload(key, &generator)
             case ..<82: await self.put(key, .absent, through: machine, &generator)
             case ..<92:
-                let seen = self.state.withLock { $0.seen[key] }
-                guard let seen else { continue }
+                guard let seen = self.seen[key] else { continue }
                 await self.put(key, .matches(seen), through: machine, &generator)
             default: await self.delete(key, through: machine)
             }
@@ -133,11 +123,7 @@ package final class ObjectWorkload: SimulatedWorkload {
         let call = self.history.mark()
         switch await self.client.put(key, body, precondition, declaring: chunks, through: machine) {
         case .success(let stored):
-            self.state.withLock { state in
-                state.etags[value] = stored.etag
-                state.seen[key] = value
-                state.recordVersion(key, stored.version, value)
-            }
+            self.stored(value, at: key, stored.etag, stored.version)
             self.note(key, action, .done, call: call)
         case .failure(.preconditionFailed), .failure(.noSuchKey):
             self.note(key, action, .refused, call: call)
@@ -190,11 +176,7 @@ package final class ObjectWorkload: SimulatedWorkload {
         let call = self.history.mark()
         switch await self.client.completeUpload(upload, of: key, etag: etag, through: last) {
         case .success(let completed):
-            self.state.withLock { state in
-                state.recordVersion(key, completed.version, value)
-                state.etags[value] = etag
-                state.seen[key] = value
-            }
+            self.stored(value, at: key, etag, completed.version)
             self.note(key, action, .done, call: call)
         // The upload expired, or was completed by an earlier attempt whose reply was lost.
         case .failure(.noSuchUpload): self.note(key, action, .unknown, call: call)
@@ -234,18 +216,14 @@ package final class ObjectWorkload: SimulatedWorkload {
     func get(_ key: ObjectKey, through machine: SimulatedNode) async -> String? {
         let call = self.history.mark()
         switch await self.client.get(key, through: machine) {
-        case .success(let object):
-            self.read(key, object.body, object.head, call: call)
-            return nil
-        case .failure(.noSuchKey):
-            self.note(key, .get, .read(nil), call: call)
-            return nil
+        case .success(let object): self.read(key, object.body, object.head, call: call)
+        case .failure(.noSuchKey): self.note(key, .get, .read(nil), call: call)
         case .failure(let error):
             self.note(key, .get, failed: error, call: call)
             return "\(error)"
-        case nil:
-            return "no response"
+        case nil: return "no response"
         }
+        return nil
     }
 
     /// Reads a random byte range, which may extend past the object's end.
@@ -275,18 +253,14 @@ package final class ObjectWorkload: SimulatedWorkload {
     func s3Get(_ key: ObjectKey, through machine: SimulatedNode) async -> String? {
         let call = self.history.mark()
         switch await self.client.s3Get(key, through: machine) {
-        case .success(let body?):
-            self.read(key, body, nil, call: call)
-            return nil
-        case .success(nil):
-            self.note(key, .get, .read(nil), call: call)
-            return nil
+        case .success(let body?): self.read(key, body, nil, call: call)
+        case .success(nil): self.note(key, .get, .read(nil), call: call)
         case .failure(let error):
             self.note(key, .get, failed: error, call: call)
             return "\(error)"
-        case nil:
-            return "no response"
+        case nil: return "no response"
         }
+        return nil
     }
 
     /// Reads a version and checks its body. Returns why it couldn't be read, or `nil`.
@@ -297,7 +271,7 @@ package final class ObjectWorkload: SimulatedWorkload {
         let what = "\(stored.key), version \(name.text), through \(machine.name)"
         switch await self.client.get(stored.key, version: name, through: machine) {
         case .success(let object) where self.bodies.value(of: object.body) == stored.value:
-            self.state.withLock { $0.checkedOperations += 1 }
+            self.checkedOperations += 1
             return nil
         case .success:
             self.recordViolation("\(what): wrong content")
@@ -314,12 +288,7 @@ package final class ObjectWorkload: SimulatedWorkload {
         else {
             return self.recordViolation("\(key): read \(body.count) bytes that were never stored")
         }
-        if let head {
-            self.state.withLock { state in
-                state.etags[value] = head.etag
-                state.seen[key] = value
-            }
-        }
+        if let head { (self.etags[value], self.seen[key]) = (head.etag, value) }
         self.note(key, .get, .read(value), call: call)
     }
 
@@ -327,7 +296,7 @@ package final class ObjectWorkload: SimulatedWorkload {
         switch condition {
         case .none: ObjectPrecondition.none
         case .absent: .absent
-        case .matches(let value): self.state.withLock { $0.etags[value] }.map { .matches($0) }
+        case .matches(let value): self.etags[value].map { .matches($0) }
         }
     }
 
@@ -342,12 +311,20 @@ package final class ObjectWorkload: SimulatedWorkload {
 
     // MARK: Recording
 
+    private func stored(
+        _ value: UInt64, at key: ObjectKey, _ etag: ObjectETag, _ version: VersionID
+    ) {
+        (self.etags[value], self.seen[key]) = (etag, value)
+        guard version.isNumbered else { return }
+        self.versions.append(StoredVersion(key: key, version: version, value: value))
+    }
+
     private func note(
         _ key: ObjectKey, _ action: ObjectOperation.Action, _ outcome: ObjectOperation.Outcome,
         call: Int
     ) {
         self.history.note(key, action, outcome, call: call)
-        if outcome != .unknown { self.state.withLock { $0.checkedOperations += 1 } }
+        if outcome != .unknown { self.checkedOperations += 1 }
     }
 
     private func note(
@@ -365,14 +342,6 @@ package final class ObjectWorkload: SimulatedWorkload {
 
     func recordViolation(_ violation: String) {
         self.cluster.simulator.note("violation", violation)
-        self.state.withLock { $0.violations.append(violation) }
-    }
-}
-
-extension ObjectWorkload.State {
-    fileprivate mutating func recordVersion(_ key: ObjectKey, _ version: VersionID, _ value: UInt64)
-    {
-        guard version.isNumbered else { return }
-        self.versions.append(.init(key: key, version: version, value: value))
+        self.violations.append(violation)
     }
 }

@@ -22,7 +22,6 @@ package final class SimulatedCache: Sendable {
 
     package var id: NodeID { self.identity.configuration.node }
     package var url: String { "http://\(self.identity.configuration.edge)" }
-    package var adminAddress: SocketAddress { self.identity.configuration.admin }
 
     /// The node's peer identity, as a thief would have it.
     package var security: any ChannelSecurity { self.cluster.security(of: self.identity).peers }

@@ -21,9 +21,7 @@ extension SimulatedClient {
     package func follow(
         _ link: IssuedURL, at machine: SimulatedNode
     ) async -> APIResponse? {
-        await self.cluster.fetch(
-            link.target,
-            from: SocketAddress(host: machine.host, port: SimulatedIdentities.edgePort))
+        await self.cluster.fetch(link.target, from: Self.edge(of: machine))
     }
 }
 

@@ -40,15 +40,10 @@ import Telemetry
 
     /// Retries creating the bucket, and returns whether that succeeded within the limit.
     func ensureBucket(within limit: Duration) async -> Bool {
-        let loop = self.cluster.simulator.loop
-        let end = loop.now + limit
-        while loop.now < end {
-            if case .success = await self.createBucket(through: self.cluster.machines[0]) {
-                return true
-            }
-            do { try await loop.sleep(for: .milliseconds(100)) } catch { return false }
+        await self.cluster.simulator.poll(every: .milliseconds(100), within: limit) {
+            let reply = await self.createBucket(through: self.cluster.machines[0])
+            return if case .success = reply { true } else { false }
         }
-        return false
     }
 
     package func put(

@@ -15,20 +15,12 @@ extension SimulatedCluster {
     /// Waits until all moves have finished and every node has the current group table. Returns
     /// `false` on a timeout.
     package func awaitSlotMoves(within limit: Duration) async -> Bool {
-        let end = self.simulator.now + limit
-        while self.simulator.now < end {
-            if let table = await self.groupTable(), table.moves.isEmpty,
-                self.running.allSatisfy({
-                    self.node(on: $0)?.cluster.groupTable?.version == table.version
-                })
-            {
-                return true
-            }
-            do { try await self.simulator.loop.sleep(for: .milliseconds(250)) } catch {
-                return false
+        await self.simulator.poll(every: .milliseconds(250), within: limit) {
+            guard let table = await self.groupTable(), table.moves.isEmpty else { return false }
+            return self.running.allSatisfy {
+                self.node(on: $0)?.cluster.groupTable?.version == table.version
             }
         }
-        return false
     }
 
     /// Repeatedly moves the slot of one of the buckets to a random group, until `end`.

@@ -30,14 +30,9 @@ extension SimulatedCluster {
     /// Waits until all replicas of each group have the same applied index. Returns `false` on a
     /// timeout.
     func replicasConverge(within limit: Duration) async -> Bool {
-        let end = self.simulator.now + limit
-        while self.simulator.now < end {
-            if await self.replicasConverge() { return true }
-            do { try await self.simulator.loop.sleep(for: Self.statePollInterval) } catch {
-                return false
-            }
+        await self.simulator.poll(every: Self.statePollInterval, within: limit) {
+            await self.replicasConverge()
         }
-        return false
     }
 
     private func replicasConverge() async -> Bool {
@@ -54,18 +49,16 @@ extension SimulatedCluster {
     /// Waits for snapshot directories and superseded states to be removed from running machines,
     /// and returns those that remain at the limit.
     func leftoverStateDirectories(within limit: Duration) async -> [String] {
-        let end = self.simulator.now + limit
-        while true {
-            let found = self.running.flatMap { machine in
+        var found: [String] = []
+        await self.simulator.poll(every: Self.statePollInterval, within: limit) {
+            found = self.running.flatMap { machine in
                 Self.leftoverStateDirectories(among: machine.disk.filePaths).map {
                     "\(machine.name):\($0)"
                 }
             }
-            if found.isEmpty || self.simulator.now >= end { return found }
-            do { try await self.simulator.loop.sleep(for: Self.statePollInterval) } catch {
-                return found
-            }
+            return found.isEmpty
         }
+        return found
     }
 
     private static func leftoverStateDirectories(among paths: [String]) -> [String] {

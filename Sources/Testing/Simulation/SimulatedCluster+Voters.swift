@@ -62,14 +62,10 @@ extension SimulatedCluster {
     /// Reactivates all drained nodes, and waits until each group's voters match the group table and
     /// no other node has a replica. Returns `false` on a timeout.
     package func awaitVoterChanges(within limit: Duration) async -> Bool {
-        let end = self.simulator.now + limit
-        while self.simulator.now < end {
-            if await self.allNodesAreActive(), await self.votersMatchTable() { return true }
-            do { try await self.simulator.loop.sleep(for: Self.pollInterval) } catch {
-                return false
-            }
+        await self.simulator.poll(every: Self.pollInterval, within: limit) {
+            guard await self.allNodesAreActive() else { return false }
+            return await self.votersMatchTable()
         }
-        return false
     }
 
     private func allNodesAreActive() async -> Bool {

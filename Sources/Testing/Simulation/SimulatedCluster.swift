@@ -30,8 +30,6 @@ package final class SimulatedCluster: Sendable {
     /// The machine on which clients run. It never fails.
     package let clientMachine: SimulatedNode
     package let settings: SimulatedClusterSettings
-    /// How long an upload may be idle before it is aborted.
-    package var uploadTimeout: Duration { self.settings.sweep.uploadTimeout }
     package let credentials: SimulatedCredentials
     package let mailServer = SimulatedMailServer()
     private let members: Mutex<[Member]>
@@ -70,8 +68,7 @@ package final class SimulatedCluster: Sendable {
         let plan = SimulatedIdentities(settings)
         self.credentials = plan.credentials
         let identities = try plan.make { count in simulator.generator.bytes(count) }
-        self.members = Mutex(
-            zip(machines, identities).map { Member(machine: $0, identity: $1, process: nil) })
+        self.members = Mutex(zip(machines, identities).map { Member(machine: $0, identity: $1) })
         for machine in machines {
             self.addChunkDisks(to: machine)
             let files = machine.environment.files
@@ -104,9 +101,7 @@ package final class SimulatedCluster: Sendable {
     /// Adds a machine and starts its node.
     func add(_ machine: SimulatedNode, as identity: NodeIdentity) {
         self.addChunkDisks(to: machine)
-        self.members.withLock {
-            $0.append(Member(machine: machine, identity: identity, process: nil))
-        }
+        self.members.withLock { $0.append(Member(machine: machine, identity: identity)) }
         self.start(machine)
     }
 
@@ -220,22 +215,22 @@ package final class SimulatedCluster: Sendable {
         let (identity, security) = (member.identity, self.security(of: member.identity))
         var options = self.nodeOptions
         options.maxClusterVersion = (member.release ?? self.settings.release).rawValue
-        let started: Result<Node, NodeError>
         do {
-            started = .success(
-                try await Node.start(
-                    identity, options, security: security, in: environment,
-                    stores: SimulatedStoreFactory(machine),
-                    mail: SimulatedMailServer.Transport(
-                        server: self.mailServer, loop: environment.loops[0])))
-        } catch { started = .failure(error as? NodeError ?? .file("\(error)")) }
-        self.change(machine) { member in
-            switch started {
-            case .success(let node): member.process?.node = node
-            case .failure(let error): member.process?.error = error
-            }
+            let node = try await Node.start(
+                identity, options, security: security, in: environment,
+                stores: SimulatedStoreFactory(machine),
+                mail: SimulatedMailServer.Transport(
+                    server: self.mailServer, loop: environment.loops[0]))
+            self.change(machine) { $0.process?.node = node }
+        } catch {
+            self.startFailed(on: machine, in: environment, error as? NodeError ?? .file("\(error)"))
         }
-        guard case .failure(let error) = started else { return }
+    }
+
+    private func startFailed(
+        on machine: SimulatedNode, in environment: SimulatedEnvironment, _ error: NodeError
+    ) {
+        self.change(machine) { $0.process?.error = error }
         environment.log("failed to start: \(error)")
         var mayRestart = error.isTransient || machine.disk.hasFailedProcess
         if case .diskFailing(_, _, let note) = error, machine.disk.errorCount > 0 {
@@ -282,17 +277,10 @@ package final class SimulatedCluster: Sendable {
     }
 
     /// Waits until the nodes on `machines` have joined the cluster, and returns `false` on a
-    /// timeout. `machines` is evaluated on each poll, so it can drop those that fail permanently.
-    package func awaitJoin(
-        _ machines: @autoclosure () -> [SimulatedNode], within limit: Duration
-    ) async -> Bool {
-        let loop = self.simulator.loop
-        let end = loop.now + limit
-        while true {
-            let missing = Set(self.missing.map(\.index))
-            if !machines().contains(where: { missing.contains($0.index) }) { return true }
-            guard loop.now < end else { return false }
-            do { try await loop.sleep(for: .milliseconds(50)) } catch { return false }
+    /// timeout.
+    package func awaitJoin(_ machines: [SimulatedNode], within limit: Duration) async -> Bool {
+        await self.simulator.poll(every: .milliseconds(50), within: limit) {
+            Set(self.missing.map(\.index)).isDisjoint(with: machines.map(\.index))
         }
     }
 
@@ -323,18 +311,21 @@ package final class SimulatedCluster: Sendable {
         on machine: SimulatedNode, timeout: Duration = .seconds(40),
         _ work: @escaping @Sendable () async -> Value
     ) async -> Value? {
-        let promise = Promise<Value>()
         let environment = machine.environment
-        let loop = self.simulator.loop
-        let end = self.simulator.now + timeout
-        environment.simulatedLoops[0].spawn { promise.fulfill(await work()) }
-        loop.spawn {
-            while promise.isOpen, environment.isAlive, loop.now < end {
-                do { try await loop.sleep(for: .milliseconds(20)) } catch { break }
+        return await withUnsafeContinuation { (caller: UnsafeContinuation<Value?, Never>) in
+            // Unlike a `OneShot`, this keeps waiting when the caller is cancelled.
+            let waiter = Mutex(Optional(caller))
+            environment.simulatedLoops[0].spawn {
+                let value = await work()
+                waiter.withLock { $0.take() }?.resume(returning: value)
             }
-            promise.fulfill(nil)
+            self.simulator.loop.spawn {
+                await self.simulator.poll(every: .milliseconds(20), within: timeout) {
+                    !environment.isAlive || waiter.withLock { $0 == nil }
+                }
+                waiter.withLock { $0.take() }?.resume(returning: nil)
+            }
         }
-        return await promise.value
     }
 }
 
@@ -416,54 +407,5 @@ package struct SimulatedClusterSettings: Sendable {
         self.maintenance.firstHoldingsCheck = .seconds(2)
         self.maintenance.holdingsCheckPeriod = .seconds(60)
         self.maintenance.chunksPerStep = 16
-    }
-}
-
-/// A value that one task passes to another. The first `fulfill` wins.
-final class Promise<Value: Sendable>: Sendable {
-    private enum State {
-        case open
-        case awaited(UnsafeContinuation<Value?, Never>)
-        case fulfilled(Value?)
-    }
-
-    private let state = Mutex(State.open)
-
-    var isOpen: Bool {
-        self.state.withLock { state in
-            switch state {
-            case .open, .awaited: true
-            case .fulfilled: false
-            }
-        }
-    }
-
-    func fulfill(_ value: Value?) {
-        let waiter = self.state.withLock { state -> UnsafeContinuation<Value?, Never>? in
-            switch state {
-            case .open:
-                state = .fulfilled(value)
-                return nil
-            case .awaited(let waiter):
-                state = .fulfilled(value)
-                return waiter
-            case .fulfilled: return nil
-            }
-        }
-        waiter?.resume(returning: value)
-    }
-
-    /// Waits for the value. Only one task may read it.
-    var value: Value? {
-        get async {
-            await withUnsafeContinuation { waiter in
-                let fulfilled = self.state.withLock { state -> Value?? in
-                    if case .fulfilled(let value) = state { return .some(value) }
-                    state = .awaited(waiter)
-                    return nil
-                }
-                if case .some(let value) = fulfilled { waiter.resume(returning: value) }
-            }
-        }
     }
 }

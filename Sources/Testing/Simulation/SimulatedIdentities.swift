@@ -25,16 +25,10 @@ struct SimulatedIdentities {
     let credentials = SimulatedCredentials(
         accessKey: "HF0123456789ABCDEF", secret: "secretOfTheSimulatedCluster")
     private let plans: [NewCluster.NodePlan]
-    private let buckets: [BucketName]
-    private let hasSpareVoters: Bool
-    private let hasAllSlots: Bool
-    private let dataGroups: Int
+    private let settings: SimulatedClusterSettings
 
     init(_ settings: SimulatedClusterSettings) {
-        self.buckets = settings.buckets
-        self.dataGroups = settings.dataGroups
-        self.hasSpareVoters = settings.hasSpareVoters
-        self.hasAllSlots = settings.hasAllSlots
+        self.settings = settings
         self.plans = (1...settings.nodeCount).map { number in
             Self.plan(
                 NodeID(UInt32(number)),
@@ -82,7 +76,7 @@ struct SimulatedIdentities {
         else { brokenInvariant("the random bytes have the requested size") }
         let master = MasterKey(masterKey)
         let whole = try NewCluster.bootstrap(
-            cluster: cluster, nodes: self.plans, dataGroups: self.dataGroups,
+            cluster: cluster, nodes: self.plans, dataGroups: self.settings.dataGroups,
             accessKey: self.credentials.accessKey,
             secret: self.credentials.secret,
             urlKeySeed: randomness(Ed25519PrivateKey.seedSizeBytes), master: master,
@@ -93,13 +87,13 @@ struct SimulatedIdentities {
         let none = CertifiedKey(certificatePEM: "", keyPEM: "")
         return self.plans.map { plan in
             let isVoter = voters.contains(plan.node)
-            let isMeta = isVoter || self.hasSpareVoters
+            let isMeta = isVoter || self.settings.hasSpareVoters
             return NodeIdentity(
                 configuration: NodeConfiguration(
                     cluster: cluster, node: plan.node, zone: plan.zone,
                     roles: isMeta ? .all : [.store, .edge], peer: plan.peer, edge: plan.edge,
                     https: plan.https, admin: plan.admin, peers: peers, voters: voters,
-                    groups: NewCluster.groups(dataGroups: self.dataGroups)),
+                    groups: NewCluster.groups(dataGroups: self.settings.dataGroups)),
                 authority: "", node: none, server: none,
                 masterKeys: isMeta ? MasterKeyRing(master) : nil,
                 bootstrap: isVoter ? bootstrap : nil)
@@ -110,7 +104,7 @@ struct SimulatedIdentities {
     /// the meta role, as the settings require.
     private func adapted(_ whole: Bootstrap) -> Bootstrap {
         let fixed = [whole.firstAccessKey.id.slot, AccountPolicy.slot]
-        let used = Set(self.buckets.map(\.slot) + fixed).sorted()
+        let used = Set(self.settings.buckets.map(\.slot) + fixed).sorted()
         let slots = used.compactMap { slot in
             whole.groupTable.group(owning: slot).map { group in
                 SlotAssignment(slots: SlotRange(first: slot, last: slot), group: group)
@@ -122,11 +116,11 @@ struct SimulatedIdentities {
             nodes: whole.nodes.map { record in
                 NodeRecord(
                     descriptor: record.descriptor, address: record.address,
-                    roles: self.hasSpareVoters ? .all : record.roles)
+                    roles: self.settings.hasSpareVoters ? .all : record.roles)
             },
             layout: whole.layout,
             groupTable: GroupTable(
                 version: whole.groupTable.version, groups: whole.groupTable.groups,
-                slots: self.hasAllSlots ? whole.groupTable.slots : slots))
+                slots: self.settings.hasAllSlots ? whole.groupTable.slots : slots))
     }
 }

@@ -84,7 +84,7 @@ final class SimulationDriver: @unchecked Sendable {
     private func retry(
         or failure: @autoclosure () -> String, _ attempt: () async -> Bool
     ) async throws {
-        let end = self.simulator.now + self.settings.recoveryTimeout
+        let end = self.simulator.now + SimulationSettings.recoveryTimeout
         while !(await attempt()) {
             guard self.simulator.now < end else { throw Failure(description: failure()) }
             try await self.simulator.loop.sleep(for: Self.retryPause)
@@ -283,7 +283,7 @@ extension SimulationDriver {
     }
 
     private func checkHealedCluster() async throws {
-        let timeout = self.settings.recoveryTimeout
+        let timeout = SimulationSettings.recoveryTimeout
         // Nothing supervises a cache node that failed to start.
         for cache in self.cluster.caches where cache.process == nil {
             cache.machine.crash()

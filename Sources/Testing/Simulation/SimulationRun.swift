@@ -16,6 +16,8 @@ package struct SimulationSettings: Sendable {
     /// How soon after the last transient fault every edge of a connected majority must have served
     /// every workload.
     package static let livenessBound: Duration = .seconds(30)
+    /// How long the cluster may take to recover after the last fault.
+    static let recoveryTimeout: Duration = .seconds(120)
 
     /// The number of nodes, or `nil` to let the seed choose.
     package var nodeCount: Int?
@@ -23,8 +25,6 @@ package struct SimulationSettings: Sendable {
     package var span: Duration = .seconds(30)
     /// The workloads from which the seed chooses. There must be at least one.
     package var workloads: [any SimulatedWorkload.Type] = [ObjectWorkload.self]
-    /// How long the cluster may take to recover after the last fault.
-    package var recoveryTimeout: Duration = .seconds(120)
     /// Whether the seed's choice of `RarePath`s is forced while the faults last.
     package var forcesRarePaths = true
     /// The bug to switch on, in order to test the checks.
@@ -122,12 +122,9 @@ package final class SimulationRun {
         self.simulator = Simulator(seed: seed)
         let plan = SimulationPlan(settings, seed: seed)
         self.cluster = try SimulatedCluster(self.simulator, plan.cluster)
-        self.timeLimit = settings.span + settings.recoveryTimeout * 10
+        self.timeLimit = settings.span + SimulationSettings.recoveryTimeout * 10
         self.driver = SimulationDriver(self.cluster, settings, plan)
     }
-
-    /// Calls `line` with each line of the trace as it is written.
-    package func follow(_ line: @escaping (String) -> Void) { self.simulator.trace.echo = line }
 
     /// Runs the simulation and its checks, and discards the simulator.
     ///
@@ -151,13 +148,9 @@ package final class SimulationRun {
             self.violations += try StoreChecker(cluster: self.cluster).miscounts()
             outcome = self.simulator.run(for: Self.observationPeriod)
         }
-        if outcome.ending != .finished {
-            self.violations.append("the run did not finish: \(outcome.ending)")
-        } else {
+        self.violations += outcome.violations
+        if outcome.ending == .finished {
             self.violations += try self.replicas.settle(self.cluster)
-        }
-        if outcome.blockingCallsOnLoops > 0 {
-            self.violations.append("\(outcome.blockingCallsOnLoops) calls blocked a loop")
         }
         let found = driver.workloads.flatMap { workload in
             workload.violations.map { "\(type(of: workload).name): \($0)" }

@@ -90,7 +90,7 @@ enum HoldfastSimulate {
         }
         let passed: Bool
         do throws(UsageError) {
-            let jobs = try Self.number(options, "jobs", in: 1...1024)
+            let jobs = try options.number("jobs", in: 1...1024)
             let workers = try WorkerProcesses(environment, width: jobs.map(Int.init))
             let isAlone = words.count { $0.hasPrefix("--") } == (jobs == nil ? 1 : 2)
             if let path = options.value("list") {
@@ -114,16 +114,10 @@ enum HoldfastSimulate {
         return passed ? 0 : 1
     }
 
-    static func number(
-        _ options: ParsedOptions, _ name: String, in range: ClosedRange<UInt64>
-    ) throws(UsageError) -> UInt64? {
-        guard let text = options.value(name) else { return nil }
-        guard let number = UInt64(text), range.contains(number) else {
-            throw UsageError(
-                reason: "--\(name): invalid value '\(text)': expected a number from "
-                    + "\(range.lowerBound) to \(range.upperBound)")
-        }
-        return number
+    /// Prints the result of a run.
+    static func show(_ line: String, _ violations: [String]) {
+        Terminal.write(
+            line + "\n" + violations.map { "  violation: \($0)\n" }.joined(), to: .output)
     }
 
     /// Prints the command that repeats a failed run.
@@ -140,3 +134,32 @@ enum HoldfastSimulate {
 
 /// An invalid command line.
 struct UsageError: Error { let reason: String }
+
+extension ParsedOptions {
+    /// Prints a line of the trace, or is `nil` without `--trace`.
+    var traceEcho: ((String) -> Void)? {
+        guard self.flag("trace") else { return nil }
+        return { Terminal.write($0 + "\n", to: .errors) }
+    }
+
+    func number(_ name: String, in range: ClosedRange<UInt64>) throws(UsageError) -> UInt64? {
+        guard let text = self.value(name) else { return nil }
+        guard let number = UInt64(text), range.contains(number) else {
+            throw UsageError(
+                reason: "--\(name): invalid value '\(text)': expected a number from "
+                    + "\(range.lowerBound) to \(range.upperBound)")
+        }
+        return number
+    }
+
+    func seeds(defaultCount: UInt64) throws(UsageError) -> [UInt64] {
+        let first = try self.number("seed", in: 0...UInt64.max) ?? 1
+        let count = try self.number("seeds", in: 1...1_000_000) ?? defaultCount
+        return (0..<count).map { first &+ $0 }
+    }
+
+    func forbid(_ others: [String], with mode: String) throws(UsageError) {
+        guard self.isGiven(mode), let name = others.first(where: self.isGiven) else { return }
+        throw UsageError(reason: "option '--\(name)' can't be used with --\(mode)")
+    }
+}

@@ -1,5 +1,6 @@
 import IORuntime
 import Settings
+import SimulatedRuntime
 import Simulation
 
 /// Runs the requested crash scenarios: given crash points in this process, or sweeps over many
@@ -19,7 +20,7 @@ struct ScenarioRuns {
     private let scenarios: [CrashScenario]
     private let seeds: [UInt64]
     private let extent: Extent
-    private let isTraced: Bool
+    private let options: ParsedOptions
     private let workers: WorkerProcesses
 
     init(_ options: ParsedOptions, _ workers: WorkerProcesses) throws(UsageError) {
@@ -27,25 +28,21 @@ struct ScenarioRuns {
             "nodes", "minutes", "seconds", "sync", "workload", "bug", "raft", "no-rare-paths",
             "fault",
         ]
-        for name in forSeeds where options.isGiven(name) {
-            throw UsageError(reason: "option '--\(name)' cannot be used with --scenario")
-        }
+        try options.forbid(forSeeds, with: "scenario")
         let name = options.value("scenario") ?? "all"
         let scenario = CrashScenario(rawValue: name)
         guard scenario != nil || name == "all" else {
             throw UsageError(reason: "unknown scenario '\(name)'")
         }
         self.scenarios = scenario.map { [$0] } ?? CrashScenario.allCases
-        let first = try HoldfastSimulate.number(options, "seed", in: 0...UInt64.max) ?? 1
-        let count = try HoldfastSimulate.number(options, "seeds", in: 1...1_000_000) ?? 1
-        self.seeds = (0..<count).map { first &+ $0 }
+        self.seeds = try options.seeds(defaultCount: 1)
         self.extent = try Self.extent(options)
-        self.isTraced = options.flag("trace")
+        self.options = options
         self.workers = workers
     }
 
     private static func extent(_ options: ParsedOptions) throws(UsageError) -> Extent {
-        let sample = try HoldfastSimulate.number(options, "sample", in: 1...1_000_000)
+        let sample = try options.number("sample", in: 1...1_000_000)
         let given = [sample != nil, options.flag("every-step"), options.isGiven("at")]
         guard given.count(where: { $0 }) <= 1 else {
             throw UsageError(reason: "--every-step, --sample and --at are mutually exclusive")
@@ -93,12 +90,9 @@ struct ScenarioRuns {
     {
         do {
             let run = try CrashRun(scenario, seed: seed, point)
-            if self.isTraced { run.follow { Terminal.write($0 + "\n", to: .errors) } }
+            run.simulator.trace.echo = self.options.traceEcho
             let report = try run.run()
-            Terminal.write(report.line + "\n", to: .output)
-            for violation in report.violations {
-                Terminal.write("  violation: \(violation)\n", to: .output)
-            }
+            HoldfastSimulate.show(report.line, report.violations)
             if !report.passed { Self.showCommand(scenario, seed, point) }
             return report
         } catch {

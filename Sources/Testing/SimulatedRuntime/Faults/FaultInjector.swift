@@ -57,9 +57,7 @@ package struct FaultInjector: Sendable {
                 Step(time: event.end, isStart: false, event: event),
             ]
         }
-        return steps.enumerated()
-            .sorted { ($0.element.time, $0.offset) < ($1.element.time, $1.offset) }
-            .map(\.element)
+        return steps.sorted { $0.time < $1.time }
     }
 
     private func inject(_ event: FaultPlan.Event) {

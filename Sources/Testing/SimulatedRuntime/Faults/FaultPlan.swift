@@ -19,20 +19,11 @@ package enum Fault: Sendable, Equatable {
     /// Makes a share of the disk's reads or writes go wrong.
     case diskErrors(Int, DiskError, probability: Double)
 
-    /// Returns whether the fault fills the disk of `node`, or any disk if `node` is `nil`.
-    package func fillsDisk(of node: Int?) -> Bool {
-        if case .fullDisk(let filled, _) = self { node == nil || node == filled } else { false }
+    package func fillsDisk(of node: Int) -> Bool {
+        if case .fullDisk(node, _) = self { true } else { false }
     }
 
-    /// Whether the fault makes a wall clock jump.
-    package var setsClock: Bool {
-        switch self {
-        case .wallClockJump: true
-        case .crash, .powerCut, .crashDuringIO, .pause, .partition, .clog, .resetConnections,
-            .slowDisk, .fullDisk, .failedSync, .clockDrift, .packetLoss, .diskErrors:
-            false
-        }
-    }
+    package var setsClock: Bool { if case .wallClockJump = self { true } else { false } }
 
     /// The machine that the fault takes out of service, if any.
     fileprivate var nodeDown: Int? {
@@ -102,10 +93,7 @@ package struct FaultPlan: Sendable, Equatable {
     }
 
     private static func sorted(_ events: [Event]) -> [Event] {
-        // Ties are broken by the original order, because `sort` is not guaranteed to be stable.
-        events.enumerated()
-            .sorted { ($0.element.start, $0.offset) < ($1.element.start, $1.offset) }
-            .map(\.element)
+        events.sorted { $0.start < $1.start }
     }
 
     /// Drops faults that would take more than `maxDown` machines out of service.

@@ -58,19 +58,15 @@ package struct FaultRates: Sendable, Equatable {
     package var disk = DiskConditions()
     /// The only machine whose disk may corrupt data; see `diskErrors`.
     private(set) var corruptingMachine: Int?
-    /// The rates in the order of `FaultKind.allCases`; `nil` disables a kind.
-    private var rates = [Rate?](repeating: nil, count: FaultKind.allCases.count)
+    /// A kind without a rate is disabled.
+    private var rates: [FaultKind: Rate] = [:]
 
     /// Creates rates with all faults disabled.
     package init() {}
 
     package subscript(_ kind: FaultKind) -> Rate? {
-        get { self.rates[Self.position(kind)] }
-        set { self.rates[Self.position(kind)] = newValue }
-    }
-
-    private static func position(_ kind: FaultKind) -> Int {
-        FaultKind.allCases.firstIndex(of: kind) ?? 0
+        get { self.rates[kind] }
+        set { self.rates[kind] = newValue }
     }
 
     /// Returns random rates in which each kind of fault is disabled with probability 0.5, because

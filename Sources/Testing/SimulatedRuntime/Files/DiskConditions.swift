@@ -13,9 +13,6 @@ package struct DiskConditions: Sendable, Equatable {
     /// A factor on all latencies: 1 for a healthy disk, 10 to 100 for a slow one.
     package var slowdown = 1.0
 
-    /// The probability that a sync fails with EIO. Its pages may or may not be durable, and as on
-    /// Linux, a later successful sync does not write them again.
-    package var syncFailureProbability = 0.0
     private var errorProbabilities: [DiskError: Double] = [:]
     /// The probability that `OrderedStore.getIfCached` misses.
     package var uncachedLookupProbability = 0.2

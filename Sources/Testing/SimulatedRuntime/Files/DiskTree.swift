@@ -192,8 +192,8 @@ extension DiskTree {
         for change in changes {
             let old = change.directory.names[change.name]
             change.directory.names[change.name] = change.entry
-            if case .file(let file)? = change.entry { self.linked(file, by: 1) }
-            if case .file(let file)? = old { self.linked(file, by: -1) }
+            if case .file(let file)? = change.entry { self.modify(file) { $0.linkCount += 1 } }
+            if case .file(let file)? = old { self.modify(file) { $0.linkCount -= 1 } }
             if let inode = change.entry?.inode {
                 (inode.parent, inode.name) = (change.directory, change.name)
                 if inode.number == 0 {
@@ -206,10 +206,6 @@ extension DiskTree {
                 for (watcher, _) in moved.watches { watcher.moved(moved) }
             }
         }
-    }
-
-    private mutating func linked(_ file: DiskFile, by difference: Int) {
-        self.modify(file) { $0.linkCount += difference }
     }
 
     /// Modifies a file and updates `usedBytes`.
@@ -297,9 +293,7 @@ extension DiskTree {
             }
         }
     }
-}
 
-extension DiskTree {
     /// Drops open files, locks, and the stores' unflushed batches.
     mutating func processDied(_ generator: inout SeededGenerator) {
         var usedBytes: UInt64 = 0

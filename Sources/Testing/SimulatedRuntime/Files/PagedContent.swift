@@ -82,8 +82,7 @@ extension PagedContent {
         self.unsynced.append(.write(offset: offset, bytes: bytes))
         self.unsyncedBytes += bytes.count
         self.saveDurablePages(self.pageRange(offset..<offset + bytes.count))
-        self.apply(bytes[...], at: offset)
-        self.sizeBytes = max(self.sizeBytes, UInt64(offset + bytes.count))
+        self.applyWrite(bytes[...], at: offset)
     }
 
     mutating func punch(_ wanted: Range<Int>) {
@@ -160,15 +159,12 @@ extension PagedContent {
         self.durablePages = [:]
         self.unsynced = []
         self.unsyncedBytes = 0
-        self.sizeBytes = UInt64(self.durableSize)
-        self.dropPages(beyond: self.durableSize)
+        self.applyResize(self.durableSize)
     }
 
     private mutating func reapply(_ change: Change) {
         switch change {
-        case .write(let offset, let bytes):
-            self.apply(bytes[...], at: offset)
-            self.sizeBytes = max(self.sizeBytes, UInt64(offset + bytes.count))
+        case .write(let offset, let bytes): self.applyWrite(bytes[...], at: offset)
         case .punch(let range): self.applyPunch(range)
         case .resize(let size): self.applyResize(size)
         }
@@ -185,10 +181,7 @@ extension PagedContent {
         while start < bytes.count {
             let sectorEnd = ((offset + start) / Self.sectorBytes + 1) * Self.sectorBytes - offset
             let end = min(bytes.count, sectorEnd)
-            if generator.chance(0.5) {
-                self.apply(bytes[start..<end], at: offset + start)
-                self.sizeBytes = max(self.sizeBytes, UInt64(offset + end))
-            }
+            if generator.chance(0.5) { self.applyWrite(bytes[start..<end], at: offset + start) }
             start = end
         }
     }
@@ -270,6 +263,11 @@ extension PagedContent {
         }
     }
 
+    private mutating func applyWrite(_ bytes: ArraySlice<UInt8>, at offset: Int) {
+        self.apply(bytes, at: offset)
+        self.sizeBytes = max(self.sizeBytes, UInt64(offset + bytes.count))
+    }
+
     private mutating func applyPunch(_ range: Range<Int>) {
         for page in self.pageRange(range) where page < self.pages.count {
             let start = page * Self.pageBytes
@@ -284,13 +282,8 @@ extension PagedContent {
 
     /// As on ext4, space preallocated past the end is freed even if the size doesn't change.
     private mutating func applyResize(_ size: Int) {
-        self.dropPages(beyond: size)
-        self.sizeBytes = UInt64(size)
-    }
-
-    /// Frees the pages past `size`, and zeroes the rest of the last page.
-    private mutating func dropPages(beyond size: Int) {
         let end = self.pages.count * Self.pageBytes
         if size < end { self.applyPunch(size..<end) }
+        self.sizeBytes = UInt64(size)
     }
 }

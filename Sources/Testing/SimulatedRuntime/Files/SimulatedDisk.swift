@@ -45,7 +45,8 @@ package final class SimulatedDisk: @unchecked Sendable {
     /// A pending crash, which fires after `operations` more disk operations have succeeded.
     package var crashPoint: (operations: Int, kind: CrashKind)?
 
-    /// The number of syncs left before one is forced to fail, or `nil` for none.
+    /// The number of syncs left before one fails with EIO, or `nil` for none. Its pages may or may
+    /// not be durable, and as on Linux, a later successful sync does not write them again.
     package var failingSync: Int?
 
     /// The number of operations so far, for choosing a crash point.
@@ -58,7 +59,7 @@ package final class SimulatedDisk: @unchecked Sendable {
 
     /// The number of injected faults that may have destroyed durable data.
     package var damageCount = 0
-    /// Called with a line for the trace at each such error.
+    /// Called with a line for the trace at each `DiskError`.
     var onError: (String) -> Void = { _ in }
     var onCrashPoint: (CrashKind) -> Void = { _ in }
     /// Called before each step. Returns `false` if the machine crashed instead of taking it.
@@ -212,11 +213,9 @@ extension SimulatedDisk {
 
     /// Returns whether the current sync fails.
     func drawSyncFailure() -> Bool {
-        if let left = self.failingSync {
-            self.failingSync = left > 0 ? left - 1 : nil
-            if left == 0 { return true }
-        }
-        return self.generator.chance(self.conditions.syncFailureProbability)
+        guard let left = self.failingSync else { return false }
+        self.failingSync = left > 0 ? left - 1 : nil
+        return left == 0
     }
 
     private func time(of operation: Operation) -> (cost: Duration, headTime: Duration) {

@@ -98,15 +98,10 @@ package final class SimulatedFile: File, @unchecked Sendable {
 
     /// Writes as much as fits before reporting a full disk, as a real one does.
     private func place(_ bytes: [UInt8], at start: Int) throws(FileError) {
-        let range = start..<start + bytes.count
         let freePages = Int(clamping: self.disk.freeBytes / UInt64(PagedContent.pageBytes))
         var fitting = bytes.count
-        if self.file.content.newPages(for: range) > freePages {
-            while fitting > 0,
-                self.file.content.newPages(for: start..<start + fitting) > freePages
-            {
-                fitting = max(0, fitting - PagedContent.pageBytes)
-            }
+        while self.file.content.newPages(for: start..<start + fitting) > freePages {
+            fitting = max(0, fitting - PagedContent.pageBytes)
         }
         self.fileSystem.changed(self.file)
         self.disk.tree.modify(self.file) {

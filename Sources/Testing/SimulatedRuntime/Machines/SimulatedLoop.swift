@@ -80,7 +80,6 @@ private final class Sleeper: @unchecked Sendable {
     }
 
     private func wake() {
-        let continuation = self.continuation.take()
-        continuation?.resume()
+        self.continuation.take()?.resume()
     }
 }

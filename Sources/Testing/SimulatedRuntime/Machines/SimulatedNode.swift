@@ -136,12 +136,7 @@ package final class SimulatedNode: @unchecked Sendable {
         let process = SimulatedEnvironment(
             self.simulator, self, loopCount: self.loopCount, self.generator.branch())
         self.process = process
-        self.disk.onCrashPoint = { [unowned self] kind in
-            switch kind {
-            case .killed: self.crash()
-            case .powerCut: self.powerCut()
-            }
-        }
+        self.disk.onCrashPoint = { [unowned self] in self.crash(by: $0) }
         self.disk.onError = { [unowned self] in self.simulator.note(self.name, $0) }
         self.disk.onStep = { [unowned self] step in self.survives(step) }
         self.simulator.network.pathsChanged()
@@ -180,6 +175,10 @@ extension SimulatedNode {
         self.simulator.network.lostPower(self)
         for disk in self.disks { disk.processDied() }
         for disk in self.disks { disk.powerCut() }
+    }
+
+    func crash(by kind: CrashKind) {
+        if kind == .killed { self.crash() } else { self.powerCut() }
     }
 
     /// Replaces the disks with empty ones. The process must be dead.

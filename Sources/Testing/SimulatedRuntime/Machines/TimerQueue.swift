@@ -34,7 +34,6 @@ struct TimerQueue {
     private var slots: [Slot] = []
     private var freeSlots: [Int] = []
 
-    var count: Int { self.heap.count }
     var first: Entry? { self.heap.first }
 
     mutating func insert(

@@ -1,7 +1,7 @@
 import Cryptography
 import Primitives
 
-/// The first message of each side of a clear channel.
+/// The first message of each side of a `PlaintextChannel`.
 ///
 ///     length      u16  of what follows
 ///     version     u8   1

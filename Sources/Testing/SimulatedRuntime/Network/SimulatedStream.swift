@@ -14,7 +14,7 @@ final class SimulatedStream: ByteStream {
     }
 
     func readable(by deadline: Instant) async throws(StreamError) {
-        try await self.end.readable(by: deadline)
+        try await self.end.wait(to: .read, by: deadline)
     }
 
     func writeNow(_ buffers: [UnsafeRawBufferPointer]) throws(StreamError) -> Int {
@@ -22,7 +22,7 @@ final class SimulatedStream: ByteStream {
     }
 
     func writable(by deadline: Instant) async throws(StreamError) {
-        try await self.end.writable(by: deadline)
+        try await self.end.wait(to: .write, by: deadline)
     }
 
     func move(to loop: any EventLoop) async throws(StreamError) {

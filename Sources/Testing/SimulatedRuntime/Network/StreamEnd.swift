@@ -26,8 +26,9 @@ final class StreamEnd: @unchecked Sendable {
     private var received = ReceivedBytes()
     private var hasPeerEnded = false
     private var hasFinishedWriting = false
-    private var reader: Waiter?
-    private var writer: Waiter?
+    private var waiters: [Transfer: Waiter] = [:]
+
+    enum Transfer { case read, write }
 
     private struct Waiter {
         let continuation: UnsafeContinuation<StreamError?, Never>
@@ -46,7 +47,7 @@ final class StreamEnd: @unchecked Sendable {
         self.incoming = incoming
         self.outgoing = outgoing
         incoming.deliver = { [weak self] in self?.arrived($0) }
-        outgoing.onSpaceAvailable = { [weak self] in self?.wakeWriter() }
+        outgoing.onSpaceAvailable = { [weak self] in self?.wake(.write) }
     }
 
     func readNow(into buffer: UnsafeMutableRawBufferPointer) throws(StreamError) -> Int? {
@@ -62,21 +63,6 @@ final class StreamEnd: @unchecked Sendable {
         }
         if self.state == .reset { throw .reset }
         return self.hasPeerEnded ? 0 : nil
-    }
-
-    func readable(by deadline: Instant) async throws(StreamError) {
-        self.network.simulator.confine()
-        let error = await withUnsafeContinuation {
-            (continuation: UnsafeContinuation<StreamError?, Never>) in
-            // Check the state only here, since other jobs may run before the task suspends.
-            if self.state == .closed { return continuation.resume(returning: .closed) }
-            if self.state != .open || self.hasPeerEnded || !self.received.isEmpty {
-                return continuation.resume(returning: nil)
-            }
-            invariant(self.reader == nil, "at most one reader waits on a stream")
-            self.reader = self.waiter(continuation, by: deadline) { self.wakeReader($0) }
-        }
-        if let error { throw error }
     }
 
     func writeNow(_ buffers: [UnsafeRawBufferPointer]) throws(StreamError) -> Int {
@@ -100,21 +86,6 @@ final class StreamEnd: @unchecked Sendable {
         }
         self.outgoing.send(.bytes(bytes))
         return count
-    }
-
-    func writable(by deadline: Instant) async throws(StreamError) {
-        self.network.simulator.confine()
-        let error = await withUnsafeContinuation {
-            (continuation: UnsafeContinuation<StreamError?, Never>) in
-            // Check the state only here, since other jobs may run before the task suspends.
-            if self.state == .closed { return continuation.resume(returning: .closed) }
-            if self.state != .open || self.hasFinishedWriting || self.outgoing.availableBytes > 0 {
-                return continuation.resume(returning: nil)
-            }
-            invariant(self.writer == nil, "at most one writer waits on a stream")
-            self.writer = self.waiter(continuation, by: deadline) { self.wakeWriter($0) }
-        }
-        if let error { throw error }
     }
 
     func finishWriting() {
@@ -185,8 +156,8 @@ extension StreamEnd {
             self.received = ReceivedBytes()
         }
         let error: StreamError? = state == .closed ? .closed : nil
-        self.wakeReader(error)
-        self.wakeWriter(error)
+        self.wake(.read, error)
+        self.wake(.write, error)
     }
 
     private func arrived(_ segment: SimulatedPipe.Segment) {
@@ -199,7 +170,7 @@ extension StreamEnd {
         case (.bytes(let bytes), .open):
             self.network.simulator.trace.fold(UInt64(bytes.count))
             self.received.append(bytes)
-            self.wakeReader()
+            self.wake(.read)
         case (.bytes(let bytes), .closed), (.bytes(let bytes), .vanished):
             // The connection no longer exists, so the kernel replies with a reset.
             self.incoming.confirm(bytes.count)
@@ -208,7 +179,7 @@ extension StreamEnd {
             self.incoming.confirm(bytes.count)
         case (.end, .open):
             self.hasPeerEnded = true
-            self.wakeReader()
+            self.wake(.read)
         case (.end, .vanished):
             self.outgoing.sendReset()
         case (.end, .closed), (.end, .reset):
@@ -218,26 +189,32 @@ extension StreamEnd {
         }
     }
 
-    private func waiter(
-        _ continuation: UnsafeContinuation<StreamError?, Never>, by deadline: Instant,
-        _ wake: @escaping (StreamError?) -> Void
-    ) -> Waiter {
-        let due = self.process.time(ofReading: deadline)
-        guard due < Simulator.never else { return Waiter(continuation: continuation, ticket: nil) }
-        let ticket = self.network.simulator.schedule(at: due, for: self.process) {
-            wake(.deadlineExceeded)
+    /// Waits until a read or a write would make progress or fail.
+    func wait(to transfer: Transfer, by deadline: Instant) async throws(StreamError) {
+        let simulator = self.network.simulator
+        simulator.confine()
+        let error = await withUnsafeContinuation {
+            (continuation: UnsafeContinuation<StreamError?, Never>) in
+            // Check the state only here, since other jobs may run before the task suspends.
+            if self.state == .closed { return continuation.resume(returning: .closed) }
+            let isReady =
+                switch transfer {
+                case .read: self.hasPeerEnded || !self.received.isEmpty
+                case .write: self.hasFinishedWriting || self.outgoing.availableBytes > 0
+                }
+            if self.state != .open || isReady { return continuation.resume(returning: nil) }
+            invariant(self.waiters[transfer] == nil, "at most one task waits to \(transfer)")
+            let due = self.process.time(ofReading: deadline)
+            let expire = { self.wake(transfer, .deadlineExceeded) }
+            let ticket =
+                due < Simulator.never ? simulator.schedule(at: due, for: self.process, expire) : nil
+            self.waiters[transfer] = Waiter(continuation: continuation, ticket: ticket)
         }
-        return Waiter(continuation: continuation, ticket: ticket)
+        if let error { throw error }
     }
 
-    private func wakeReader(_ error: StreamError? = nil) {
-        guard let waiter = self.reader.take() else { return }
-        if let ticket = waiter.ticket { self.network.simulator.cancel(ticket) }
-        waiter.continuation.resume(returning: error)
-    }
-
-    private func wakeWriter(_ error: StreamError? = nil) {
-        guard let waiter = self.writer.take() else { return }
+    private func wake(_ transfer: Transfer, _ error: StreamError? = nil) {
+        guard let waiter = self.waiters.removeValue(forKey: transfer) else { return }
         if let ticket = waiter.ticket { self.network.simulator.cancel(ticket) }
         waiter.continuation.resume(returning: error)
     }

@@ -34,8 +34,7 @@ package struct SimulatedStoreFactory: StoreFactory {
             }
             return medium
         }
-        let contents = try self.contents(of: directory)
-        let medium = contents.map { StoreMedium($0) } ?? StoreMedium()
+        let medium = StoreMedium(try self.contents(of: directory))
         self.files.disk.tree.storeChanged(
             fromBytes: entry.store?.sizeBytes ?? 0, toBytes: medium.sizeBytes)
         entry.store = medium

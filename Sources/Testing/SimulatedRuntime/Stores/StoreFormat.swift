@@ -23,7 +23,7 @@ enum StoreFormat {
     static let marker: [UInt8] = Array("holdfast simulated store 1\n".utf8)
 
     private static let magic: [UInt8] = Array("hfsimkv".utf8) + [0]
-    private static let familyLimit: UInt32 = 1024
+    private static let familyLimit = 1024
 
     static func encode(_ contents: StoreContents) -> [UInt8] {
         var writer = ByteWriter()
@@ -56,15 +56,9 @@ enum StoreFormat {
         }
         let version: UInt16 = try reader.read()
         guard version == Self.version else { throw .unknownVersion(Int(version)) }
-        let familyCount: UInt32 = try reader.read()
-        guard familyCount <= Self.familyLimit else {
-            throw .tooLarge(
-                field: "families", size: Int(familyCount), limit: Int(Self.familyLimit))
-        }
-        var contents = StoreContents(families: [])
-        for _ in 0..<familyCount { contents.families.append(try Self.family(&reader)) }
+        let families = try reader.readArray(field: "families", limit: Self.familyLimit, Self.family)
         try reader.finish()
-        return contents
+        return StoreContents(families: families)
     }
 
     private static func family(

@@ -28,18 +28,12 @@ final class StoreMedium {
     /// A batch in which each change carries the index of its family.
     typealias ResolvedBatch = [(position: Int, change: WriteBatch.Change)]
 
-    init() {
-        self.familyNames = []
-        self.current = []
-        self.durable = []
-        self.isFromCheckpoint = false
-    }
-
-    init(_ contents: StoreContents) {
-        self.familyNames = contents.families.map(\.name)
-        self.current = contents.families.map(\.pairs)
+    /// Loads a checkpoint, or without one creates an empty store.
+    init(_ contents: StoreContents?) {
+        self.familyNames = contents?.families.map(\.name) ?? []
+        self.current = contents?.families.map(\.pairs) ?? []
         self.durable = self.current
-        self.isFromCheckpoint = true
+        self.isFromCheckpoint = contents != nil
     }
 
     init(copying other: StoreMedium) {

@@ -1,6 +1,7 @@
 import APITesting
 import Formats
 import HTTPSyntax
+import MetaNode
 import Primitives
 import SimulatedRuntime
 import Simulation
@@ -111,7 +112,8 @@ struct FolderUser {
             "path": .text("\(place)"), "size": .integer(bytes.count), "if_absent": true,
             "chunk_size": .integer(chunkBytes), "signed_urls": false,
         ]
-        let expiry = self.clients.clocks.min().map { $0 + self.clients.cluster.uploadTimeout }
+        let timeout = self.clients.cluster.settings.sweep.uploadTimeout
+        let expiry = self.clients.clocks.min().map { $0 + timeout }
         let opened = await self.user.send(
             "POST", "/v1/uploads", json: plan, through: self.clients.edge())
         guard opened?.isSuccess == true, let id = opened?.document?["id"]?.text else { return }

@@ -16,9 +16,13 @@ struct HashedContent: Hashable, CustomStringConvertible {
     }
 
     init(_ bytes: [UInt8]) {
+        self.init(hash: Hex.encode(Self.hash(of: bytes)), sizeBytes: bytes.count)
+    }
+
+    static func hash(of bytes: [UInt8]) -> [UInt8] {
         let blocks = stride(from: 0, to: bytes.count, by: Self.blockBytes).flatMap {
             SHA256.hash(Array(bytes[$0...].prefix(Self.blockBytes)))
         }
-        self.init(hash: Hex.encode(SHA256.hash(blocks)), sizeBytes: bytes.count)
+        return SHA256.hash(blocks)
     }
 }

@@ -61,9 +61,7 @@ package final class RecoveryRun: @unchecked Sendable {
         let loop = self.cluster.clientMachine.environment.simulatedLoops[0]
         self.simulator.spawn("scenario", on: loop) { await self.check { try await self.drive() } }
         let outcome = self.simulator.run()
-        var found = self.violations + self.objects.violations
-        if outcome.ending != .finished { found.append("\(outcome.ending)") }
-        if outcome.blockingCallsOnLoops > 0 { found.append("a call blocked a loop") }
+        var found = self.violations + self.objects.violations + outcome.violations
         found += self.machines.flatMap(\.terminations).map { "a node exited: \($0.reason)" }
         var replicas = ReplicaChecker()
         if found.isEmpty { found = try replicas.settle(self.cluster) }

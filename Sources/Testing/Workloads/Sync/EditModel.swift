@@ -1,4 +1,3 @@
-import Cryptography
 import Primitives
 
 /// A file, link or folder in one copy of the synced folder.
@@ -33,11 +32,9 @@ struct SyncItem: Equatable, CustomStringConvertible {
 /// that moment. A version or the trash doesn't count, since nobody would look there. The model
 /// knows nothing about how the agent works.
 final class EditModel {
-    private static let blockBytes = 4 << 20
-
     /// Who made each edit, or `nil` if it may disappear. Edit 0 is the empty file.
     private var origins: [String?] = [nil]
-    private var editsByHash = [EditModel.contentHash(of: []): 0]
+    private var editsByHash = [HashedContent.hash(of: []): 0]
     /// Whether users have put each edit in the share, outside it, or both.
     private var places: [Int: Set<Bool>] = [0: [false, true]]
     private(set) var violations: [String] = []
@@ -51,7 +48,7 @@ final class EditModel {
     /// stays as it was: writing it again may not be a change to an agent.
     @discardableResult
     func record(_ content: [UInt8]) -> Int {
-        let hash = Self.contentHash(of: content)
+        let hash = HashedContent.hash(of: content)
         if let edit = self.editsByHash[hash] { return edit }
         self.editsByHash[hash] = self.origins.count
         self.origins.append(nil)
@@ -66,7 +63,7 @@ final class EditModel {
 
     func edit(withHash hash: [UInt8]?) -> Int? { hash.flatMap { self.editsByHash[$0] } }
 
-    func edit(of content: [UInt8]) -> Int? { self.edit(withHash: Self.contentHash(of: content)) }
+    func edit(of content: [UInt8]) -> Int? { self.edit(withHash: HashedContent.hash(of: content)) }
 
     /// Records that a user has put an edit in a drive. One that returns to a drive looks unchanged
     /// there, so another device's move may delete it.
@@ -100,13 +97,5 @@ final class EditModel {
         {
             self.fail("edit \(edit) is lost (\(origin))")
         }
-    }
-
-    /// Returns the files API's `content_hash`.
-    private static func contentHash(of content: [UInt8]) -> [UInt8] {
-        SHA256.hash(
-            stride(from: 0, to: content.count, by: Self.blockBytes).flatMap {
-                SHA256.hash(Array(content[$0...].prefix(Self.blockBytes)))
-            })
     }
 }

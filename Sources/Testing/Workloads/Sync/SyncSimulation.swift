@@ -19,9 +19,7 @@ package struct SyncRunReport: Sendable {
 ///
 /// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
 package final class SyncSimulation: @unchecked Sendable {
-    package static let defaultSpan: Duration = .seconds(30)
-
-    private let simulator: Simulator
+    package let simulator: Simulator
     private let cluster: SimulatedCluster
     private let workload: SyncWorkload
     private let span: Duration
@@ -31,7 +29,7 @@ package final class SyncSimulation: @unchecked Sendable {
     private var devices: [SimulatedDevice] { self.workload.devices }
 
     /// Prepares a run in which users edit for `span` of virtual time.
-    package init(seed: UInt64, span: Duration = SyncSimulation.defaultSpan) throws {
+    package init(seed: UInt64, span: Duration = SimulationSettings().span) throws {
         var random = SeededGenerator(seed: StableHash.mix(seed))
         let scenario = SyncScenario(span: span, &random)
         self.span = span
@@ -46,9 +44,6 @@ package final class SyncSimulation: @unchecked Sendable {
         self.workload = SyncWorkload(self.cluster, scenario)
     }
 
-    /// Calls `line` with each line of the trace as it is written.
-    package func follow(_ line: @escaping (String) -> Void) { self.simulator.trace.echo = line }
-
     /// Runs the simulation and its checks, and discards the simulator.
     package func run() -> SyncRunReport {
         self.cluster.start()
@@ -60,10 +55,7 @@ package final class SyncSimulation: @unchecked Sendable {
         let seconds = Int(self.span.wholeNanoseconds / 1_000_000_000)
         let outcome = self.simulator.run(
             for: self.span + SyncWorkload.recoveryTimeout * 3, steps: 5_000_000 + seconds * 100_000)
-        if outcome.ending != .finished { self.model.fail("the run ended early: \(outcome.ending)") }
-        if outcome.blockingCallsOnLoops > 0 {
-            self.model.fail("\(outcome.blockingCallsOnLoops) calls blocked a loop")
-        }
+        for violation in outcome.violations { self.model.fail(violation) }
         for exit in self.simulator.nodes.flatMap(\.terminations)
         where exit.status != MetaSettings.diskFullStatus {
             self.model.fail("a process exited with status \(exit.status): \(exit.reason)")
