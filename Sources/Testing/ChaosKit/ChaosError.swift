@@ -4,10 +4,6 @@ import Primitives
 /// An error in managing a `ProcessCluster`, or in a step of a scenario.
 package enum ChaosError: Error, Equatable, Sendable, CustomStringConvertible {
     case noFreePorts(tries: Int)
-    /// `holdfast init` failed with this message.
-    case initFailed(String)
-    /// A proxy between two nodes cannot listen.
-    case proxy(StreamError)
     /// A node exited unexpectedly. `log` is the end of its log.
     case exited(NodeID, ChildProcess.ExitStatus, log: String)
     /// A node didn't exit in time.
@@ -18,13 +14,10 @@ package enum ChaosError: Error, Equatable, Sendable, CustomStringConvertible {
     case notRunning(NodeID)
     /// A step of a scenario didn't have the result that this text describes.
     case expected(String)
-    case cancelled
 
     package var description: String {
         switch self {
         case .noFreePorts(let tries): "found no free port range in \(tries) attempts"
-        case .initFailed(let message): "holdfast init failed: \(message)"
-        case .proxy(let error): "cannot start a proxy: \(error)"
         case .exited(let node, let status, let log):
             "node \(node) exited unexpectedly (\(status)); its log ends with:\n\(log)"
         case .didNotExit(let node): "node \(node) did not exit"
@@ -34,7 +27,6 @@ package enum ChaosError: Error, Equatable, Sendable, CustomStringConvertible {
         case .alreadyRunning(let node): "node \(node) is already running"
         case .notRunning(let node): "node \(node) is not running"
         case .expected(let result): "expected \(result)"
-        case .cancelled: "cancelled"
         }
     }
 }

@@ -2,7 +2,7 @@ import Linearizability
 import Primitives
 
 /// The result of a scenario that reads every file back at its end.
-package struct ChaosReport: Sendable {
+package struct ChaosReport: ScenarioReport {
     /// The nodes killed at one time, and how long recovery took.
     struct Kill: Sendable {
         let nodes: [NodeID]
@@ -63,7 +63,6 @@ package struct ChaosReport: Sendable {
             self.lines.append("found no linearization of \(path)")
             self.lines += history.offendingPart(of: path).map { "  \($0.request): \($0.result)" }
         }
-        self.lines += ["", self.passed ? "PASSED" : "FAILED"]
     }
 
     private static func count(_ entries: [ChaosHistory.Entry]) -> String {

@@ -23,7 +23,7 @@ package struct ClusterVariables: Equatable, Sendable {
             guard quoted.count >= 2, quoted.hasPrefix("'"), quoted.hasSuffix("'") else {
                 return nil
             }
-            all[String(name)] = Self.unquoted(quoted.dropFirst().dropLast())
+            all[String(name)] = String(quoted.dropFirst().dropLast()).replacing("'\\''", with: "'")
         }
         guard let edges = all["HOLDFAST_EDGES"].map(Self.list),
             let admin = all["HOLDFAST_ADMIN"].map(Self.list),
@@ -48,20 +48,5 @@ package struct ClusterVariables: Equatable, Sendable {
 
     private static func list(_ text: String) -> [String] {
         text.split(separator: ",").map(String.init)
-    }
-
-    private static func unquoted(_ text: Substring) -> String {
-        var plain = ""
-        var rest = text
-        while let character = rest.first {
-            if rest.hasPrefix("'\\''") {
-                plain += "'"
-                rest = rest.dropFirst(4)
-            } else {
-                plain.append(character)
-                rest = rest.dropFirst()
-            }
-        }
-        return plain
     }
 }

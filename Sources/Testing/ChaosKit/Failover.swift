@@ -14,12 +14,6 @@ package struct Failover: Sendable {
         case paused
     }
 
-    /// The scenario's parameters.
-    @Memberwise package struct Plan: Sendable {
-        package var kills: Int
-        package var pauses: Int
-    }
-
     /// The failure of one leader.
     @Memberwise package struct Outage: Sendable {
         package let fault: Fault
@@ -33,16 +27,12 @@ package struct Failover: Sendable {
     /// The time between two faults, with all nodes up.
     private static let quietPeriod: Duration = .seconds(2)
 
-    private let plan: Plan
     private let cluster: ProcessCluster
     private let workload: ChaosWorkload
     private let report: @Sendable (String) -> Void
 
     /// - Parameter report: Called with each line of progress.
-    package init(
-        _ plan: Plan, on cluster: ProcessCluster, report: @escaping @Sendable (String) -> Void
-    ) {
-        self.plan = plan
+    package init(on cluster: ProcessCluster, report: @escaping @Sendable (String) -> Void) {
         self.cluster = cluster
         self.workload = ChaosWorkload(.failover, on: cluster, seed: 0)
         self.report = report
@@ -52,16 +42,15 @@ package struct Failover: Sendable {
     ///
     /// - Throws: `ChaosError` if the buckets cannot be created, or a node exits or isn't ready in
     ///   time.
-    package func run() async throws -> FailoverReport {
+    package func run(kills: Int, pauses: Int) async throws -> FailoverReport {
+        let faults =
+            [Fault](repeating: .killed, count: kills) + repeatElement(.paused, count: pauses)
         try await self.workload.createBuckets()
-        let outages = try await self.workload.run { try await self.injectFaults() }
+        let outages = try await self.workload.run { try await self.inject(faults) }
         return FailoverReport(outages: outages)
     }
 
-    private func injectFaults() async throws -> [Outage] {
-        let faults =
-            [Fault](repeating: .killed, count: self.plan.kills)
-            + [Fault](repeating: .paused, count: self.plan.pauses)
+    private func inject(_ faults: [Fault]) async throws -> [Outage] {
         var outages: [Outage] = []
         for (number, fault) in faults.enumerated() {
             try await self.cluster.wait(for: Self.quietPeriod)

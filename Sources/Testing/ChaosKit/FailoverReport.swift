@@ -1,23 +1,15 @@
 import Primitives
 
 /// The result of the `failover` scenario.
-package struct FailoverReport: Sendable {
-    /// The recovery times that P4 allows.
-    package struct Limits: Equatable, Sendable {
-        package let median: Duration
-        package let p99: Duration
-    }
-
+@Memberwise package struct FailoverReport: ScenarioReport {
     package let outages: [Failover.Outage]
 
-    package init(outages: [Failover.Outage]) { self.outages = outages }
-
-    /// Returns the limits for a fault. Connection resets reveal a killed leader within
+    /// Returns the recovery times that P4 allows. Connection resets reveal a killed leader within
     /// milliseconds, but a paused one takes an election timeout of one to two seconds.
-    package static func limits(for fault: Failover.Fault) -> Limits {
+    private static func limits(for fault: Failover.Fault) -> (median: Duration, p99: Duration) {
         switch fault {
-        case .killed: Limits(median: .seconds(1), p99: .seconds(3))
-        case .paused: Limits(median: .seconds(2), p99: .seconds(4))
+        case .killed: (median: .seconds(1), p99: .seconds(3))
+        case .paused: (median: .seconds(2), p99: .seconds(4))
         }
     }
 
@@ -25,7 +17,6 @@ package struct FailoverReport: Sendable {
         Failover.Fault.allCases.allSatisfy { fault in
             let outages = self.outages.filter { $0.fault == fault }
             let spans = outages.compactMap(\.recovery)
-            guard !outages.isEmpty else { return true }
             guard spans.count == outages.count else { return false }
             let limits = Self.limits(for: fault)
             return Self.quantile(50, of: spans) < limits.median
@@ -49,7 +40,7 @@ package struct FailoverReport: Sendable {
                     + "min \(text(spans.min() ?? .zero)); "
                     + "\(outages.count - spans.count) without recovery")
         }
-        return lines + [self.passed ? "PASSED" : "FAILED"]
+        return lines
     }
 
     static func line(of outage: Failover.Outage) -> String {

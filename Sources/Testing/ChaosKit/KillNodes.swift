@@ -6,29 +6,21 @@ import Primitives
 /// Uploads and downloads run through all edges while nodes are killed (SIGKILL) and restarted, one
 /// at a time and then two at once.
 package struct KillNodes: Sendable {
-    /// The scenario's parameters.
-    @Memberwise package struct Plan: Sendable {
-        package var seed: UInt64
-        package var span: Duration
-    }
-
     /// The time between two kills, with all nodes up.
     private static let quietPeriod: Duration = .seconds(3)
     /// How long killed nodes stay down after writes have resumed.
     private static let extraDowntime: Duration = .seconds(3)
 
-    private let plan: Plan
     private let cluster: ProcessCluster
     private let workload: ChaosWorkload
     private let report: @Sendable (String) -> Void
 
     /// - Parameter report: Called with each line of progress.
     package init(
-        _ plan: Plan, on cluster: ProcessCluster, report: @escaping @Sendable (String) -> Void
+        on cluster: ProcessCluster, seed: UInt64, report: @escaping @Sendable (String) -> Void
     ) {
-        self.plan = plan
         self.cluster = cluster
-        self.workload = ChaosWorkload(.durability, on: cluster, seed: plan.seed)
+        self.workload = ChaosWorkload(.durability, on: cluster, seed: seed)
         self.report = report
     }
 
@@ -36,18 +28,18 @@ package struct KillNodes: Sendable {
     ///
     /// - Throws: `ChaosError` if the buckets cannot be created, or a node exits or isn't ready in
     ///   time.
-    package func run() async throws -> ChaosReport {
+    package func run(for span: Duration) async throws -> ChaosReport {
         try await self.workload.createBuckets()
-        let kills = try await self.workload.run { try await self.injectFaults() }
+        let kills = try await self.workload.run { try await self.injectFaults(for: span) }
         self.report("reading everything back")
         return await ChaosReport(
             of: self.workload, readingThrough: self.cluster.nodes, kills: kills)
     }
 
-    private func injectFaults() async throws -> [ChaosReport.Kill] {
+    private func injectFaults(for span: Duration) async throws -> [ChaosReport.Kill] {
         var kills: [ChaosReport.Kill] = []
-        var generator = SeededGenerator(seed: self.plan.seed)
-        let end = self.cluster.loop.now + self.plan.span
+        var generator = SeededGenerator(seed: self.workload.contents.seed)
+        let end = self.cluster.loop.now + span
         var singles: [NodeID] = []
         while self.cluster.loop.now < end {
             try await self.cluster.wait(for: Self.quietPeriod)

@@ -62,7 +62,7 @@ package struct NoisyNeighbor: Sendable {
             lines.append(line)
             passed = passed && isFine
         }
-        return Verdict(passed ? .passed : .failed, lines: lines)
+        return Verdict(passed: passed, lines: lines)
     }
 
     private func createUsers(_ prefix: String, by administrator: Neighbor<ProcessCluster>)
@@ -108,7 +108,7 @@ package struct NoisyNeighbor: Sendable {
 
     private func png(side: Int) async throws -> [UInt8] {
         let path = "\(self.cluster.plan.directory)/\(side).png"
-        try await self.cluster.execute("vips", ["black", path, "\(side)", "\(side)"])
+        try await self.cluster.environment.execute("vips", ["black", path, "\(side)", "\(side)"])
         return try await self.cluster.withFiles { files throws(FileError) in
             try files.contents(of: path, limit: 64 << 20)
         }

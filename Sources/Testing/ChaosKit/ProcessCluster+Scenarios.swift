@@ -15,42 +15,13 @@ extension ProcessCluster {
         return leaders
     }
 
-    /// Runs a program to its end. Returns its output, followed by its errors.
-    ///
-    /// - Throws: `.expected` unless it exits with `status` within two minutes.
-    @discardableResult
-    nonisolated func execute(
-        _ program: String, _ arguments: [String], status: Int32 = 0
-    ) async throws -> String {
-        let captured = ChildCommand.Output.captured(limitBytes: 64 << 10)
-        let process = try await self.environment.start(
-            ChildCommand(
-                program: program, arguments: arguments, output: captured, errors: captured))
-        let found = await process.exitStatus(by: self.loop.now + .seconds(120))
-        if found == nil { process.send(.kill) }
-        let bytes = await process.capturedOutput() + process.capturedErrors()
-        let text = String(decoding: bytes, as: UTF8.self)
-        guard found == .exited(status) else {
-            let line = ([program] + arguments).joined(separator: " ")
-            throw ChaosError.expected("`\(line)` to exit with \(status); it printed:\n\(text)")
-        }
-        return text
-    }
-
     /// Works with files on a thread that may block.
-    nonisolated func withFiles<Value: Sendable>(
+    package nonisolated func withFiles<Value: Sendable>(
         _ work: @escaping @Sendable (any FileSystem) throws(FileError) -> Value
     ) async throws -> Value {
         let files = self.environment.files
         return try await self.environment.blocking(.disk) { () throws(FileError) in
             try work(files)
-        }
-    }
-
-    /// Returns the content of a text file.
-    nonisolated func text(of path: String) async throws -> String {
-        try await self.withFiles { files throws(FileError) in
-            String(decoding: try files.contents(of: path, limit: 64 << 20), as: UTF8.self)
         }
     }
 
@@ -61,13 +32,10 @@ extension ProcessCluster {
     /// Compiles a C file of `tools` into the cluster's directory.
     nonisolated func compile(_ tool: String, _ options: [String] = []) async throws {
         let (source, output) = ("\(Self.tools)/\(tool).c", "\(self.plan.directory)/\(tool)")
-        try await self.execute("clang", ["-O1", "-o", output, source] + options)
+        try await self.environment.execute("clang", ["-O1", "-o", output, source] + options)
     }
 
-    /// Sleeps for `span`.
-    nonisolated func wait(for span: Duration) async throws {
-        do { try await self.loop.sleep(for: span) } catch { throw ChaosError.cancelled }
-    }
+    nonisolated func wait(for span: Duration) async throws { try await self.loop.sleep(for: span) }
 
     /// Polls until `condition` is true. Returns `false` on a timeout.
     nonisolated func wait(
@@ -80,5 +48,35 @@ extension ProcessCluster {
             try await self.wait(for: span)
         }
         return true
+    }
+}
+
+extension RealEnvironment {
+    /// Runs a program to its end. Returns its output, followed by its errors.
+    ///
+    /// - Throws: `.expected` unless it exits with `status` within two minutes.
+    @discardableResult
+    func execute(_ program: String, _ arguments: [String], status: Int32 = 0) async throws -> String
+    {
+        let captured = ChildCommand.Output.captured(limitBytes: 64 << 10)
+        let process = try await self.start(
+            ChildCommand(
+                program: program, arguments: arguments, output: captured, errors: captured))
+        let found = await process.exitStatus(by: self.now + .seconds(120))
+        if found == nil { process.send(.kill) }
+        let bytes = await process.capturedOutput() + process.capturedErrors()
+        let text = String(decoding: bytes, as: UTF8.self)
+        guard found == .exited(status) else {
+            let line = ([program] + arguments).joined(separator: " ")
+            throw ChaosError.expected("`\(line)` to exit with \(status); it printed:\n\(text)")
+        }
+        return text
+    }
+
+    /// Returns the content of a text file.
+    func text(of path: String) async throws -> String {
+        try await self.blocking(.disk) { () throws(FileError) in
+            String(decoding: try self.files.contents(of: path, limit: 64 << 20), as: UTF8.self)
+        }
     }
 }

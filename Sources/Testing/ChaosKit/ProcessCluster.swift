@@ -33,8 +33,6 @@ package actor ProcessCluster: TestCluster {
     /// The offsets of a node's listeners from the base port, before adding the node's ID.
     private static let portOffsets = [0, 100, peerPortOffset, 400]
     private static let peerPortOffset = 200
-    private static let initTimeout: Duration = .seconds(30)
-    private static let outputLimitBytes = 64 << 10
     /// Allows for a node's graceful shutdown of at most 10 s, and for closing its stores.
     private static let drainTimeout: Duration = .seconds(20)
     private static let killTimeout: Duration = .seconds(10)
@@ -64,25 +62,17 @@ package actor ProcessCluster: TestCluster {
     /// Runs `holdfast init` on free ports, without starting any node. The caller must be on the
     /// environment's first loop.
     ///
-    /// - Throws: `.noFreePorts`, or `.initFailed` with the program's message.
+    /// - Throws: `.noFreePorts`, or `.expected` with the program's message.
     package static func create(
         _ plan: Plan, in environment: RealEnvironment
     ) async throws -> ProcessCluster {
         let base = try Self.freeBasePort(plan.nodeCount, environment)
-        let message = try await Self.run(
-            ChildCommand(
-                program: plan.program,
-                arguments: [
-                    "init", "--dir", plan.directory, "--nodes", "\(plan.nodeCount)",
-                    "--base-port", "\(base)",
-                    "--zones", (1...plan.nodeCount).map { "node-\($0)" }.joined(separator: ","),
-                ],
-                output: .discarded, errors: .captured(limitBytes: Self.outputLimitBytes)),
-            environment)
-        guard message.isEmpty else { throw ChaosError.initFailed(message) }
-        let text = try await Self.contents(of: plan.directory + "/env", environment)
+        let zones = (1...plan.nodeCount).map { "node-\($0)" }.joined(separator: ",")
+        let options = ["--nodes", "\(plan.nodeCount)", "--base-port", "\(base)", "--zones", zones]
+        try await environment.execute(plan.program, ["init", "--dir", plan.directory] + options)
+        let text = try await environment.text(of: plan.directory + "/env")
         guard let variables = ClusterVariables(text: text) else {
-            throw ChaosError.initFailed("cannot parse its env file:\n\(text)")
+            throw ChaosError.expected("a valid env file:\n\(text)")
         }
         return ProcessCluster(plan, variables: variables, in: environment)
     }
@@ -120,7 +110,7 @@ package actor ProcessCluster: TestCluster {
     /// Returns the first user's password.
     package func administratorPassword() async throws -> String {
         let path = self.plan.directory + "/admin-password"
-        return try await self.text(of: path).filter { !$0.isNewline }
+        return try await self.environment.text(of: path).filter { !$0.isNewline }
     }
 
     /// Sets the addresses at which `node` dials the other nodes, from its next start.
@@ -129,7 +119,7 @@ package actor ProcessCluster: TestCluster {
     ) async throws {
         let path = self.directory(of: node) + "/identity/node.conf"
         let routes = self.nodes.filter { $0 != node }.map { "\($0)@\(address($0))" }
-        let kept = try await self.text(of: path).split(separator: "\n")
+        let kept = try await self.environment.text(of: path).split(separator: "\n")
             .filter { !$0.hasPrefix("routes =") }
         let text = kept.joined(separator: "\n") + "\nroutes = \(routes.joined(separator: ","))\n"
         try await self.write(text, to: path)
@@ -184,20 +174,10 @@ package actor ProcessCluster: TestCluster {
 
     /// Sends SIGKILL to all the given nodes at once, and waits for them to exit.
     package func kill(_ nodes: [NodeID]) async throws {
-        var ending: [(NodeID, ChildProcess)] = []
-        for node in nodes {
-            guard let process = self.processes[node], process.send(.kill) else {
-                throw ChaosError.notRunning(node)
-            }
-            ending.append((node, process))
+        for node in nodes where self.processes[node]?.send(.kill) != true {
+            throw ChaosError.notRunning(node)
         }
-        for (node, process) in ending {
-            let deadline = self.loop.now + Self.killTimeout
-            guard await process.exitStatus(by: deadline) != nil else {
-                throw ChaosError.didNotExit(node)
-            }
-            self.processes[node] = nil
-        }
+        for node in nodes { _ = try await self.awaitExit(node, within: Self.killTimeout) }
     }
 
     /// Suspends a node with SIGSTOP until `resume`. Its connections stay open.
@@ -296,7 +276,7 @@ package actor ProcessCluster: TestCluster {
     package func logTail(of node: NodeID) async -> String {
         do {
             let path = self.directory(of: node) + "/log"
-            let text = try await self.text(of: path)
+            let text = try await self.environment.text(of: path)
             return String(decoding: text.utf8.suffix(Self.logTailBytes), as: UTF8.self)
         } catch { return "(\(error))" }
     }
@@ -325,29 +305,5 @@ extension ProcessCluster {
             try environment.listen(on: address, loop: environment.loops[0]).close()
             return true
         } catch { return false }
-    }
-
-    /// Runs a program, and returns its error message, or an empty string if it succeeded.
-    private static func run(
-        _ command: ChildCommand, _ environment: RealEnvironment
-    ) async throws -> String {
-        let process = try await environment.start(command)
-        let deadline = environment.now + Self.initTimeout
-        guard let status = await process.exitStatus(by: deadline) else {
-            process.send(.kill)
-            return "timed out after \(Self.initTimeout)"
-        }
-        guard status != .exited(0) else { return "" }
-        return "\(status): " + String(decoding: await process.capturedErrors(), as: UTF8.self)
-    }
-
-    private static func contents(
-        of path: String, _ environment: RealEnvironment
-    ) async throws -> String {
-        let files = environment.files
-        let bytes = try await environment.blocking(.disk) { () throws(FileError) in
-            try files.contents(of: path, limit: 64 << 20)
-        }
-        return String(decoding: bytes, as: UTF8.self)
     }
 }

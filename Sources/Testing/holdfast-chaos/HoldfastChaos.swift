@@ -56,22 +56,6 @@ enum HoldfastChaos {
 
         """
 
-    private static let minutesRange = 1...1440
-    private static let defaultMinutes = 2
-    private static let faultCountRange = 0...1000
-    private static let defaultKills = 50
-    private static let defaultPauses = 10
-    private static let secondsRange = 8...60
-    private static let defaultSeconds = 12
-
-    private enum Scenario {
-        case killNodes(minutes: Int, seed: UInt64?)
-        case failover(Failover.Plan)
-        case partitions([Partitions.Fault], seconds: Int, seed: UInt64?)
-        case noisyNeighbor
-        case machine(MachineScenario, seed: UInt64?)
-    }
-
     private typealias Entry = (name: String, needsRoot: Bool, options: [String], summary: String)
 
     private static let entries: [Entry] =
@@ -99,17 +83,14 @@ enum HoldfastChaos {
         guard let entry = Self.entries.first(where: { $0.name == name }) else {
             Self.exit(2, "error: unknown scenario '\(name)'; see holdfast-chaos list\n")
         }
-        let scenario: Scenario
+        let scenario: Watcher.Scenario
         let options: ParsedOptions
-        do throws(OptionError) {
+        do {
             options = try OptionParser(values: entry.options + ["dir", "page"]).parse(Array(words))
-        } catch {
-            if error == .helpRequested { Self.exit(0, Self.help) }
-            Self.exit(2, "error: \(error); see holdfast-chaos --help\n")
-        }
-        do throws(SettingsError) {
-            scenario = try Self.scenario(name, SettingSources(options: options), options)
-        } catch { Self.exit(2, "error: \(error)\n") }
+            scenario = try Self.scenario(name, options)
+        } catch OptionError.helpRequested {
+            Self.exit(0, Self.help)
+        } catch { Self.exit(2, "error: \(error); see holdfast-chaos --help\n") }
         let (directory, page) = (options.value("dir"), options.value("page"))
         ResourceLimits.raiseDescriptorLimit()
         RealEnvironment.run(loopCount: 1) { environment in
@@ -117,31 +98,35 @@ enum HoldfastChaos {
         }
     }
 
-    private static func scenario(
-        _ name: String, _ sources: SettingSources, _ options: ParsedOptions
-    ) throws(SettingsError) -> Scenario {
-        if let scenario = MachineScenario.all.first(where: { $0.name == name }) {
-            return .machine(scenario, seed: try Self.seed(options))
-        }
-        if name == "noisy-neighbor" { return .noisyNeighbor }
+    /// Reads a scenario's options, so that a wrong one is reported before a cluster exists.
+    private static func scenario(_ name: String, _ options: ParsedOptions) throws
+        -> Watcher.Scenario
+    {
+        let sources = SettingSources(options: options)
+        if name == "noisy-neighbor" { return { try await NoisyNeighbor(on: $0, report: $1).run() } }
         if name == "failover" {
-            return .failover(
-                Failover.Plan(
-                    kills: try sources.number("kills", in: Self.faultCountRange)
-                        ?? Self.defaultKills,
-                    pauses: try sources.number("pauses", in: Self.faultCountRange)
-                        ?? Self.defaultPauses))
+            let kills = try sources.number("kills", in: 0...1000) ?? 50
+            let pauses = try sources.number("pauses", in: 0...1000) ?? 10
+            return { try await Failover(on: $0, report: $1).run(kills: kills, pauses: pauses) }
+        }
+        let given = try Self.seed(options)
+        @Sendable func seed(_ cluster: ProcessCluster, _ log: (String) -> Void) -> UInt64 {
+            let seed = given ?? cluster.environment.randomNumber() >> 32
+            log("seed \(seed)")
+            return seed
+        }
+        if let machine = MachineScenario.all.first(where: { $0.name == name }) {
+            return { try await MachineRun(on: $0, seed: seed($0, $1), report: $1).run(machine) }
         }
         if name == "partitions" {
-            return .partitions(
-                try Self.faults(options),
-                seconds: try sources.number("seconds", in: Self.secondsRange)
-                    ?? Self.defaultSeconds,
-                seed: try Self.seed(options))
+            let faults = try Self.faults(options)
+            let span = Duration.seconds(try sources.number("seconds", in: 8...60) ?? 12)
+            return {
+                try await Partitions(on: $0, report: $1).run(faults, each: span, seed: seed($0, $1))
+            }
         }
-        return .killNodes(
-            minutes: try sources.number("minutes", in: Self.minutesRange) ?? Self.defaultMinutes,
-            seed: try Self.seed(options))
+        let span = Duration.seconds(60) * (try sources.number("minutes", in: 1...1440) ?? 2)
+        return { try await KillNodes(on: $0, seed: seed($0, $1), report: $1).run(for: span) }
     }
 
     private static func faults(
@@ -167,7 +152,7 @@ enum HoldfastChaos {
     }
 
     private static func run(
-        _ scenario: Scenario, named name: String, directory: String?, page: String?,
+        _ scenario: Watcher.Scenario, named name: String, directory: String?, page: String?,
         _ environment: RealEnvironment
     ) async -> Int32 {
         let base = ProgramEnvironment.variable("TMPDIR") ?? "/tmp"
@@ -182,67 +167,24 @@ enum HoldfastChaos {
         Terminal.write("cluster in \(directory)\n", to: .output)
         do {
             var plan = ProcessCluster.Plan(program: program, directory: directory)
-            if case .machine(let machine, _) = scenario { machine.configure(&plan) }
+            let machine = MachineScenario.all.first { $0.name == name }
+            machine?.configure(&plan)
             let cluster = try await ProcessCluster.create(plan, in: environment)
-            if case .machine(let machine, _) = scenario,
-                let reason = await machine.reasonToSkip(on: cluster)
-            {
+            if let reason = await machine?.reasonToSkip(on: cluster) {
                 Terminal.write("\(reason)\n\(name): skipped faults=0 operations=0\n", to: .output)
-                return await Self.remove(directory, environment)
+            } else {
+                let passed = await Watcher(name, cluster, page: page).run(scenario)
+                await cluster.killAll()
+                guard passed else {
+                    Terminal.write("the cluster's data and logs are in \(directory)\n", to: .output)
+                    return 1
+                }
             }
-            let passed = await Watcher(name, cluster, page: page).run { log in
-                await Self.run(scenario, on: cluster, environment, log: log)
-            }
-            await cluster.killAll()
-            if passed { return await Self.remove(directory, environment) }
-            Terminal.write("the cluster's data and logs are in \(directory)\n", to: .output)
-            return 1
-        } catch { return Self.failed("\(error)") }
-    }
-
-    private static func run(
-        _ scenario: Scenario, on cluster: ProcessCluster, _ environment: RealEnvironment,
-        log: @escaping @Sendable (String) -> Void
-    ) async -> Verdict {
-        func announced(_ seed: UInt64?) -> UInt64 {
-            let seed = seed ?? environment.randomBytes(4).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
-            log("seed \(seed)")
-            return seed
-        }
-        let lines: [String]
-        let passed: Bool
-        do {
-            switch scenario {
-            case .killNodes(let minutes, let seed):
-                let plan = KillNodes.Plan(seed: announced(seed), span: .seconds(60 * minutes))
-                let report = try await KillNodes(plan, on: cluster, report: log).run()
-                (lines, passed) = (report.lines, report.passed)
-            case .machine(let machine, let seed):
-                let run = MachineRun(on: cluster, seed: announced(seed), report: log)
-                let report = try await run.run(machine)
-                (lines, passed) = (report.lines, report.passed)
-            case .noisyNeighbor: return try await NoisyNeighbor(on: cluster, report: log).run()
-            case .failover(let plan):
-                let report = try await Failover(plan, on: cluster, report: log).run()
-                (lines, passed) = (report.lines, report.passed)
-            case .partitions(let faults, let seconds, let seed):
-                let plan = Partitions.Plan(
-                    seed: announced(seed), faults: faults, span: .seconds(seconds))
-                let report = try await Partitions(plan, on: cluster, report: log).run()
-                (lines, passed) = (report.lines, report.passed)
-            }
-        } catch { return Verdict(.failed, lines: ["error: \(error)"]) }
-        return Verdict(passed ? .passed : .failed, lines: lines)
-    }
-
-    private static func remove(_ directory: String, _ environment: RealEnvironment) async -> Int32 {
-        let files = environment.files
-        do throws(FileError) {
-            try await environment.blocking(.disk) { () throws(FileError) in
-                try files.removeTree(directory)
+            try await cluster.withFiles { files throws(FileError) in
+                try files.removeTree(cluster.plan.directory)
             }
             return 0
-        } catch { return Self.failed("cannot remove \(directory): \(error)") }
+        } catch { return Self.failed("\(error)") }
     }
 
     private static func failed(_ text: String) -> Int32 {

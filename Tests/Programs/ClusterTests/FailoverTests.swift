@@ -9,8 +9,7 @@ extension ClusterTests {
         async throws
     {
         try await withCluster { fixture in
-            let plan = Failover.Plan(kills: 2, pauses: 1)
-            let report = try await Failover(plan, on: fixture.cluster, report: { _ in }).run()
+            let report = try await Failover(on: fixture.cluster) { _ in }.run(kills: 2, pauses: 1)
             #expect(report.outages.map(\.fault) == [.killed, .killed, .paused])
             #expect(report.outages.allSatisfy { $0.recovery != nil && !$0.ledGroups.isEmpty })
         }

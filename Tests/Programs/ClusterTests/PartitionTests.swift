@@ -11,8 +11,8 @@ extension ClusterTests {
         async throws
     {
         try await withCluster(startsNodes: false) { fixture in
-            let plan = Partitions.Plan(seed: 1, faults: [.link, .leader], span: .seconds(6))
-            let report = try await Partitions(plan, on: fixture.cluster, report: { _ in }).run()
+            let report = try await Partitions(on: fixture.cluster) { _ in }
+                .run([.link, .leader], each: .seconds(6), seed: 1)
             let table = Comment(rawValue: report.lines.joined(separator: "\n"))
             #expect(report.rows.allSatisfy { $0.violations.isEmpty && $0.recovery != nil }, table)
             #expect(report.rows[1].timeToUnready != nil, table)
@@ -21,9 +21,8 @@ extension ClusterTests {
 
     @Test(.long) func `every network fault meets its targets`() async throws {
         try await withCluster(startsNodes: false) { fixture in
-            let plan = Partitions.Plan(
-                seed: 1, faults: Partitions.Fault.allCases, span: .seconds(12))
-            let report = try await Partitions(plan, on: fixture.cluster, report: { _ in }).run()
+            let report = try await Partitions(on: fixture.cluster) { _ in }
+                .run(Partitions.Fault.allCases, each: .seconds(12), seed: 1)
             #expect(report.passed, Comment(rawValue: report.lines.joined(separator: "\n")))
         }
     }

@@ -18,7 +18,7 @@ struct TimelineTests {
     @Test func `the page shows a failure, and escapes faults and the report`() {
         var record = TimelineRecord()
         record.add(fault: "cut 1 <- 2", during: .seconds(65) ... .seconds(70))
-        let verdict = Verdict(.failed, lines: ["lost a&b"])
+        let verdict = Verdict(passed: false, lines: ["lost a&b"])
         let html = VerdictPage("partitions", verdict, record, span: .seconds(90)).html
         #expect(html.contains("<title>partitions: FAILED</title>"))
         #expect(html.contains("<li>1:05 cut 1 &lt;- 2</li>"))

@@ -33,13 +33,13 @@ extension MachineScenario.Fault {
             }
             let leaders = await cluster.leaders()
             let began = run.workload.now
-            try await cluster.execute("nsenter", step + [start])
+            try await cluster.environment.execute("nsenter", step + [start])
             try await run.expect("status to show the fault", within: .seconds(60)) {
                 await run.status(of: node)?.store?.disks.first.map(shows) == true
             }
             let delay = run.workload.now - began
             try await cluster.wait(for: Self.span)
-            try await cluster.execute("nsenter", step + [end])
+            try await cluster.environment.execute("nsenter", step + [end])
             try await cluster.wait(for: Self.span)
             try await run.awaitHealth()
             let requests = await run.workload.history.entries.filter { $0.time.lowerBound >= began }

@@ -36,7 +36,8 @@ extension MachineScenario.Fault {
     {
         let (cluster, names) = (run.cluster, "nodes \(pair[0]) and \(pair[1])")
         let admins = cluster.variables.adminAddresses.map { "\($0)" }.joined(separator: ",")
-        try await cluster.execute(cluster.plan.program, ["cache", "purge", "--admin", admins])
+        try await cluster.environment.execute(
+            cluster.plan.program, ["cache", "purge", "--admin", admins])
         try await cluster.kill(pair)
         cluster.timeline.fault("killed \(names)")
         try await run.awaitWrites()

@@ -52,7 +52,7 @@ extension MachineRun {
     /// Runs one of the steps in chaos/tools/steps.
     func script(_ words: String...) async throws {
         let plan = self.cluster.plan
-        try await self.cluster.execute(
+        try await self.cluster.environment.execute(
             ProcessCluster.tools + "/steps", [plan.program, plan.directory] + words)
     }
 
@@ -67,7 +67,9 @@ extension MachineRun {
     fileprivate func checkNonces() async throws -> String {
         let search = [self.cluster.plan.directory, "-ignore_readdir_race", "-name", "*.segment"]
         var seen: [ChunkName: [SealedFrame]] = [:]
-        for path in try await self.cluster.execute("find", search).split(separator: "\n") {
+        for path in try await self.cluster.environment.execute("find", search).split(
+            separator: "\n")
+        {
             let records = try await self.cluster.withFiles { files throws(FileError) in
                 try Self.records(in: String(path), files)
             }

@@ -122,7 +122,7 @@ extension MachineScenario.Fault {
     ) async throws -> Int {
         let root = "\(run.cluster.directory(of: node))/data/\(directory)"
         let script = #"find "$0" -name "*$1" -size +0 -exec ls -S {} +"#
-        let paths = try await run.cluster.execute("sh", ["-c", script, root, suffix])
+        let paths = try await run.cluster.environment.execute("sh", ["-c", script, root, suffix])
             .split(separator: "\n").map(String.init).prefix(onlyLargest ? 1 : .max)
         guard !paths.isEmpty else { throw ChaosError.expected("files to corrupt in \(root)") }
         try await run.cluster.withFiles { files throws(FileError) in

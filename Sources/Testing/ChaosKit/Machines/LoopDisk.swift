@@ -20,7 +20,7 @@ enum LoopDisk: FaultMechanism {
 
     static func isAvailable(to cluster: ProcessCluster) async -> Bool {
         let probe = ["--mount", "test", "-w", "/dev/loop-control"]
-        do { try await cluster.execute("unshare", probe) } catch { return false }
+        do { try await cluster.environment.execute("unshare", probe) } catch { return false }
         return true
     }
 
@@ -31,7 +31,8 @@ enum LoopDisk: FaultMechanism {
             /sbin/mkfs.ext4 -q -m 0 -E lazy_journal_init=1 -d disk disk.img 4G && rm -r disk/*
             """
         for node in cluster.nodes {
-            try await cluster.execute("sh", ["-c", script, cluster.directory(of: node)])
+            try await cluster.environment.execute(
+                "sh", ["-c", script, cluster.directory(of: node)])
         }
     }
 
@@ -79,14 +80,15 @@ extension MachineScenario.Fault {
             for node in nodes { disks.append(try await LoopDisk.path(of: node, in: run)) }
             // A node must not see its disk fail, but must keep it mounted until it is shut down.
             for node in nodes { try await run.cluster.pause(node) }
-            try await run.cluster.execute(run.cluster.plan.directory + "/cut-power", disks)
+            try await run.cluster.environment.execute(
+                run.cluster.plan.directory + "/cut-power", disks)
             try await run.cluster.kill(nodes)
             if nodes.count <= 2 { try await run.awaitWrites() }
             try await run.start(nodes)
             try await run.cluster.awaitReady(nodes)
             for node in nodes {
                 let path = try await LoopDisk.path(of: node, in: run) + "/canary"
-                let text = try await run.cluster.text(of: path)
+                let text = try await run.cluster.environment.text(of: path)
                 guard text == "synced" else {
                     throw ChaosError.expected("only synced bytes, not '\(text)'")
                 }

@@ -118,7 +118,7 @@ package struct MachineRun: Sendable {
     }
 
     func log(of node: NodeID) async throws -> String {
-        try await self.cluster.text(of: self.cluster.directory(of: node) + "/log")
+        try await self.cluster.environment.text(of: self.cluster.directory(of: node) + "/log")
     }
 
     /// Starts nodes on their ports, without waiting for them.
@@ -142,7 +142,7 @@ package struct MachineRun: Sendable {
     @discardableResult
     func holdfast(_ words: [String], status: Int32 = 0) async throws -> String {
         let plan = self.cluster.plan
-        return try await self.cluster.execute(
+        return try await self.cluster.environment.execute(
             plan.program, words + ["--dir", plan.directory], status: status)
     }
 

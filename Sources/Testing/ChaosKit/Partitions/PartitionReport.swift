@@ -2,7 +2,7 @@ import FileClient
 import Primitives
 
 /// The result of the `partitions` scenario.
-package struct PartitionReport: Sendable {
+package struct PartitionReport: ScenarioReport {
     /// The measurements of one fault. A time of `nil` means never.
     package struct Row: Sendable {
         package let schedule: FaultSchedule
@@ -85,8 +85,6 @@ package struct PartitionReport: Sendable {
 
     package let rows: [Row]
 
-    package init(rows: [Row]) { self.rows = rows }
-
     package var passed: Bool { self.rows.allSatisfy { $0.violations.isEmpty && $0.misses.isEmpty } }
 
     package var lines: [String] {
@@ -96,7 +94,6 @@ package struct PartitionReport: Sendable {
             }
         }
         return TextTable.lines([Self.heading] + self.rows.map(\.cells)) + problems
-            + [self.passed ? "PASSED" : "FAILED"]
     }
 }
 

@@ -17,19 +17,10 @@ package struct Partitions: Sendable {
         case link, bridge, ring, stalls, flapping, mixed
     }
 
-    /// The scenario's parameters.
-    @Memberwise package struct Plan: Sendable {
-        package var seed: UInt64
-        package var faults: [Fault]
-        /// How long each fault lasts.
-        package var span: Duration
-    }
-
     /// How long the load runs before a fault, and after the recovery.
     private static let quietPeriod: Duration = .seconds(1)
     private static let pollInterval: Duration = .milliseconds(200)
 
-    private let plan: Plan
     private let cluster: ProcessCluster
     private let network: ProxyNetwork
     private let report: @Sendable (String) -> Void
@@ -37,11 +28,8 @@ package struct Partitions: Sendable {
     /// - Parameters:
     ///   - cluster: Five nodes, none of which is running.
     ///   - report: Called with each line of progress.
-    package init(
-        _ plan: Plan, on cluster: ProcessCluster, report: @escaping @Sendable (String) -> Void
-    ) {
+    package init(on cluster: ProcessCluster, report: @escaping @Sendable (String) -> Void) {
         let targets = cluster.nodes.map { ($0, cluster.peerAddress(of: $0)) }
-        self.plan = plan
         self.cluster = cluster
         self.network = ProxyNetwork(to: .init(uniqueKeysWithValues: targets), cluster.environment)
         self.report = report
@@ -51,16 +39,18 @@ package struct Partitions: Sendable {
     ///
     /// - Throws: `ChaosError` if the drives cannot be created, or a node exits or isn't ready in
     ///   time.
-    package func run() async throws -> PartitionReport {
+    package func run(_ faults: [Fault], each span: Duration, seed: UInt64) async throws
+        -> PartitionReport
+    {
         defer { self.cluster.loop.spawn { await self.network.close() } }
         try await self.start()
         let user = try await self.createDrives()
-        var generator = SeededGenerator(seed: self.plan.seed)
+        var generator = SeededGenerator(seed: seed)
         var rows: [PartitionReport.Row] = []
         try await self.awaitAccess(of: user)
-        for (number, fault) in zip(1..., self.plan.faults) {
-            let schedule = try await self.schedule(fault, &generator)
-            self.report("\(number) of \(self.plan.faults.count): \(schedule.summary)")
+        for (number, fault) in zip(1..., faults) {
+            let schedule = try await self.schedule(fault, for: span, &generator)
+            self.report("\(number) of \(faults.count): \(schedule.summary)")
             let name = "\(number)-\(fault.rawValue)"
             let workload = ChaosWorkload(
                 .partitions, on: self.cluster, as: user, prefix: name, seed: generator.next())
@@ -128,13 +118,13 @@ package struct Partitions: Sendable {
 
     /// Aims a fault at the leader of a random data group.
     private func schedule(
-        _ fault: Fault, _ generator: inout SeededGenerator
+        _ fault: Fault, for span: Duration, _ generator: inout SeededGenerator
     ) async throws -> FaultSchedule {
         try await self.cluster.awaitReady(self.cluster.nodes)
         let leaders = Set(await self.cluster.leaders().filter { $0.key != 0 }.values)
         var nodes = self.cluster.nodes.shuffled(using: &generator)
         nodes.swapAt(0, nodes.firstIndex(where: leaders.contains) ?? 0)
-        return FaultSchedule(fault, among: nodes, span: self.plan.span, using: &generator)
+        return FaultSchedule(fault, among: nodes, span: span, using: &generator)
     }
 
     /// Injects a fault, heals it, and waits for the recovery. Returns when it was in effect.
@@ -170,7 +160,7 @@ package struct Partitions: Sendable {
     }
 
     private func change(from old: NetworkState, to new: NetworkState) async throws {
-        do { try await self.network.apply(new) } catch { throw ChaosError.proxy(error) }
+        try await self.network.apply(new)
         if let node = old.paused { try await self.cluster.resume(node) }
         if let node = old.killed { try await self.cluster.start(node) }
         if let node = new.paused { try await self.cluster.pause(node) }

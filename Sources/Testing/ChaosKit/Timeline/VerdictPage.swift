@@ -22,12 +22,14 @@ package struct VerdictPage {
         """
 
     private let name: String
-    private let verdict: Verdict
+    private let verdict: any ScenarioReport
     private let record: TimelineRecord
     private let span: Duration
 
     /// - Parameter span: The duration of the scenario.
-    package init(_ name: String, _ verdict: Verdict, _ record: TimelineRecord, span: Duration) {
+    package init(
+        _ name: String, _ verdict: any ScenarioReport, _ record: TimelineRecord, span: Duration
+    ) {
         self.name = name
         self.verdict = verdict
         self.record = record
@@ -35,7 +37,7 @@ package struct VerdictPage {
     }
 
     package var html: String {
-        let (total, outcome) = (self.record.total, self.verdict.outcome.rawValue)
+        let (total, outcome) = (self.record.total, self.verdict.outcome)
         let faults = self.record.faults.map {
             "<li>\(clockText($0.time.lowerBound)) \(Self.escaped($0.summary))</li>"
         }

@@ -2,19 +2,27 @@ import IORuntime
 import Primitives
 
 /// How a scenario ended.
-@Memberwise package struct Verdict: Sendable {
-    package enum Outcome: String, Sendable {
-        case passed
-        case failed = "FAILED"
-    }
+package protocol ScenarioReport: Sendable {
+    var passed: Bool { get }
+    var lines: [String] { get }
+}
 
-    @Label("_") package let outcome: Outcome
-    /// The scenario's own report.
+extension ScenarioReport {
+    var outcome: String { self.passed ? "passed" : "FAILED" }
+}
+
+/// A report that consists only of text.
+@Memberwise package struct Verdict: ScenarioReport {
+    package let passed: Bool
     package let lines: [String]
 }
 
 /// Shows a scenario on standard output: a live line of faults and operations, and then the verdict.
 package struct Watcher: Sendable {
+    package typealias Scenario =
+        @Sendable (ProcessCluster, _ log: @escaping @Sendable (String) -> Void) async throws ->
+        any ScenarioReport
+
     /// A terminal's live line is redrawn. A log gets a new one, less often.
     private static let terminalInterval: Duration = .milliseconds(250)
     private static let logInterval: Duration = .seconds(10)
@@ -34,16 +42,17 @@ package struct Watcher: Sendable {
 
     /// Runs a scenario, passing it a function that prints a line of progress. Returns whether the
     /// scenario passed and its page could be written. The caller must be on the cluster's loop.
-    package func run(_ scenario: (@escaping @Sendable (String) -> Void) async -> Verdict) async
-        -> Bool
-    {
+    package func run(_ scenario: Scenario) async -> Bool {
         let liveLine = self.cluster.loop.spawn { await self.showProgress() }
-        let verdict = await scenario { self.log($0) }
+        let verdict: any ScenarioReport
+        do { verdict = try await scenario(self.cluster) { self.log($0) } } catch {
+            verdict = Verdict(passed: false, lines: ["error: \(error)"])
+        }
         liveLine.cancel()
         await liveLine.finished()
 
         let record = self.cluster.timeline.record
-        var passed = verdict.outcome == .passed
+        var passed = verdict.passed
         self.log("\n" + verdict.lines.joined(separator: "\n") + "\n")
         if let path = self.page {
             let page = VerdictPage(self.name, verdict, record, span: self.cluster.timeline.elapsed)
@@ -56,7 +65,7 @@ package struct Watcher: Sendable {
             }
         }
         self.log(
-            "\(self.name): \(verdict.outcome.rawValue) faults=\(record.faults.count) "
+            "\(self.name): \(verdict.outcome) faults=\(record.faults.count) "
                 + "operations=\(record.total.succeeded)")
         return passed
     }
