@@ -40,11 +40,8 @@ struct BenchTally: Sendable {
 /// A workload's result as one line of JSON, in the format of the load generators that measure other
 /// systems.
 struct BenchReport {
-    let operation: String
-    let valueBytes: Int
-    let clients: Int
-    let operations: Int
-    let wrongValues: Int
+    /// Whether some operations succeeded, and no read returned wrong bytes.
+    let passed: Bool
     let json: String
 
     init(
@@ -61,11 +58,7 @@ struct BenchReport {
             let rank = max(1, Int((fraction * Double(sorted.count)).rounded(.up)))
             return Self.decimal(Double(sorted[rank - 1]))
         }
-        self.operation = operation
-        self.valueBytes = valueBytes
-        self.clients = clients
-        self.operations = sorted.count
-        self.wrongValues = tally.wrongValues
+        self.passed = !sorted.isEmpty && tally.wrongValues == 0
         let document: JSONValue = [
             "name": "", "op": .text(operation), "auth": "peer", "size": .integer(valueBytes),
             "conns": .integer(clients), "ops": .integer(sorted.count),

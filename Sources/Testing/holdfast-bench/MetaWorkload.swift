@@ -20,7 +20,6 @@ struct MetaWorkload: Sendable {
     static let valueSizesBytes = 1...CatalogLimits.inlineBytes
     static let keyCounts = 1...10_000_000
     static let bucketCounts = 1...64
-    private static let callTimeout: Duration = .seconds(10)
 
     let kind: Kind
     let clients: Int
@@ -30,28 +29,15 @@ struct MetaWorkload: Sendable {
     let keys: Int
     let buckets: Int
 
-    private static func bucketNames(_ count: Int) -> [BucketName] {
-        (0..<count).map { number in
-            guard let name = BucketName("bench-metadata-\(number)") else {
-                brokenInvariant("fixed names are valid")
-            }
-            return name
-        }
-    }
-
-    func run(
-        by cluster: ClusterClient, in environment: any Environment
-    ) async throws(BenchError) -> BenchReport {
-        let objects = try await BenchObjects(
-            cluster: cluster, keys: self.keys, valueBytes: self.valueBytes,
-            names: Self.bucketNames(self.buckets), callTimeout: Self.callTimeout,
-            environment: environment)
+    func run(by cluster: ClusterClient, in environment: any Environment) async throws -> BenchReport
+    {
+        let objects = try await BenchObjects(of: self, cluster, environment)
         if try await objects.areMissing() {
             let filling = await self.measure(
                 objects, kind: .put, count: self.keys, until: Instant(nanoseconds: .max),
                 environment)
             guard filling.errors == 0 else {
-                throw .refused("\(filling.errors) of \(self.keys) initial puts failed")
+                throw BenchError(description: "\(filling.errors) initial puts failed")
             }
         }
         let processorBefore = ProgramEnvironment.processorTime
@@ -110,9 +96,10 @@ final class OperationCount: Sendable {
 
 /// The objects of a workload. Each object's content is derived from its number.
 struct BenchObjects: Sendable {
+    private static let callTimeout: Duration = .seconds(10)
+
     private let cluster: ClusterClient
     private let environment: any Environment
-    private let callTimeout: Duration
     private let keys: Int
     private let valueBytes: Int
     private let buckets: [Bucket]
@@ -121,35 +108,34 @@ struct BenchObjects: Sendable {
 
     /// Creates any missing buckets.
     init(
-        cluster: ClusterClient, keys: Int, valueBytes: Int, names: [BucketName],
-        callTimeout: Duration, environment: any Environment
-    ) async throws(BenchError) {
+        of workload: MetaWorkload, _ cluster: ClusterClient, _ environment: any Environment
+    ) async throws {
         guard let etag = ObjectETag(String(repeating: "0", count: 32)) else {
             brokenInvariant("the ETag is valid")
         }
-        guard let layout = cluster.layout else { throw .refused("the cluster has no layout") }
+        guard let layout = cluster.layout else {
+            throw BenchError(description: "there is no layout")
+        }
         self.cluster = cluster
         self.environment = environment
-        self.callTimeout = callTimeout
-        self.keys = keys
-        self.valueBytes = valueBytes
+        self.keys = workload.keys
+        self.valueBytes = workload.valueBytes
         self.etag = etag
         self.layout = layout.version
         var buckets: [Bucket] = []
-        for name in names {
-            do throws(ClusterError) {
-                buckets.append(
-                    try await Self.bucket(
-                        name, of: cluster, deadline: environment.now + callTimeout))
-            } catch { throw .cluster(error) }
+        for number in 0..<workload.buckets {
+            let deadline = environment.now + Self.callTimeout
+            buckets.append(try await Self.bucket(number, of: cluster, deadline: deadline))
         }
         self.buckets = buckets
     }
 
     private static func bucket(
-        _ name: BucketName, of cluster: ClusterClient, deadline: Instant
+        _ number: Int, of cluster: ClusterClient, deadline: Instant
     ) async throws(ClusterError) -> Bucket {
-        guard let owner = OwnerID("bench") else { brokenInvariant("a fixed name is valid") }
+        guard let owner = OwnerID("bench"), let name = BucketName("bench-metadata-\(number)") else {
+            brokenInvariant("fixed names are valid")
+        }
         let key = try await cluster.generateBucketKey(for: name, deadline: deadline)
         let create = CreateBucket(name: name, owner: owner, wrappedKey: key.bytes)
         let result = try await cluster.submit(create, deadline: deadline)
@@ -158,16 +144,13 @@ struct BenchObjects: Sendable {
         return bucket
     }
 
-    private var deadline: Instant { self.environment.now + self.callTimeout }
+    private var deadline: Instant { self.environment.now + Self.callTimeout }
 
     /// Returns whether the last key is missing, which means that the initial load is incomplete.
-    func areMissing() async throws(BenchError) -> Bool {
+    func areMissing() async throws -> Bool {
         let (bucket, key) = self.name(self.keys - 1)
-        do throws(ClusterError) {
-            return try await self.cluster.query(
-                ObjectQuery(key, in: bucket.name, withManifest: false), deadline: self.deadline)
-                == .absent
-        } catch { throw .cluster(error) }
+        let query = ObjectQuery(key, in: bucket.name, withManifest: false)
+        return try await self.cluster.query(query, deadline: self.deadline) == .absent
     }
 
     /// Submits the catalog command that an edge would for a small PUT.
