@@ -3,7 +3,7 @@
 import {accessKeys, createAccessKey, deleteAccessKey} from "../api/accounts.js";
 import {currentEdge} from "../api/edges.js";
 import {copyField} from "../components/copy-field.js";
-import {showConfirmDialog, showFormDialog, openDialog} from "../components/dialog.js";
+import {confirmAction, openResultDialog, showFormDialog} from "../components/dialog.js";
 import {field, labelled, select} from "../components/form.js";
 import {toast, showError} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
@@ -75,23 +75,16 @@ export function prefixField() {
 }
 
 function showSecret({id, secret}) {
-    const opened = openDialog({
-        title: "Your new access key",
-        content: element("div", {class: "result"},
-            copyField("Access key ID", id), copyField("Secret key", secret),
-            element("p", {class: "hint"}, "Copy the secret key now. It won’t be shown again.")),
-        buttons: [button("Done", () => opened.close(null), {kind: "primary"})],
-        isPersistent: true,
-    });
+    openResultDialog("Your new access key", [
+        copyField("Access key ID", id), copyField("Secret key", secret),
+        element("p", {class: "hint"}, "Copy the secret key now. It won’t be shown again."),
+    ]);
 }
 
 async function deleteKey(key, reload) {
-    const choice = await showConfirmDialog("Delete this access key?",
-        element("p", {}, `Apps that use ${key.id} will lose access to your files.`), [
-            {text: "Cancel", outcome: null},
-            {text: "Delete key", outcome: "delete", kind: "primary danger"},
-        ]);
-    if (choice !== "delete") return;
+    const isConfirmed = await confirmAction("Delete this access key?",
+        `Apps that use ${key.id} will lose access to your files.`, "Delete key");
+    if (!isConfirmed) return;
     try {
         await deleteAccessKey(key);
         toast("Access key deleted");

@@ -3,10 +3,10 @@
 import {send} from "../api/client.js";
 import {edgeURL} from "../api/edges.js";
 import {copyField} from "../components/copy-field.js";
-import {showFormDialog, openDialog} from "../components/dialog.js";
+import {openResultDialog, showFormDialog} from "../components/dialog.js";
 import {field, labelled, select} from "../components/form.js";
 import {qrCode} from "../components/qr-code.js";
-import {button, element} from "../core/dom.js";
+import {element} from "../core/dom.js";
 import {codeField} from "./two-factor.js";
 
 const roles = [
@@ -33,16 +33,13 @@ export async function createAppPassword({username, may_have_password: hasPasswor
     // The password can't be shown again, so it must not depend on the library.
     const code = await qrCode(`nc://login/user:${username}&password:${created.token}&server:${edgeURL("")}`,
         "QR code for the Nextcloud app").catch(() => null);
-    const opened = openDialog({
-        title: "Your app password",
-        content: element("div", {class: "result"}, copyField("Server (WebDAV)", edgeURL("/dav/")),
-            copyField("Username", username), copyField("App password", created.token),
-            element("p", {class: "hint"}, "Copy the password now. It won’t be shown again. "
-                + "You can revoke it under “Devices and apps”."),
-            code, code && element("p", {class: "hint"}, "To sign in to the Nextcloud app, scan this code in the app.")),
-        buttons: [button("Done", () => opened.close(null), {kind: "primary"})],
-        isPersistent: true,
-    });
+    const opened = openResultDialog("Your app password", [
+        copyField("Server (WebDAV)", edgeURL("/dav/")),
+        copyField("Username", username), copyField("App password", created.token),
+        element("p", {class: "hint"}, "Copy the password now. It won’t be shown again. "
+            + "You can revoke it under “Devices and apps”."),
+        code, code && element("p", {class: "hint"}, "To sign in to the Nextcloud app, scan this code in the app."),
+    ]);
     await opened.finished;
     return true;
 }

@@ -1,7 +1,7 @@
 // Single sign-on for a user who is signed in: linking their identity, and signing in at the provider again.
 
 import {beginConfirmation, signInMethods} from "../api/session.js";
-import {openDialog, showConfirmDialog} from "../components/dialog.js";
+import {confirmAction, openDialog} from "../components/dialog.js";
 import {showError} from "../components/toasts.js";
 import {button, element} from "../core/dom.js";
 
@@ -57,9 +57,7 @@ export class SignOnCard {
         const link = async () => {
             const text = administrator ? "As an administrator, you keep your password."
                 : "Your password and two-factor authentication will be removed. WebDAV then needs an app password.";
-            const choice = await showConfirmDialog(`Link your account to ${provider}?`, element("p", {}, text),
-                [{text: "Cancel", outcome: null}, {text: "Link", outcome: "link", kind: "primary"}]);
-            if (choice) await visitProvider();
+            if (await confirmAction(`Link your account to ${provider}?`, text, "Link", "primary")) await visitProvider();
         };
         this.element.replaceChildren(
             element("div", {class: "card-head"}, element("h2", {}, "Single sign-on"), !isLinked && button("Link account", link)),

@@ -2,7 +2,7 @@
 
 import {startTwoFactorSetup, twoFactorStatus, disableTwoFactor, enableTwoFactor} from "../api/session.js";
 import {copyField} from "../components/copy-field.js";
-import {showConfirmDialog, showFormDialog, openDialog} from "../components/dialog.js";
+import {confirmAction, openResultDialog, showFormDialog} from "../components/dialog.js";
 import {field} from "../components/form.js";
 import {qrCode} from "../components/qr-code.js";
 import {toast, showError} from "../components/toasts.js";
@@ -35,12 +35,9 @@ export class TwoFactorCard {
     }
 
     async #turnOff() {
-        const choice = await showConfirmDialog("Turn off two-factor authentication?",
-            element("p", {}, "You will only need your password to sign in."), [
-                {text: "Cancel", outcome: null},
-                {text: "Turn off", outcome: "off", kind: "primary danger"},
-            ]);
-        if (choice !== "off") return;
+        const isConfirmed = await confirmAction("Turn off two-factor authentication?",
+            "You will only need your password to sign in.", "Turn off");
+        if (!isConfirmed) return;
         try {
             await disableTwoFactor();
             toast("Two-factor authentication is off");
@@ -74,16 +71,12 @@ export async function setUpTwoFactor() {
 }
 
 function showRecoveryCodes(codes) {
-    const opened = openDialog({
-        title: "Your recovery codes",
-        content: element("div", {class: "result"},
-            element("p", {}, "If you lose your phone, you can use each code once to sign in."),
-            element("ul", {class: "codes"}, codes.map(code => element("li", {}, code))),
-            copyField("All codes", codes.join(" ")),
-            element("p", {class: "hint"}, "Save them somewhere safe. They won’t be shown again.")),
-        buttons: [button("I’ve saved them", () => opened.close(null), {kind: "primary"})],
-        isPersistent: true,
-    });
+    const opened = openResultDialog("Your recovery codes", [
+        element("p", {}, "If you lose your phone, you can use each code once to sign in."),
+        element("ul", {class: "codes"}, codes.map(code => element("li", {}, code))),
+        copyField("All codes", codes.join(" ")),
+        element("p", {class: "hint"}, "Save them somewhere safe. They won’t be shown again."),
+    ], {action: "I’ve saved them"});
     opened.dialog.querySelector(".copy-field button").focus();
     return opened.finished;
 }

@@ -3,7 +3,7 @@
 import {importUsers} from "../api/accounts.js";
 import {edgeURL} from "../api/edges.js";
 import {copyField} from "../components/copy-field.js";
-import {openDialog, showConfirmDialog, showFormDialog} from "../components/dialog.js";
+import {confirmAction, openDialog, showConfirmDialog, showFormDialog} from "../components/dialog.js";
 import {field} from "../components/form.js";
 import {button, element} from "../core/dom.js";
 import * as format from "../core/format.js";
@@ -25,10 +25,10 @@ export async function showUserImport() {
     if (!checked) return;
     const invalid = withStatus(checked.rows, "invalid");
     const count = format.count(withStatus(checked.rows, "ready").length, "user");
-    const cancel = {text: invalid.length > 0 ? "Close" : "Cancel", outcome: false};
     if (invalid.length > 0) {
-        await showConfirmDialog("Nobody was added", [element("p", {}, "Fix these rows, and try again."), list(invalid)], [cancel]);
-    } else if (await showConfirmDialog(`Add ${count}?`, list(checked.rows), [cancel, {text: "Add users", outcome: true, kind: "primary"}])) {
+        await showConfirmDialog("Nobody was added", [element("p", {}, "Fix these rows, and try again."), list(invalid)],
+            [{text: "Close"}]);
+    } else if (await confirmAction(`Add ${count}?`, list(checked.rows), "Add users", "primary")) {
         await add(checked);
     }
 }

@@ -5,7 +5,7 @@ import {accountPolicy, addUser, invite, removeUser, resetTwoFactor as reset, unl
 import {setQuota as limitDrive} from "../api/cluster.js";
 import {edgeURL} from "../api/edges.js";
 import {copyField} from "../components/copy-field.js";
-import {showConfirmDialog, showFormDialog, openDialog} from "../components/dialog.js";
+import {confirmAction, openResultDialog, showFormDialog} from "../components/dialog.js";
 import {checkbox, field, labelled, select} from "../components/form.js";
 import {toast, showError} from "../components/toasts.js";
 import {button, element} from "../core/dom.js";
@@ -54,13 +54,10 @@ export function edit(user) {
 }
 
 export async function resetTwoFactor(user) {
-    const choice = await showConfirmDialog(`Reset two-factor authentication for ${fullName(user.username)}?`,
-        element("p", {}, "They can sign in with only their password, and set it up again. "
-            + "Make sure that the request really came from them. The reset appears in their activity log."), [
-            {text: "Cancel", outcome: null},
-            {text: "Reset", outcome: "reset", kind: "primary danger"},
-        ]);
-    if (choice !== "reset") return;
+    const isConfirmed = await confirmAction(`Reset two-factor authentication for ${fullName(user.username)}?`,
+        "They can sign in with only their password, and set it up again. "
+            + "Make sure that the request really came from them. The reset appears in their activity log.", "Reset");
+    if (!isConfirmed) return;
     try {
         await reset(user);
         toast(`Reset two-factor authentication for ${fullName(user.username)}`);
@@ -90,15 +87,12 @@ export async function changePolicy() {
 }
 
 export async function resetPassword(user) {
-    const choice = await showConfirmDialog(`Reset the password of ${fullName(user.username)}?`,
-        element("p", {}, "Their password and access keys will stop working, and they will be signed out everywhere. "
+    const isConfirmed = await confirmAction(`Reset the password of ${fullName(user.username)}?`,
+        "Their password and access keys will stop working, and they will be signed out everywhere. "
             + "You will get an invitation link that lets them set a new password. "
             + (user.email_confirmed ? `Whoever reads ${user.email} may get one too, so check that it is theirs. ` : "")
-            + "The reset appears in their activity log."), [
-            {text: "Cancel", outcome: null},
-            {text: "Reset", outcome: "reset", kind: "primary danger"},
-        ]);
-    if (choice !== "reset") return;
+            + "The reset appears in their activity log.", "Reset");
+    if (!isConfirmed) return;
     try {
         await showInvitation(user, await invite(user));
     } catch (error) {
@@ -108,27 +102,21 @@ export async function resetPassword(user) {
 
 export async function unlink(user) {
     const name = fullName(user.username);
-    const choice = await showConfirmDialog(`Unlink ${name} from single sign-on?`,
-        element("p", {}, "They lose the roles that their groups gave them. Unless they have a password, they are signed out "
-            + "everywhere, their access keys stop working, and they need “Reset password” to get back in."), [
-            {text: "Cancel", outcome: null},
-            {text: "Unlink", outcome: "unlink", kind: "primary danger"},
-        ]);
-    if (choice) await unlinkIdentity(user).then(() => toast(`Unlinked ${name}`), error => showError(error, `Couldn’t unlink ${name}`));
+    const isConfirmed = await confirmAction(`Unlink ${name} from single sign-on?`,
+        "They lose the roles that their groups gave them. Unless they have a password, they are signed out "
+            + "everywhere, their access keys stop working, and they need “Reset password” to get back in.", "Unlink");
+    if (isConfirmed) await unlinkIdentity(user).then(() => toast(`Unlinked ${name}`), error => showError(error, `Couldn’t unlink ${name}`));
 }
 
 /** Shows the invitation link, which can't be retrieved later. */
 function showInvitation({username, display_name: name}, {path, lifetime_seconds: seconds, mailed_to: address}) {
     const days = format.count(Math.round(seconds / 86_400), "day");
-    const opened = openDialog({
-        title: address ? `Invited ${name || username}` : `Send this link to ${name || username}`,
-        content: element("div", {class: "result"},
-            address && element("p", {}, `An email is on its way to ${address}. You can also send them this link.`),
-            copyField("Invitation link", edgeURL(name ? `${path}/${encodeURIComponent(name)}` : path)),
-            element("p", {class: "hint"},
-                `The link lets them set a password. It works once, expires in ${days}, and won’t be shown again.`)),
-        buttons: [button("Done", () => opened.close(null), {kind: "primary"})],
-    });
+    const opened = openResultDialog(address ? `Invited ${name || username}` : `Send this link to ${name || username}`, [
+        address && element("p", {}, `An email is on its way to ${address}. You can also send them this link.`),
+        copyField("Invitation link", edgeURL(name ? `${path}/${encodeURIComponent(name)}` : path)),
+        element("p", {class: "hint"},
+            `The link lets them set a password. It works once, expires in ${days}, and won’t be shown again.`),
+    ], {isPersistent: false});
     opened.dialog.querySelector(".copy-field button").focus();
     return opened.finished;
 }
@@ -156,11 +144,7 @@ export function describeUsage({file_bytes: used, quota_bytes: quota}) {
  * @param question a confirmation `{title, text, choice}`, or null for harmless changes
  */
 export async function change(user, changes, outcome, question = null) {
-    const choice = question && await showConfirmDialog(question.title, element("p", {}, question.text), [
-        {text: "Cancel", outcome: null},
-        {text: question.choice, outcome: "change", kind: "primary danger"},
-    ]);
-    if (question && choice !== "change") return;
+    if (question && !await confirmAction(question.title, question.text, question.choice)) return;
     try {
         await updateUser(user, changes);
         toast(`${fullName(user.username)} ${outcome}`);

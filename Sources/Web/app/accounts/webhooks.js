@@ -2,7 +2,7 @@
 
 import {send} from "../api/client.js";
 import {copyField} from "../components/copy-field.js";
-import {openDialog, showConfirmDialog, showFormDialog} from "../components/dialog.js";
+import {confirmAction, openDialog, openResultDialog, showFormDialog} from "../components/dialog.js";
 import {field} from "../components/form.js";
 import {showError, toast} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
@@ -66,14 +66,11 @@ export class WebhookCard {
             save: ({url}) => send("POST", "webhooks", {body: {folder_id: folder.id, url: url.trim()}}),
         });
         if (!created) return;
-        const opened = openDialog({
-            title: "Your new webhook",
-            content: element("div", {class: "result"}, copyField("Signing secret", created.secret),
-                element("p", {class: "hint"}, "Copy the secret now. It won’t be shown again. "
-                    + "The receiver uses it to verify messages, with any Standard Webhooks library.")),
-            buttons: [button("Done", () => opened.close(null), {kind: "primary"})],
-            isPersistent: true,
-        });
+        openResultDialog("Your new webhook", [
+            copyField("Signing secret", created.secret),
+            element("p", {class: "hint"}, "Copy the secret now. It won’t be shown again. "
+                + "The receiver uses it to verify messages, with any Standard Webhooks library."),
+        ]);
         await this.load().catch(showError);
     }
 
@@ -102,9 +99,8 @@ export class WebhookCard {
     }
 
     async #delete({id, host}) {
-        const isConfirmed = await showConfirmDialog("Delete this webhook?",
-            element("p", {}, `${host} will no longer be told about changes.`),
-            [{text: "Cancel", outcome: null}, {text: "Delete webhook", outcome: true, kind: "primary danger"}]);
+        const isConfirmed = await confirmAction("Delete this webhook?",
+            `${host} will no longer be told about changes.`, "Delete webhook");
         if (!isConfirmed) return;
         await send("DELETE", `${this.#path}/${id}`);
         toast("Webhook deleted");

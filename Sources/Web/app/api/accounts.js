@@ -38,7 +38,6 @@ export function searchDirectory(text, signal) {
     return send("GET", "directory", {query: {q: text}, signal}).then(response => response.results);
 }
 
-/** @returns `{directory, require_two_factor}` */
 export function branding() {
     return send("GET", "branding");
 }
@@ -47,6 +46,7 @@ export function setBranding(body) {
     return send("PUT", "branding", {body});
 }
 
+/** @returns `{directory, require_two_factor}` */
 export function accountPolicy() {
     return send("GET", "policy");
 }

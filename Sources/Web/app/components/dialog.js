@@ -56,6 +56,19 @@ export function showConfirmDialog(title, content, choices) {
     return opened.finished;
 }
 
+/** Resolves to whether the user chooses `action` rather than cancelling. `content` is a text or nodes. */
+export async function confirmAction(title, content, action, kind = "primary danger") {
+    return await showConfirmDialog(title, typeof content === "string" ? element("p", {}, content) : content,
+        [{text: "Cancel", outcome: false}, {text: action, outcome: true, kind}]) ?? false;
+}
+
+/** Like `openDialog`, for a secret that is shown only once. */
+export function openResultDialog(title, content, {action = "Done", isPersistent = true} = {}) {
+    const buttons = [button(action, () => opened.close(null), {kind: "primary"})];
+    const opened = openDialog({title, content: element("div", {class: "result"}, content), buttons, isPersistent});
+    return opened;
+}
+
 /** Shows a form and returns the result of `save(values)`, or null if cancelled. The form displays errors. */
 export function showFormDialog({title, content, action, save, kind}) {
     const form = createForm({

@@ -3,7 +3,7 @@
 import {maxPendingChanges} from "../api/batch.js";
 import {sleep} from "../api/client.js";
 import * as drive from "../api/drive.js";
-import {showConfirmDialog, promptForName} from "../components/dialog.js";
+import {confirmAction, promptForName, showConfirmDialog} from "../components/dialog.js";
 import {toast, showError} from "../components/toasts.js";
 import {element} from "../core/dom.js";
 import {loadDeferred} from "../core/deferred.js";
@@ -158,7 +158,7 @@ export class FileActions {
             links.push(...found.links);
         });
         if (checked.length < files.length) return false;
-        return count === 0 || await confirmLinkDeletion(count, links.slice(0, maxListedLinks), folder) === "move";
+        return count === 0 || await confirmLinkDeletion(count, links.slice(0, maxListedLinks), folder);
     }
 
     /** Restores a file that was moved over another, and reverts the other to its previous version. */
@@ -353,25 +353,19 @@ async function finished(operation) {
     return response.total_items === undefined ? response : waitForJob(response);
 }
 
-/**
- * @param links those of the `count` links that the user may see
- * @returns "move", or null
- */
+/** @param links those of the `count` links that the user may see */
 function confirmLinkDeletion(count, links, folder) {
     const rows = links.map(link => element("li", {}, element("div", {},
         element("strong", {}, link.file.name),
         element("small", {}, link.label && `${link.label} · `, "created by ", nameOf(link.created_by),
             ` · in ${locationOf(link.file)}`))));
     const unlisted = count - links.length;
-    return showConfirmDialog(`${format.count(count, "link")} will stop working`, [
+    return confirmAction(`${format.count(count, "link")} will stop working`, [
         element("p", {}, `“${folderName(folder)}” is in another drive. Moving there permanently deletes the links, `
             + "and sharing settings aren’t carried over."),
         rows.length > 0 && element("ul", {class: "plain-list"}, rows),
         rows.length > 0 && unlisted > 0 && element("p", {class: "hint"}, `And ${format.number(unlisted)} more.`),
-    ], [
-        {text: "Cancel", outcome: null},
-        {text: "Move and delete links", outcome: "move", kind: "primary danger"},
-    ]);
+    ], "Move and delete links");
 }
 
 /** @returns "replace", "keep", "skip", or null */

@@ -1,7 +1,7 @@
 // The version history dialog.
 
 import * as drive from "../api/drive.js";
-import {showConfirmDialog, openDialog} from "../components/dialog.js";
+import {confirmAction, openDialog} from "../components/dialog.js";
 import {toast, showError} from "../components/toasts.js";
 import {button, element, iconButton} from "../core/dom.js";
 import * as format from "../core/format.js";
@@ -25,11 +25,7 @@ export async function showVersions(file, feed) {
     };
     const remove = async version => {
         const what = version ? `the version from ${format.exactDate(version.uploaded_at)}` : "all previous versions";
-        const choice = await showConfirmDialog(`Delete ${what}?`, element("p", {}, "This can’t be undone."), [
-            {text: "Cancel", outcome: null},
-            {text: "Delete permanently", outcome: "delete", kind: "primary danger"},
-        ]);
-        if (choice !== "delete") return;
+        if (!await confirmAction(`Delete ${what}?`, "This can’t be undone.", "Delete permanently")) return;
         try {
             await drive.deleteVersions(file, version);
         } catch (error) {

@@ -112,11 +112,10 @@ export class LinkFolder {
     }
 
     #mount() {
-        const areTiles = () => this.#grid.element.classList.contains("tiles");
         const toggle = iconButton("tiles", "Grid view", () => {
-            this.#grid.showTiles(!areTiles());
-            toggle.setAttribute("aria-pressed", areTiles());
-        }, {"aria-pressed": String(areTiles())});
+            this.#grid.showTiles(!this.#grid.areTiles);
+            toggle.setAttribute("aria-pressed", this.#grid.areTiles);
+        }, {"aria-pressed": String(this.#grid.areTiles)});
         this.#listing.closest(".link-page").classList.add("has-grid");
         // The form would otherwise be out of sight below a long list.
         this.#listing.before(...document.querySelectorAll(".upload-form"));

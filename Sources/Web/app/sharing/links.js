@@ -4,7 +4,7 @@ import {edgeURL} from "../api/edges.js";
 import {mailLink, mailPreferences} from "../api/mail.js";
 import {updateLink, deleteLink, revealLink} from "../api/sharing.js";
 import {copyField} from "../components/copy-field.js";
-import {openDialog, showConfirmDialog, showFormDialog} from "../components/dialog.js";
+import {confirmAction, openDialog, showFormDialog} from "../components/dialog.js";
 import {field as inputField, labelled, select} from "../components/form.js";
 import {choice} from "../components/saving-dialog.js";
 import {toast, showError} from "../components/toasts.js";
@@ -151,9 +151,8 @@ export class LinkCard {
     async #remove(onRemove) {
         const seconds = this.#link.public_cache_seconds;
         const copies = seconds ? `, but cached copies may be available for ${cacheTimeTitle(seconds)}` : "";
-        const isConfirmed = await showConfirmDialog("Remove the link?",
-            element("p", {}, `It will stop working${copies}. This can’t be undone.`),
-            [{text: "Cancel", outcome: false}, {text: "Remove link", outcome: true, kind: "primary danger"}]);
+        const isConfirmed = await confirmAction("Remove the link?",
+            `It will stop working${copies}. This can’t be undone.`, "Remove link");
         if (!isConfirmed) return;
         this.#dialog.save(async () => {
             await deleteLink(this.#file, this.#link);

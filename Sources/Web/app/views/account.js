@@ -69,8 +69,6 @@ export class AccountView {
             this.#webhooks.load(), this.#mail.load(user), this.#signOn.load(user)]);
     }
 
-    close() {}
-
     #showUser() {
         const {username, display_name: name, email, administrator, may_have_password: hasPassword} = this.#user;
         const details = [email, administrator && "Administrator"].filter(Boolean).join(" · ");

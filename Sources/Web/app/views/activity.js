@@ -79,8 +79,6 @@ export class ActivityView {
         await this.#choose(this.#drive ?? names[0]?.key);
     }
 
-    close() {}
-
     async #choose(drive) {
         this.#drive = drive;
         this.#entries = [];

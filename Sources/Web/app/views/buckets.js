@@ -4,7 +4,7 @@ import {createScopedKey, keyRow, prefixField} from "../accounts/access-keys.js";
 import {accessKeys} from "../api/accounts.js";
 import {send} from "../api/client.js";
 import {currentEdge} from "../api/edges.js";
-import {promptForName, showConfirmDialog, showFormDialog} from "../components/dialog.js";
+import {confirmAction, promptForName, showFormDialog} from "../components/dialog.js";
 import {field} from "../components/form.js";
 import {showError} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
@@ -38,8 +38,6 @@ export class BucketsView {
             ...buckets.map(bucket => this.#createCard(bucket, keys.filter(key => key.bucket === bucket.name))));
         document.getElementById(focused)?.querySelector("footer button").focus();
     }
-
-    close() {}
 
     /** A button that reloads the view after `run()`, even if that has failed halfway. */
     #action(text, run, attributes = {}) {
@@ -91,8 +89,7 @@ async function setPublic(name, isPublic) {
     const effect = isPublic
         ? `Anyone who knows an object’s name can download it from ${currentEdge().origin}/${name}/ without signing in.`
         : "This removes the policy’s public statements and turns off public ACLs. Keys and signed URLs keep working.";
-    const isConfirmed = await showConfirmDialog(`Make “${name}” ${state}?`, element("p", {}, effect),
-        [{text: "Cancel", outcome: null}, {text: `Make ${state}`, outcome: true, kind: "primary"}]);
+    const isConfirmed = await confirmAction(`Make “${name}” ${state}?`, effect, `Make ${state}`, "primary");
     if (isConfirmed) await send("PUT", `buckets/${name}/access`, {body: {public: isPublic}});
 }
 

@@ -1,7 +1,7 @@
 // The links in all drives: the user's own, or everybody's for administrators.
 
 import {pageOfLinks, revokeListed} from "../api/sharing.js";
-import {showConfirmDialog} from "../components/dialog.js";
+import {confirmAction} from "../components/dialog.js";
 import {Grid} from "../components/grid.js";
 import {openMenu} from "../components/menu.js";
 import {tabs} from "../components/tabs.js";
@@ -56,8 +56,6 @@ class LinksView {
         return this.#load(null);
     }
 
-    close() {}
-
     async #load(cursor) {
         const page = await pageOfLinks(this.#list, {cursor});
         if (cursor && cursor !== this.#cursor) return;
@@ -71,9 +69,8 @@ class LinksView {
 
     /** Revokes one `link`, those of a `user`, or else all, including those that aren't shown yet. */
     async #revoke(what, {link, user}) {
-        const isConfirmed = await showConfirmDialog(`Revoke ${what}?`,
-            element("p", {}, "Revoked links stop working within a second. This can’t be undone."),
-            [{text: "Cancel", outcome: false}, {text: "Revoke", outcome: true, kind: "primary danger"}]);
+        const isConfirmed = await confirmAction(`Revoke ${what}?`,
+            "Revoked links stop working within a second. This can’t be undone.", "Revoke");
         if (!isConfirmed) return;
         let count = 0;
         try {

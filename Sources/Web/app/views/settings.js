@@ -44,8 +44,6 @@ export class SettingsView {
         show(section);
         this.#cards.replaceChildren(links, card, tester ?? "", panel);
     }
-
-    close() {}
 }
 
 /** The form has `changes()`, and `save()`, which returns whether the server accepted them. */

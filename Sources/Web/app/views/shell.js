@@ -35,9 +35,9 @@ import {Navigation} from "./navigation.js";
  *
  * A view is constructed with `{user, feed, notifications, received, navigation, search, uploader, refresh, cluster,
  * showUser}`. `SearchBox.attach` describes how it can use the search box. It has
- * an `element`, `open(names)`, which receives the rest of the route, and `close()`. `open` is called once the feed is
+ * an `element` and `open(names)`, which receives the rest of the route. `open` is called once the feed is
  * ready, unless the view sets `awaitsFeed`, and again after `refresh()`. The optional `fail(error)` handles errors of
- * `open`, and the optional `showUsage(drive)` receives changes of the storage usage.
+ * `open`, the optional `showUsage(drive)` receives changes of the storage usage, and the optional `close()` cleans up.
  */
 const views = [
     {name: "files", title: "My files", icon: "folder", View: FilesView},
@@ -140,7 +140,7 @@ export class Shell {
         this.#queue.suspend();
         this.#context.feed.stop();
         this.#context.notifications.stop();
-        this.#current?.view.close();
+        this.#current?.view.close?.();
         return this.#queue;
     }
 
@@ -172,7 +172,7 @@ export class Shell {
     }
 
     #enter(entry, View) {
-        this.#current?.view.close();
+        this.#current?.view.close?.();
         this.#current?.view.element.remove();
         this.#current = {entry, view: new View(this.#context)};
         this.#main.append(this.#current.view.element);

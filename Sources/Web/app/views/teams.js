@@ -50,8 +50,6 @@ export class TeamsView {
             element("p", {}, "Each team has a shared drive, and you can share files with a whole team.")]));
     }
 
-    close() {}
-
     async #run(action) {
         await action;
         await this.#refresh();

@@ -1,7 +1,7 @@
 // The trash: all that the user may restore, in their own drive, in team drives and in shared folders.
 
 import * as drive from "../api/drive.js";
-import {showConfirmDialog} from "../components/dialog.js";
+import {confirmAction} from "../components/dialog.js";
 import {Grid} from "../components/grid.js";
 import {openMenu} from "../components/menu.js";
 import {selectionBar} from "../components/selection-bar.js";
@@ -170,9 +170,6 @@ export class TrashView {
     }
 }
 
-async function confirmDeletion(question, note = "") {
-    return await showConfirmDialog(question, element("p", {}, `${note}This can’t be undone.`), [
-        {text: "Cancel", outcome: null},
-        {text: "Delete permanently", outcome: "delete", kind: "primary danger"},
-    ]) === "delete";
+function confirmDeletion(question, note = "") {
+    return confirmAction(question, `${note}This can’t be undone.`, "Delete permanently");
 }

@@ -59,8 +59,6 @@ export class UsersView {
         this.find();
     }
 
-    close() {}
-
     submitSearch() {
         this.#grid.element.focus();
     }
