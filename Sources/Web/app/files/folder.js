@@ -9,8 +9,8 @@ export class Folder {
     file;
     isComplete = false;
     #files = new Map();
-    /** Changes that arrived during loading. They may be newer than the listing. */
-    #pendingChanges = [];
+    /** Changes that arrived during loading. They may be newer than the listing. Null after loading. */
+    #pendingChanges = null;
     /** Counts calls of `load`, to discard the responses of earlier ones. */
     #loads = 0;
 
@@ -40,7 +40,7 @@ export class Folder {
             this.#apply(pendingChanges);
             onPage();
         }
-        this.#pendingChanges = [];
+        if (number === this.#loads) this.#pendingChanges = null;
     }
 
     /**
@@ -50,7 +50,7 @@ export class Folder {
      * (`isMoved`), and whether other folders changed (`isChangedElsewhere`)
      */
     apply(changes) {
-        this.#pendingChanges.push(...changes);
+        this.#pendingChanges?.push(...changes);
         return this.#apply(changes);
     }
 
