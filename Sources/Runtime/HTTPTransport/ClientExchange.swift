@@ -18,6 +18,8 @@ final class ClientExchange {
     private var isBodySent = false
     /// A successful response that arrived while the body was still being sent.
     private var earlyHead: ResponseHead?
+    /// The total size of the interim responses, which share the limit of one head.
+    private var interimBytes = 0
 
     /// How often to check for an early response while writes are blocked.
     private static let responseCheckInterval: Duration = .milliseconds(100)
@@ -261,7 +263,12 @@ final class ClientExchange {
             received.consume(consumed)
             // No HTTP follows a 101.
             let isFinal = !head.status.isInterim || head.status == .switchingProtocols
-            return isFinal ? .final(head) : .interim(head.status)
+            if isFinal { return .final(head) }
+            // Only a wait checks the deadline, and a server that keeps sending never causes one.
+            self.interimBytes += consumed
+            let limit = self.settings.limits.headBytes
+            guard self.interimBytes <= limit else { throw .responseTooLarge(limit: limit) }
+            return .interim(head.status)
         }
     }
 }

@@ -307,6 +307,30 @@ extension HTTPClient {
         }
     }
 
+    @Test func `a flood of interim responses fails the request`() throws {
+        let environment = MemoryEnvironment()
+        let limit = HTTPClientSettings().limits.headBytes
+        try environment.memoryLoop.run {
+            let listener = try environment.listen(on: anywhere, loop: environment.memoryLoop)
+            defer { listener.close() }
+            environment.memoryLoop.spawn {
+                do {
+                    let server = ScriptedClient(stream: try await listener.accept())
+                    _ = try await server.read(until: "\r\n\r\n")
+                    try await server.send(
+                        String(repeating: "HTTP/1.1 100 Continue\r\n\r\n", count: limit / 20))
+                } catch {
+                    // The client has closed the connection.
+                }
+            }
+            let client = HTTPClient(environment, loop: environment.memoryLoop)
+            let soon = environment.now + .seconds(5)
+            await #expect(throws: HTTPClientError.responseTooLarge(limit: limit)) {
+                try await client.text(.get, "/", HTTPEndpoint(listener.address), deadline: soon)
+            }
+        }
+    }
+
     @Test func `a connection with bytes after the response is not reused`() throws {
         let environment = MemoryEnvironment()
         try environment.memoryLoop.run {
