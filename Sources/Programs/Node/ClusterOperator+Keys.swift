@@ -29,6 +29,8 @@ extension ClusterOperator {
 
     /// Creates an access key for an owner, who doesn't need to exist yet. The secret can't be
     /// retrieved again.
+    ///
+    /// - Throws: `OperatorError.refused` if the owner is a deleted user.
     package func createAccessKey(
         for owner: OwnerID, scope: KeyScope? = nil
     ) async throws(OperatorError) -> (id: AccessKeyID, secret: String) {
@@ -37,9 +39,11 @@ extension ClusterOperator {
         guard let id = AccessKeyID(name) else {
             brokenInvariant("\(name) is a valid access key ID")
         }
-        let epoch = try await self.mappingErrors { () async throws(ClusterError) in
-            try await self.cluster.user(owner, deadline: self.deadline)?.keyEpoch ?? 0
+        let user = try await self.mappingErrors { () async throws(ClusterError) in
+            try await self.cluster.user(owner, deadline: self.deadline)
         }
+        guard user?.isRemoved != true else { throw .refused("user \(owner) was deleted") }
+        let epoch = user?.keyEpoch ?? 0
         let made = try await self.addCredential(.accessKey(id)) {
             made async throws(OperatorError) in
             let key = AccessKey(

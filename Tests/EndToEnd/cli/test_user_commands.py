@@ -101,3 +101,8 @@ def test_remove_without_a_new_owner_needs_confirmation(cluster, user):
     assert user.name in cluster.admin("user", "list")
     cluster.admin("user", "remove", user.name, "--transfer-to", "nobody", "--yes")
     assert user.name not in cluster.admin("user", "list")
+
+
+def test_a_deleted_user_gets_no_access_key(cluster, user):
+    cluster.admin("user", "remove", user.name, "--transfer-to", "nobody", "--yes")
+    assert "was deleted" in cluster.admin("key", "create", user.name, fails=True)
