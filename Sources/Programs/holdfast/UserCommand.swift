@@ -81,9 +81,20 @@ enum UserCommand {
         user.adoptsOwner = call.options.flag("adopt")
         user.changes = try Self.profile(call.options)
         let password = try await Self.password(call)
-        user.password = password
-        try await call.cluster().withAccounts { try await $0.create(user) }
-        if !call.options.isGiven("password-file") { OutputLine.write(password) }
+        let isGiven = call.options.isGiven("password-file")
+        try await call.cluster().withAccounts { accounts in
+            if try await accounts.config().allowsPasswords || user.isAdministrator {
+                user.password = password
+            } else if isGiven {
+                throw CommandError.failed("passwords are turned off; omit --password-file")
+            }
+            try await accounts.create(user)
+        }
+        if user.password == nil {
+            ErrorLine.note("passwords are turned off, so \(user.name) has none")
+        } else if !isGiven {
+            OutputLine.write(password)
+        }
     }
 
     private static func addAll(_ call: Invocation) async throws {

@@ -106,3 +106,11 @@ def test_remove_without_a_new_owner_needs_confirmation(cluster, user):
 def test_a_deleted_user_gets_no_access_key(cluster, user):
     cluster.admin("user", "remove", user.name, "--transfer-to", "nobody", "--yes")
     assert "was deleted" in cluster.admin("key", "create", user.name, fails=True)
+
+
+def test_only_administrators_get_a_password_while_passwords_are_off(own_cluster):
+    own_cluster.configure("sso", issuer="http://127.0.0.1:9", client_id="id", client_secret="secret", passwords="off")
+    assert own_cluster.admin("user", "add", "anna") == ""
+    assert len(own_cluster.admin("user", "add", "boss", "--administrator")) >= 16
+    assert "turned off" in own_cluster.admin(
+        "user", "add", "carl", "--password-file", "/dev/stdin", input="a long password\n", fails=True)
