@@ -13,5 +13,9 @@ export function writeFiles(event, files) {
 /** @returns `{isCut, files}` of a paste event, or null */
 export function readFiles(event) {
     const text = event.clipboardData.getData(ownType);
-    return text === "" ? null : JSON.parse(text);
+    if (text === "") return null;
+    const pasted = JSON.parse(text);
+    // Any site can write this type, and IDs become part of the paths of requests.
+    const isID = id => /^[\w.-]+:\w+$/.test(id);
+    return pasted.files.every(({id, parent_id: parent}) => isID(id) && (!parent || isID(parent))) ? pasted : null;
 }
