@@ -8,7 +8,6 @@ import HTTPTransport
 import IORuntime
 import ObjectAccess
 import Primitives
-import SignedURLs
 import Synchronization
 import Telemetry
 
@@ -414,7 +413,7 @@ final class CacheResponder: HTTPResponder {
         }
         guard FilesAPI.handles(exchange.head) else {
             return await exchange.refuse(refusal, contentType: "application/xml") {
-                SignedURLErrorDocument.write(refusal, resource: exchange.head.path, id: exchange.id)
+                refusal.s3Document(resource: exchange.head.path, id: exchange.id)
             }
         }
         await exchange.refuse(refusal, contentType: "application/problem+json") {

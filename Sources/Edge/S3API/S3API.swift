@@ -42,9 +42,7 @@ package struct S3API: EdgeAPI {
         if PostObjectOperation.isForm(exchange.head),
             !exchange.head.headers.contains("authorization")
         {
-            return try await PostObjectOperation.post(
-                exchange, self.authenticator
-            ) {
+            return try await PostObjectOperation.post(exchange, self.authenticator) {
                 try self.request(exchange, of: $0)
             }
         }
@@ -62,7 +60,7 @@ package struct S3API: EdgeAPI {
         if isSigV2, call.route.subresource != "",
             !SigV2Claim.signedParameters.contains(call.route.subresource)
         {
-            throw S3Refusal(.accessDenied, "\(call.route.name) requires Signature Version 4")
+            throw S3Refusal(.forbidden, "\(call.route.name) requires Signature Version 4")
         }
         try await call.perform(request)
     }

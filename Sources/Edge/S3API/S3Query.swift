@@ -17,16 +17,12 @@ package struct S3Query: Equatable, Sendable {
     /// - Parameter isPresigned: If `true`, omits the `x-amz-` parameters that stand in for headers.
     /// - Throws: `InvalidURI` if the encoding is invalid.
     package init(_ rawQuery: ArraySlice<UInt8>?, isPresigned: Bool = false) throws {
-        guard let rawQuery, !rawQuery.isEmpty else {
-            self.parameters = []
-            return
-        }
         var parameters: [Parameter] = []
-        for piece in QueryParameter.split(rawQuery) {
+        for piece in rawQuery.map(QueryParameter.split) ?? [] {
             guard let name = PercentCoding.decode(piece.name),
                 let value = PercentCoding.decode(piece.value ?? []),
                 let text = String(validating: name, as: UTF8.self)
-            else { throw S3Refusal(.invalidURI) }
+            else { throw S3Refusal(.malformedTarget) }
             if isPresigned, SignedParameters.isHeader(text) { continue }
             parameters.append(Parameter(name: text, value: value))
         }
@@ -118,8 +114,6 @@ package struct S3Query: Equatable, Sendable {
     }
 
     private static func notImplemented(_ parameter: Parameter) -> S3Refusal {
-        var refusal = S3Refusal(.notImplemented)
-        refusal.details = [.init("Parameter", parameter.name)]
-        return refusal
+        S3Refusal(.notImplemented).with(["Parameter": parameter.name])
     }
 }

@@ -1,28 +1,31 @@
 import Catalog
-import Formats
 import Gateway
+import HTTPSyntax
 import ObjectAccess
 import Signing
 
 /// A `Refusal` with its S3 error code.
 @dynamicMemberLookup
 package struct S3Refusal: RefusalConvertible, Equatable, Sendable {
-    /// The `Code` element. It is a string because signature errors have codes beyond `S3ErrorCode`.
+    /// The `Code` element.
     package let code: String
     package private(set) var refusal: Refusal
 
-    package init(_ code: S3ErrorCode, _ message: String? = nil, cause: String? = nil) {
+    package init(_ code: S3ErrorCode, _ message: String? = nil) {
         self.code = code.rawValue
         self.refusal = Refusal(
-            code.kind ?? .protocolSpecific, status: code.status, message ?? code.message,
-            cause: cause)
+            .protocolSpecific, status: code.definition.status, message ?? code.definition.message)
+    }
+
+    package init(_ kind: Refusal.Kind, _ message: String? = nil, cause: String? = nil) {
+        self.init(Refusal(kind, message, cause: cause))
     }
 
     package init(_ refusal: Refusal) {
-        let code = refusal == .reauthenticationRequired ? refusal.code : refusal.signature?.code
-        self.code = code ?? S3ErrorCode(refusal.kind).rawValue
+        self.code = refusal == .reauthenticationRequired ? refusal.code : refusal.s3Code
         self.refusal = refusal
-        if refusal.kind == .overloaded { self.refusal.status = S3ErrorCode.slowDown.status }
+        // The SDKs expect 503 where the other APIs have 429.
+        if refusal.kind == .overloaded { self.refusal.status = .unavailable }
     }
 
     /// Converts whatever a handler throws.
@@ -34,7 +37,7 @@ package struct S3Refusal: RefusalConvertible, Equatable, Sendable {
             case BucketRefusal.aclsDisabled: S3Refusal(.accessControlListNotSupported)
             case BucketRefusal.hasPublicACL: S3Refusal(.invalidBucketACL)
             case BucketRefusal.lockNeedsVersioning: S3Refusal(.invalidBucketState)
-            case AWSChunkedDecoder.Failure.truncated: S3Refusal(Refusal(.incompleteBody))
+            case AWSChunkedDecoder.Failure.truncated: S3Refusal(.incompleteBody)
             case AWSChunkedDecoder.Failure.trailer: S3Refusal(.malformedTrailer)
             case is AWSChunkedDecoder.Failure:
                 S3Refusal(.invalidRequest, "The aws-chunked body is malformed")
@@ -51,22 +54,19 @@ package struct S3Refusal: RefusalConvertible, Equatable, Sendable {
         self.refusal[keyPath: path]
     }
 
-    package subscript<Value>(dynamicMember path: WritableKeyPath<Refusal, Value>) -> Value {
-        get { self.refusal[keyPath: path] }
-        set { self.refusal[keyPath: path] = newValue }
+    /// Returns the refusal with further elements for its document.
+    func with(_ details: KeyValuePairs<String, String>) -> S3Refusal {
+        var detailed = self
+        detailed.refusal.details = details.map { .init($0.key, $0.value) }
+        return detailed
+    }
+
+    static func notImplemented(header name: StaticString) -> S3Refusal {
+        S3Refusal(.notImplemented).with(["Header": name.description])
     }
 
     /// Returns the XML body of the error response.
     package func document(resource: ArraySlice<UInt8>, id: RequestID) -> [UInt8] {
-        var xml = XMLWriter()
-        xml.element("Error") { xml in
-            xml.element("Code", self.code)
-            xml.element("Message", self.refusal.message)
-            for detail in self.refusal.details { xml.element(named: detail.name, detail.value) }
-            xml.element("Resource", utf8: resource)
-            xml.element("RequestId", id.text)
-            xml.element("HostId", id.host)
-        }
-        return xml.bytes
+        self.refusal.s3Document(code: self.code, resource: resource, id: id)
     }
 }

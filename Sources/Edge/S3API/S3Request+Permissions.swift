@@ -117,7 +117,7 @@ extension Permission {
     /// Throws 403 if the client expects the bucket to have another owner.
     func checkOwner(_ expected: String?) throws {
         guard let expected, expected != self.bucket.owner.text else { return }
-        throw S3Refusal(.accessDenied, "The bucket does not belong to \(expected)")
+        throw S3Refusal(.forbidden, "The bucket does not belong to \(expected)")
     }
 
     /// Replaces an error that says that the object doesn't exist, unless the requester may list it.

@@ -65,9 +65,7 @@ import Signing
 
     /// Reads a small XML body, and returns its root. Throws `MalformedXML` for another root.
     func document(_ name: String) async throws -> XMLElement {
-        let root = try XMLElement.read(request: try await self.collectBody())
-        guard root.name == name else { throw S3Refusal(.malformedXML) }
-        return root
+        try XMLElement.read(name, request: try await self.collectBody())
     }
 
     /// Reads and verifies a small body, like `document`.
@@ -106,9 +104,7 @@ import Signing
 
     /// Sends a 200 response with an XML document.
     func respond(_ root: StaticString, _ content: (inout XMLWriter) -> Void) async {
-        var xml = XMLWriter()
-        xml.element(root, namespace: XMLWriter.s3Namespace, content)
-        await self.respond(xml)
+        await self.respond(XMLWriter(s3: root, content))
     }
 
     /// Sends a 200 response with an XML body.

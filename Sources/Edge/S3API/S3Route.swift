@@ -145,7 +145,7 @@ package struct S3Call: Sendable {
             throw S3Refusal(.keyTooLong)
         }
         guard let key = ObjectKey(utf8: key) else {
-            throw S3Refusal(.invalidURI, "The key is not UTF-8")
+            throw S3Refusal(.malformedTarget, "The key is not UTF-8")
         }
         self.route = try S3Route.find(method, .object, query)
         self.key = key
@@ -168,7 +168,7 @@ package struct S3Call: Sendable {
         let slash = rest.firstIndex(of: UInt8(ascii: "/")) ?? rest.endIndex
         guard let bucket = PercentCoding.decode(rest[..<slash]),
             let key = PercentCoding.decode(rest[slash...].dropFirst())
-        else { throw S3Refusal(.invalidURI) }
+        else { throw S3Refusal(.malformedTarget) }
         return (bucket, key)
     }
 

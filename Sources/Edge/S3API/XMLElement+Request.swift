@@ -15,6 +15,13 @@ extension XMLElement {
         }
     }
 
+    /// Like `read(request:)`, but also throws if the root has another name.
+    static func read(_ name: String, request body: [UInt8]) throws -> XMLElement {
+        let root = try Self.read(request: body)
+        guard root.name == name else { throw S3Refusal(.malformedXML) }
+        return root
+    }
+
     /// Throws `MalformedXML` for an unknown or repeated child, which must not be ignored.
     func allow(_ names: String..., repeating: String? = nil) throws {
         var unused = Set(names)
@@ -41,6 +48,9 @@ extension XMLElement {
 }
 
 extension XMLWriter {
-    /// The namespace of S3's documents.
-    static let s3Namespace: StaticString = "http://s3.amazonaws.com/doc/2006-03-01/"
+    /// Writes a whole document in S3's namespace.
+    init(s3 root: StaticString, _ content: (inout XMLWriter) -> Void) {
+        self.init()
+        self.element(root, namespace: "http://s3.amazonaws.com/doc/2006-03-01/", content)
+    }
 }

@@ -10,7 +10,7 @@ import Signing
 extension SignedURLAPI {
     /// Serves `POST /f/BUCKET/KEY?check=link&hf-policy=…&hf-signature=…`, which reports whether a
     /// signed URL is currently valid for this client without accessing the object.
-    func checkLink(_ rawPath: ArraySlice<UInt8>, _ exchange: APIExchange) async throws {
+    func checkURL(_ rawPath: ArraySlice<UInt8>, _ exchange: APIExchange) async throws {
         let signedURL = try await self.authenticURL(exchange)
         try self.cluster.clock.requireSynchronized()
         let request = SignedURLRequest(

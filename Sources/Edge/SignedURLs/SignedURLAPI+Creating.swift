@@ -41,11 +41,7 @@ package struct NewSignedURLRequest: Equatable, Sendable {
         self.startsSeconds = start
         self.methods = try Self.readMethods(values["methods"] ?? "GET")
         self.path = try Self.readPath(rawPath, scope: values["scope"] ?? "exact")
-        let name = self.path.bytes.prefix { $0 != UInt8(ascii: "/") }
-        guard let bucket = BucketName(String(decoding: name, as: UTF8.self)) else {
-            throw Refusal(.invalidBucketName)
-        }
-        self.bucket = bucket
+        self.bucket = try SignedURLAPI.bucket(of: self.path)
         self.network = values["network"].flatMap { IPNetwork($0) }
         guard values["network"] == nil || self.network != nil else {
             throw Refusal(.invalidArgument, "network must be an IP address or a CIDR range")
@@ -117,12 +113,12 @@ package struct NewSignedURLRequest: Equatable, Sendable {
 
 extension SignedURLAPI {
     /// Creates a signed URL. The bucket's owner must have signed the request.
-    func createLink(_ rawPath: ArraySlice<UInt8>, _ exchange: APIExchange) async throws {
+    func createURL(_ rawPath: ArraySlice<UInt8>, _ exchange: APIExchange) async throws {
         let requester = try await self.authenticator.authenticate(exchange)
         let wanted = try NewSignedURLRequest(rawPath: rawPath, rawQuery: exchange.head.query)
-        let bucket: Bucket
         // Bypass the cache, because a signed URL with a stale epoch would never work.
-        bucket = try await self.access.buckets.bucket(wanted.bucket, deadline: exchange.deadline)
+        let bucket = try await self.access.buckets.bucket(
+            wanted.bucket, deadline: exchange.deadline)
         try await Authority(self.access) { _, _ in BucketPermissions(bucket) }
             .authorize(
                 requester.principal, AccessRequest(.manageSignedURLs), in: bucket.name,

@@ -68,10 +68,7 @@ extension SignedURLAPI {
     private func ownBucket(
         of path: SignedURLPath, _ requester: Requester, _ exchange: APIExchange
     ) async throws -> BucketName {
-        let name = path.bytes.prefix { $0 != UInt8(ascii: "/") }
-        guard let bucket = BucketName(String(decoding: name, as: UTF8.self)) else {
-            throw Refusal(.invalidBucketName)
-        }
+        let bucket = try Self.bucket(of: path)
         try await Authority(self.access).authorize(
             requester.principal, AccessRequest(.manageSignedURLs), in: bucket, for: exchange)
         return bucket

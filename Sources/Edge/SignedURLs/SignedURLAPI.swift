@@ -57,8 +57,8 @@ package final class SignedURLAPI: EdgeAPI {
         let rawPath = exchange.head.path.dropFirst(Self.pathPrefix.count)
         if exchange.head.method == .post {
             switch try SignedURLOperation(rawQuery: exchange.head.query) {
-            case .create: try await self.createLink(rawPath, exchange)
-            case .check: try await self.checkLink(rawPath, exchange)
+            case .create: try await self.createURL(rawPath, exchange)
+            case .check: try await self.checkURL(rawPath, exchange)
             case .revokeURL: try await self.revokeURL(exchange)
             case .revokeSigned(let revoked):
                 try await self.revokeSigned(rawPath, revoked, exchange)
@@ -73,7 +73,7 @@ package final class SignedURLAPI: EdgeAPI {
     package func refuse(_ error: any Error, _ exchange: APIExchange) async {
         let refusal = Refusal(of: error)
         await exchange.refuse(refusal, contentType: "application/xml") {
-            SignedURLErrorDocument.write(refusal, resource: exchange.path, id: exchange.id)
+            refusal.s3Document(resource: exchange.path, id: exchange.id)
         }
     }
 
@@ -187,6 +187,12 @@ package final class SignedURLAPI: EdgeAPI {
     /// Returns for how many seconds a client may cache a response. That ends when the URL expires.
     package static func maxAge(until expirySeconds: Int64, _ now: Timestamp) -> Int64 {
         min(Self.maxAgeSeconds, max(0, expirySeconds - now.seconds))
+    }
+
+    static func bucket(of path: SignedURLPath) throws -> BucketName {
+        let name = String(decoding: path.bytes.prefix { $0 != UInt8(ascii: "/") }, as: UTF8.self)
+        guard let bucket = BucketName(name) else { throw Refusal(.invalidBucketName) }
+        return bucket
     }
 
     package static func target(_ rawPath: ArraySlice<UInt8>) throws -> (BucketName, ObjectKey) {

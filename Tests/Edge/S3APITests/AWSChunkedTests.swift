@@ -43,7 +43,7 @@ import Testing
             on: request, key: key, now: claim.time, rules: SigV4Rules(),
             using: OpenSSLPrimitives())
         guard case .accepted(let acceptance) = verdict else {
-            throw S3Refusal(.signatureDoesNotMatch)
+            throw S3Refusal(.wrongSignature)
         }
         return SigV4ChunkChain(acceptance, key: key)
     }

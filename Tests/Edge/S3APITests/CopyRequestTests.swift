@@ -131,8 +131,8 @@ import Testing
         let headers = conditions.map { ("x-amz-copy-source-\($0.0)", $0.1) }
         let copy = try Self.read(
             [("x-amz-copy-source", "photos/a")] + headers, to: try Self.name("photos", "b"))
-        let refusal = copy.refusal(of: try Self.head())
-        #expect(refusal?.code == (isCopied ? nil : "PreconditionFailed"))
+        let refusal = code { try copy.conditions.check(copyOf: Self.head()) }
+        #expect(refusal == (isCopied ? nil : "PreconditionFailed"))
     }
 
     @Test func `the response has the documented format`() throws {
@@ -167,7 +167,7 @@ import Testing
     /// The source has one byte.
     @Test(arguments: [nil, "bytes=0-0"] as [String?])
     func `a copied part is the whole source or the requested range`(range: String?) throws {
-        #expect(try Self.part(range).range(of: Self.head()) == .success(0..<1))
+        #expect(try Self.part(range).range(of: Self.head()) == 0..<1)
     }
 
     @Test(arguments: [
@@ -179,7 +179,7 @@ import Testing
     ) throws {
         let head = try Self.head()
         var refusal: S3Refusal?
-        do { _ = try Self.part(range).range(of: head).get() } catch {
+        do { _ = try Self.part(range).range(of: head) } catch {
             refusal = S3Refusal(of: error)
         }
         #expect(refusal?.code == "InvalidArgument")

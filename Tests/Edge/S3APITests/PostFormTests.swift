@@ -92,7 +92,7 @@ import Testing
         let large = String(repeating: "f", count: 3 * MultipartDecoder.maxFieldsBytes)
         let (_, file) = try await Self.read(Self.body([("key", "k")], file: large), pieces: 5_000)
         #expect(file.count == large.utf8.count)
-        await #expect(throws: S3Refusal(.entityTooLarge)) {
+        await #expect(throws: S3Refusal(.bodyTooLarge)) {
             try await Self.read(Self.body([("key", "k")], file: "12345"), pieces: 9, allowed: 0...4)
         }
         await #expect(throws: S3Refusal(.entityTooSmall)) {

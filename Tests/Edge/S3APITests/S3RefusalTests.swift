@@ -73,13 +73,13 @@ import Testing
 
     @Test func `error codes are distinct`() {
         #expect(Set(S3ErrorCode.allCases.map(\.rawValue)).count == S3ErrorCode.allCases.count)
-        #expect(S3ErrorCode.allCases.allSatisfy { $0.status.rawValue >= 400 })
+        #expect(S3ErrorCode.allCases.allSatisfy { $0.definition.status.rawValue >= 400 })
     }
 
     @Test func `every shared kind of error has exactly one S3 code`() {
         for kind in Refusal.Kind.allCases where kind != .protocolSpecific {
-            #expect(S3ErrorCode.allCases.count { $0.kind == kind } == 1, "\(kind)")
-            let refusal = S3Refusal(Refusal(kind))
+            let refusal = S3Refusal(kind)
+            #expect(S3ErrorCode(rawValue: refusal.code) == nil, "\(kind)")
             let status = kind == .overloaded ? .unavailable : kind.status
             #expect(refusal.status == status && refusal.message == kind.message)
         }

@@ -17,7 +17,7 @@ import Testing
             _ = try work()
             return nil
         } catch {
-            return SignedURLErrorDocument.code(of: Refusal(of: error))
+            return Refusal(of: error).s3Code
         }
     }
 
@@ -121,14 +121,13 @@ import Testing
     func `every refused URL gets 403 with a reason`(refusal: SignedURLRefusal) {
         let answer = Refusal(of: refusal)
         #expect(answer.status == .forbidden)
-        #expect(SignedURLErrorDocument.code(of: answer) == "AccessDenied")
+        #expect(answer.s3Code == "AccessDenied")
         #expect(answer.message != Refusal(.forbidden).message)
     }
 
     @Test func `an error document matches the golden response`() {
         let id = RequestID(process: 0xab, count: 31, node: NodeID(3))
-        let document = SignedURLErrorDocument.write(
-            Refusal(of: SignedURLRefusal.expired(atSeconds: 1_369_353_600)),
+        let document = Refusal(of: SignedURLRefusal.expired(atSeconds: 1_369_353_600)).s3Document(
             resource: Array("/f/photos/a&b".utf8)[...], id: id)
         #expect(
             String(decoding: document, as: UTF8.self) == """

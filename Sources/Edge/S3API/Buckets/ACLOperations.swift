@@ -66,8 +66,7 @@ package enum ACLOperations {
     }
 
     package static func document(of owner: OwnerID, isPublic: Bool = false) -> XMLWriter {
-        var xml = XMLWriter()
-        xml.element("AccessControlPolicy", namespace: XMLWriter.s3Namespace) { xml in
+        XMLWriter(s3: "AccessControlPolicy") { xml in
             xml.owner(owner)
             xml.element("AccessControlList") { xml in
                 if isPublic {
@@ -97,7 +96,6 @@ package enum ACLOperations {
                 }
             }
         }
-        return xml
     }
 
     /// The canned ACLs that grant nothing to others.
@@ -122,8 +120,7 @@ package enum ACLOperations {
 
     /// Parses an ACL. Throws unless one user has full control, and at most everyone may read.
     package static func read(_ body: [UInt8]) throws -> (owner: String, isPublic: Bool) {
-        let policy = try XMLElement.read(request: body)
-        guard policy.name == "AccessControlPolicy" else { throw S3Refusal(.malformedXML) }
+        let policy = try XMLElement.read("AccessControlPolicy", request: body)
         let all = policy.first("AccessControlList")?.children ?? []
         let grants = all.filter {
             $0.first("Grantee")?.first("URI")?.text != self.everyone

@@ -71,8 +71,7 @@ package enum BucketOperations {
     /// Reads a `CreateBucketConfiguration`. Any region is accepted, because a cluster has only one.
     private static func tags(in body: [UInt8]) throws -> TagSet {
         guard !body.isEmpty else { return TagSet([]) }
-        let root = try XMLElement.read(request: body)
-        guard root.name == "CreateBucketConfiguration" else { throw S3Refusal(.malformedXML) }
+        let root = try XMLElement.read("CreateBucketConfiguration", request: body)
         return try TagSet(elements: root.first("Tags")?.children ?? [], limit: TagSet.limit)
     }
 
@@ -95,10 +94,8 @@ package enum BucketOperations {
     private static let unnamedRegion = "us-east-1"
 
     static func getLocation(_: BucketName, _ request: S3Request) async throws {
-        var xml = XMLWriter()
         let region = request.region == self.unnamedRegion ? "" : request.region
-        xml.element("LocationConstraint", namespace: XMLWriter.s3Namespace) { $0.text(region) }
-        await request.respond(xml)
+        await request.respond("LocationConstraint") { $0.text(region) }
     }
 }
 
@@ -116,15 +113,11 @@ package struct BucketListRequest: Equatable, Sendable {
     package init(_ query: S3Query) throws {
         self.prefix = try query.text("prefix")
         self.region = try query.text("bucket-region")
-        if let text = try query.text("max-buckets") {
-            guard let limit = Int(text), (1...Self.pageLimit).contains(limit) else {
-                throw S3Refusal(
-                    .invalidArgument, "max-buckets must be between 1 and \(Self.pageLimit)")
-            }
-            self.limit = limit
-        } else {
-            self.limit = Self.pageLimit
+        let text = try query.text("max-buckets") ?? "\(Self.pageLimit)"
+        guard let limit = Int(text), (1...Self.pageLimit).contains(limit) else {
+            throw S3Refusal(.invalidArgument, "max-buckets must be between 1 and \(Self.pageLimit)")
         }
+        self.limit = limit
         let token = try query.text("continuation-token") ?? ""
         guard let last = Base64.decodeForURL(token) else {
             throw S3Refusal(.invalidArgument, "The continuation token provided is incorrect")
@@ -141,8 +134,7 @@ package struct BucketListRequest: Equatable, Sendable {
             isHere && $0.name.text > self.last && $0.name.text.hasPrefix(self.prefix ?? "")
         }
         let page = rest.prefix(self.limit)
-        var xml = XMLWriter()
-        xml.element("ListAllMyBucketsResult", namespace: XMLWriter.s3Namespace) { xml in
+        return XMLWriter(s3: "ListAllMyBucketsResult") { xml in
             xml.owner(owner)
             xml.element("Buckets") { xml in
                 for bucket in page {
@@ -155,11 +147,9 @@ package struct BucketListRequest: Equatable, Sendable {
             }
             if let prefix = self.prefix { xml.element("Prefix", prefix) }
             if page.count < rest.count, let last = page.last {
-                xml.element(
-                    "ContinuationToken", Base64.encodeForURL(Array(last.name.text.utf8)))
+                xml.element("ContinuationToken", Base64.encodeForURL(Array(last.name.text.utf8)))
             }
         }
-        return xml
     }
 }
 

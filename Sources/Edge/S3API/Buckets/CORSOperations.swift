@@ -35,8 +35,7 @@ package enum CORSDocument {
         guard root.name == "CORSConfiguration", !root.children.isEmpty else {
             throw S3Refusal(.malformedXML)
         }
-        var rules: [CrossOriginRule] = []
-        for element in root.children { rules.append(try Self.rule(element)) }
+        let rules = try root.children.map(Self.rule)
         guard CrossOriginRule.areWithinLimits(rules) else {
             throw S3Refusal(
                 .invalidRequest,
@@ -47,9 +46,7 @@ package enum CORSDocument {
     }
 
     private static func rule(_ element: XMLElement) throws -> CrossOriginRule {
-        func texts(_ name: String) -> [String] {
-            element.children.filter { $0.name == name }.map(\.text)
-        }
+        func texts(_ name: String) -> [String] { element.all(name).map(\.text) }
         let origins = texts("AllowedOrigin")
         let methods = texts("AllowedMethod")
         guard element.name == "CORSRule", !origins.isEmpty, !methods.isEmpty else {
@@ -67,19 +64,14 @@ package enum CORSDocument {
         if let text = exposed.first(where: { $0.contains("*") }) {
             throw S3Refusal(.invalidRequest, "ExposeHeader \(text) contains a wildcard")
         }
-        var seconds: UInt32?
-        if let text = texts("MaxAgeSeconds").first {
-            guard let number = UInt32(text) else { throw S3Refusal(.malformedXML) }
-            seconds = number
-        }
+        let seconds = try element.value("MaxAgeSeconds") { UInt32($0) }
         return CrossOriginRule(
             id: texts("ID").first, origins: origins, methods: methods,
             requestHeaders: texts("AllowedHeader"), exposedHeaders: exposed, maxAgeSeconds: seconds)
     }
 
     package static func text(_ rules: [CrossOriginRule]) -> XMLWriter {
-        var xml = XMLWriter()
-        xml.element("CORSConfiguration", namespace: XMLWriter.s3Namespace) { xml in
+        XMLWriter(s3: "CORSConfiguration") { xml in
             for rule in rules {
                 xml.element("CORSRule") { xml in
                     if let id = rule.id { xml.element("ID", id) }
@@ -91,6 +83,5 @@ package enum CORSDocument {
                 }
             }
         }
-        return xml
     }
 }

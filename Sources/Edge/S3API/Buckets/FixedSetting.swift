@@ -10,7 +10,7 @@ import ObjectAccess
 package struct FixedSetting: Sendable {
     /// The response to reading the setting.
     enum Value: Sendable {
-        case document(@Sendable () -> XMLWriter)
+        case document(XMLWriter)
         case none(S3ErrorCode)
     }
 
@@ -41,7 +41,7 @@ package struct FixedSetting: Sendable {
 
     private func get(_ request: S3Request) async throws {
         switch self.value {
-        case .document(let document): await request.respond(document())
+        case .document(let document): await request.respond(document)
         case .none(let code): throw S3Refusal(code)
         }
     }
@@ -55,10 +55,8 @@ package struct FixedSetting: Sendable {
     /// Throws `NotImplemented` unless a document has the fixed value.
     package func check(_ body: [UInt8]) throws {
         guard let accepts = self.accepts, accepts(try XMLElement.read(request: body)) else {
-            var refusal = S3Refusal(
-                .notImplemented, "\(self.name) cannot be changed from its default value")
-            refusal.details = [.init("Parameter", self.parameter)]
-            throw refusal
+            let message = "\(self.name) cannot be changed from its default value"
+            throw S3Refusal(.notImplemented, message).with(["Parameter": self.parameter])
         }
     }
 
@@ -123,12 +121,8 @@ extension FixedSetting {
     ]
 
     private static func document(
-        _ root: StaticString, _ content: @escaping @Sendable (inout XMLWriter) -> Void
+        _ root: StaticString, _ content: (inout XMLWriter) -> Void
     ) -> Value {
-        .document {
-            var xml = XMLWriter()
-            xml.element(root, namespace: XMLWriter.s3Namespace, content)
-            return xml
-        }
+        .document(XMLWriter(s3: root, content))
     }
 }

@@ -142,11 +142,9 @@ package enum LifecycleDocument {
     // MARK: Writing
 
     package static func text(_ rules: [LifecycleRule]) -> XMLWriter {
-        var xml = XMLWriter()
-        xml.element("LifecycleConfiguration", namespace: XMLWriter.s3Namespace) { xml in
+        XMLWriter(s3: "LifecycleConfiguration") { xml in
             for rule in rules { xml.element("Rule") { Self.write(rule, to: &$0) } }
         }
-        return xml
     }
 
     private static func write(_ rule: LifecycleRule, to xml: inout XMLWriter) {

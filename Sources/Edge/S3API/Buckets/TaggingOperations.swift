@@ -135,11 +135,9 @@ enum TaggingOperations {
     }
 
     package var document: XMLWriter {
-        var xml = XMLWriter()
-        xml.element("Tagging", namespace: XMLWriter.s3Namespace) { xml in
+        XMLWriter(s3: "Tagging") { xml in
             xml.element("TagSet") { $0.tags(self.tags) }
         }
-        return xml
     }
 }
 

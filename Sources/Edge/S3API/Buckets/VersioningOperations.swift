@@ -30,23 +30,20 @@ enum VersioningOperations {
 /// The document of GetBucketVersioning and PutBucketVersioning.
 package enum VersioningDocument {
     package static func text(_ versioning: Versioning) -> XMLWriter {
-        var xml = XMLWriter()
-        xml.element("VersioningConfiguration", namespace: XMLWriter.s3Namespace) { xml in
+        XMLWriter(s3: "VersioningConfiguration") { xml in
             switch versioning {
             case .never: break
             case .enabled: xml.element("Status", "Enabled")
             case .suspended: xml.element("Status", "Suspended")
             }
         }
-        return xml
     }
 
     /// Parses a versioning configuration.
     ///
     /// - Throws: `S3Refusal` if it is malformed or unsupported.
     package static func read(_ body: [UInt8]) throws -> Versioning {
-        let root = try XMLElement.read(request: body)
-        guard root.name == "VersioningConfiguration" else { throw S3Refusal(.malformedXML) }
+        let root = try XMLElement.read("VersioningConfiguration", request: body)
         if root.first("MfaDelete")?.text == "Enabled" {
             throw S3Refusal(.notImplemented, "MFA delete is not implemented")
         }

@@ -27,12 +27,9 @@ enum ListingOperations {
 }
 
 extension ListingRequest {
-    package func document(
-        of page: ObjectPage, in bucket: BucketName, owner: OwnerID
-    ) -> XMLWriter {
+    package func document(of page: ObjectPage, in bucket: BucketName, owner: OwnerID) -> XMLWriter {
         let encoded = self.encoded
-        var xml = XMLWriter()
-        xml.element("ListBucketResult", namespace: XMLWriter.s3Namespace) { xml in
+        return XMLWriter(s3: "ListBucketResult") { xml in
             xml.element("Name", bucket.text)
             xml.element("Prefix", utf8: encoded(self.prefix))
             switch self.version {
@@ -62,17 +59,12 @@ extension ListingRequest {
                     xml.objectDetails(of: object, self.fetchesOwner ? owner : nil)
                 }
             }
-            for prefix in page.commonPrefixes {
-                xml.element("CommonPrefixes") { $0.element("Prefix", utf8: encoded(prefix)) }
-            }
+            xml.commonPrefixes(page.commonPrefixes.map(encoded))
         }
-        return xml
     }
-}
 
-extension ListingRequest {
     /// Applies the requested `encoding-type` to a key or prefix.
-    fileprivate func encoded(_ name: [UInt8]) -> [UInt8] {
+    private func encoded(_ name: [UInt8]) -> [UInt8] {
         self.encodesNames ? PercentCoding.encode(name, keepingSlashes: true) : name
     }
 }
@@ -89,6 +81,12 @@ extension ListStart {
 }
 
 extension XMLWriter {
+    mutating func commonPrefixes(_ prefixes: [[UInt8]]) {
+        for prefix in prefixes {
+            self.element("CommonPrefixes") { $0.element("Prefix", utf8: prefix) }
+        }
+    }
+
     mutating func objectDetails(of object: ListedObject, _ owner: OwnerID?) {
         self.element("LastModified", ISOTime.text(object.modified))
         self.element("ETag", "\"\(object.etag)\"")

@@ -8,8 +8,7 @@ extension MemberListingRequest<VersionName> {
     package func document(
         of page: VersionPage, in bucket: BucketName, owner: OwnerID
     ) -> XMLWriter {
-        var xml = XMLWriter()
-        xml.element("ListVersionsResult", namespace: XMLWriter.s3Namespace) { xml in
+        XMLWriter(s3: "ListVersionsResult") { xml in
             xml.element("Name", bucket.text)
             xml.element("Prefix", utf8: self.encoded(self.prefix))
             xml.element("KeyMarker", utf8: self.encoded(self.keyMarker))
@@ -27,11 +26,8 @@ extension MemberListingRequest<VersionName> {
             for version in page.entries {
                 xml.version(version, key: self.encoded(version.key.utf8), owner)
             }
-            for prefix in page.commonPrefixes {
-                xml.element("CommonPrefixes") { $0.element("Prefix", utf8: self.encoded(prefix)) }
-            }
+            xml.commonPrefixes(page.commonPrefixes.map(self.encoded))
         }
-        return xml
     }
 }
 

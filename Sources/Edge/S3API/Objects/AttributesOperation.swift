@@ -87,8 +87,7 @@ package enum AttributesOperation {
     package static func document(
         _ names: Set<ObjectAttributeName>, of head: ObjectHead, _ parts: ObjectPartPage?
     ) -> XMLWriter {
-        var xml = XMLWriter()
-        xml.element("GetObjectAttributesResponse", namespace: XMLWriter.s3Namespace) { xml in
+        XMLWriter(s3: "GetObjectAttributesResponse") { xml in
             // Unlike everywhere else, this ETag has no quotes.
             if names.contains(.etag) { xml.element("ETag", head.etag.text) }
             if names.contains(.checksum), !head.checksums.isEmpty {
@@ -100,7 +99,6 @@ package enum AttributesOperation {
             if names.contains(.storageClass) { xml.element("StorageClass", "STANDARD") }
             if names.contains(.size) { xml.element("ObjectSize", head.size) }
         }
-        return xml
     }
 }
 

@@ -47,7 +47,7 @@ package enum CopyOperations {
                 on: request.exchange.loop, deadline: request.deadline
             ) { head in
                 try permission.check(head)
-                if let refusal = copy.refusal(of: head) { throw refusal }
+                try copy.conditions.check(copyOf: head)
                 if copiesTags, head.attributes.controls.tags != options.controls.tags {
                     throw AccessError.unavailable("the source's tags changed during the copy")
                 }
@@ -73,26 +73,22 @@ package enum CopyOperations {
                 deadline: request.deadline
             ) { head in
                 try permission.check(head)
-                return try copy.range(of: head).get()
+                return try copy.range(of: head)
             }
         }
-        var xml = XMLWriter()
-        xml.element("CopyPartResult", namespace: XMLWriter.s3Namespace) {
+        await request.respond("CopyPartResult") {
             $0.element("LastModified", ISOTime.text(part.modified))
             $0.element("ETag", "\"\(part.etag)\"")
             $0.checksums(part.checksums, withType: false)
         }
-        await request.respond(xml)
     }
 
     package static func document(of copied: CompletedObject) -> XMLWriter {
-        var xml = XMLWriter()
-        xml.element("CopyObjectResult", namespace: XMLWriter.s3Namespace) {
+        XMLWriter(s3: "CopyObjectResult") {
             $0.element("LastModified", ISOTime.text(copied.modified))
             $0.element("ETag", "\"\(copied.etag)\"")
             $0.checksums(copied.checksums, withType: true)
         }
-        return xml
     }
 }
 

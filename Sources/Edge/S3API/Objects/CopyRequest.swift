@@ -19,8 +19,7 @@ package struct CopyRequest: Sendable {
     package init(_ headers: Headers, to target: ObjectName) throws {
         try PutRequest.refuseUnknown(headers, mayCopy: true)
         if headers.nonEmptyText("x-amz-copy-source-range") != nil {
-            throw S3Refusal(
-                .invalidRequest, "x-amz-copy-source-range requires UploadPartCopy")
+            throw S3Refusal(.invalidRequest, "x-amz-copy-source-range requires UploadPartCopy")
         }
         self.source = try Self.source(headers)
         self.conditions = try Self.conditions(headers)
@@ -35,10 +34,6 @@ package struct CopyRequest: Sendable {
                     + "without changing the object's metadata, storage class, website redirect "
                     + "location or encryption attributes.")
         }
-    }
-
-    package func refusal(of head: ObjectHead) -> S3Refusal? {
-        self.conditions.refusal(ofCopying: head)
     }
 
     // MARK: Parsing
@@ -101,14 +96,10 @@ package struct CopyRequest: Sendable {
 }
 
 extension Conditions {
-    /// Returns the error if the conditions forbid the copy. Where a read would get 304, a copy gets
-    /// 412.
-    package func refusal(ofCopying head: ObjectHead) -> S3Refusal? {
-        let current: Validators
-        do { current = try Validators(of: head) } catch { return S3Refusal(of: error) }
-        switch self.verdict(for: .get, current: current) {
-        case .proceed: return nil
-        case .notModified, .failed: return S3Refusal(.preconditionFailed)
+    /// Throws if the conditions forbid the copy. Where a read would get 304, a copy gets 412.
+    package func check(copyOf head: ObjectHead) throws {
+        guard self.verdict(for: .get, current: try Validators(of: head)) == .proceed else {
+            throw S3Refusal(.preconditionFailed)
         }
     }
 }

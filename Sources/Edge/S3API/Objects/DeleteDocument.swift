@@ -25,13 +25,12 @@ package struct DeleteDocument: Equatable, Sendable {
 
     package init(_ body: [UInt8]) throws {
         let root = try XMLElement.read(request: body)
-        let objects = root.children.filter { $0.name == "Object" }
+        let objects = root.all("Object")
         guard root.name == "Delete", (1...Self.maxKeys).contains(objects.count) else {
             throw S3Refusal(.malformedXML)
         }
         self.isQuiet = root.first("Quiet")?.text.lowercased() == "true"
-        var items: [Item] = []
-        for object in objects {
+        self.items = try objects.map { object in
             guard let key = object.first("Key")?.text else { throw S3Refusal(.malformedXML) }
             // Ignoring a condition could delete an object that the client wants to keep.
             for condition in ["LastModifiedTime", "Size"] where object.first(condition) != nil {
@@ -39,13 +38,11 @@ package struct DeleteDocument: Equatable, Sendable {
                     .notImplemented, "\(condition) is not implemented as a delete condition")
             }
             let version = object.first("VersionId")?.text
-            items.append(
-                Item(
-                    key: key, object: ObjectKey(key),
-                    precondition: try Self.precondition(object.first("ETag")?.text),
-                    version: version?.isEmpty == true ? nil : version))
+            return Item(
+                key: key, object: ObjectKey(key),
+                precondition: try Self.precondition(object.first("ETag")?.text),
+                version: version?.isEmpty == true ? nil : version)
         }
-        self.items = items
     }
 
     private static func precondition(_ text: String?) throws -> ObjectPrecondition {

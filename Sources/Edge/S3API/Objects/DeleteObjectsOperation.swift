@@ -24,13 +24,11 @@ enum DeleteObjectsOperation {
             try DeleteDocument($0)
         }
         let outcomes = try await self.delete(document.items, in: bucket, request)
-        var xml = XMLWriter()
-        xml.element("DeleteResult", namespace: XMLWriter.s3Namespace) { xml in
+        await request.respond("DeleteResult") { xml in
             for (item, outcome) in zip(document.items, outcomes) {
                 xml.outcome(outcome, of: item, isQuiet: document.isQuiet)
             }
         }
-        await request.respond(xml)
     }
 
     /// Deletes the items and returns their outcomes in the same order.

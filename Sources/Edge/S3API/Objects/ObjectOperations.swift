@@ -174,11 +174,3 @@ extension HeaderBlock {
             "x-amz-expiration", #"expiry-date="\#(HTTPDate.text(date))", rule-id="\#(id)""#)
     }
 }
-
-extension S3Refusal {
-    static func notImplemented(header name: StaticString) -> S3Refusal {
-        var refusal = S3Refusal(.notImplemented)
-        refusal.details = [.init("Header", name.description)]
-        return refusal
-    }
-}

@@ -6,7 +6,7 @@ import Signing
 
 /// The form fields that precede the file in a browser upload (Amazon S3 API Reference, "POST
 /// Object").
-package struct PostForm: Equatable, Sendable {
+package struct PostForm: Sendable {
     /// The fields in form order. Names are unique and in lower case.
     package private(set) var fields: [(name: String, value: String)] = []
     /// The name of the uploaded file, without its directory.
@@ -28,10 +28,6 @@ package struct PostForm: Equatable, Sendable {
         }
     }
 
-    package static func == (a: Self, b: Self) -> Bool {
-        a.fileName == b.fileName && a.fields.elementsEqual(b.fields, by: ==)
-    }
-
     package subscript(_ name: String) -> String? {
         self.fields.first { $0.name == name }?.value
     }
@@ -50,7 +46,7 @@ package struct PostForm: Equatable, Sendable {
         guard CatalogLimits.objectKeyBytes.contains(name.utf8.count) else {
             throw S3Refusal(.keyTooLong)
         }
-        guard let key = ObjectKey(utf8: Array(name.utf8)) else { throw S3Refusal(.invalidURI) }
+        guard let key = ObjectKey(utf8: Array(name.utf8)) else { throw S3Refusal(.malformedTarget) }
         return key
     }
 
@@ -67,8 +63,7 @@ package struct PostForm: Equatable, Sendable {
     /// The fields that have the same meaning as the headers of a PUT.
     private static let headers: Set<String> = [
         "cache-control", "content-disposition", "content-encoding", "content-language",
-        "content-md5",
-        "content-type", "expires", "if-match", "if-none-match",
+        "content-md5", "content-type", "expires", "if-match", "if-none-match",
     ]
     /// The `x-amz-` fields that authenticate the policy and aren't stored.
     private static let proof: Set<String> = [
@@ -109,9 +104,7 @@ package struct PostForm: Equatable, Sendable {
         case redirect(String)
     }
 
-    package func success(
-        _ key: ObjectKey, in bucket: BucketName, etag: String
-    ) -> Success {
+    package func success(_ key: ObjectKey, in bucket: BucketName, etag: String) -> Success {
         let address = self["success_action_redirect"] ?? self["redirect"] ?? ""
         if address.hasBytePrefix("https://") || address.hasBytePrefix("http://") {
             func encoded(_ text: some Sequence<UInt8>) -> String {

@@ -10,7 +10,7 @@ import Signing
 
 /// Browser form uploads (Amazon S3 API Reference, "Browser-based uploads using POST"). A signed
 /// policy in the form restricts what a site's visitors can upload.
-package enum PostObjectOperation {
+enum PostObjectOperation {
     /// Returns whether the request is a form upload, which carries its signature in the body.
     static func isForm(_ head: RequestHead) -> Bool {
         guard head.method == .post, let type = head.headers.first("content-type") else {
@@ -37,7 +37,7 @@ package enum PostObjectOperation {
         guard let bucket = call.bucket, call.key == nil, call.route.name == "PostObject",
             let decoder = MultipartDecoder(
                 .formData, contentType: exchange.head.headers.first("content-type") ?? [])
-        else { throw S3Refusal(.accessDenied) }
+        else { throw S3Refusal(.forbidden) }
         let file = FormFile(ExchangeBody(exchange), decoder)
         let form = try await file.readFields()
         var signer: Principal?
@@ -46,12 +46,12 @@ package enum PostObjectOperation {
             let (key, policy) = (try form.key(), try PostPolicy(text))
             try policy.check(form.policyFields(key: key, in: bucket), at: authenticator.wallClock)
             signer?.presignedUntil = policy.expiration
-            guard let lengths = policy.lengths else { throw S3Refusal(.entityTooLarge) }
+            guard let lengths = policy.lengths else { throw S3Refusal(.bodyTooLarge) }
             file.allowed = lengths
         } else if ["signature", "x-amz-signature", "awsaccesskeyid", "x-amz-credential"].contains(
             where: { form[$0] != nil })
         {
-            throw S3Refusal(.accessDenied)
+            throw S3Refusal(.forbidden)
         }
         let (request, key, head) = try (makeRequest(signer), form.key(), form.putHead())
         var controls = try ObjectControls(head.headers, at: request.now)
@@ -98,23 +98,15 @@ package enum PostObjectOperation {
         case .created:
             headers.addChecked("Location", location)
             headers.addChecked("Content-Type", "application/xml")
-            let xml = Self.document(
-                ofPosted: name, at: location, etag: stored.etag.text)
+            var xml = XMLWriter()
+            xml.element("PostResponse") { xml in
+                xml.element("Location", location)
+                xml.element("Bucket", name.bucket.text)
+                xml.element("Key", utf8: name.key.utf8)
+                xml.element("ETag", "\"\(stored.etag.text)\"")
+            }
             await exchange.respond(.created, headers, body: xml.bytes)
         }
-    }
-
-    package static func document(
-        ofPosted name: ObjectName, at location: String, etag: String
-    ) -> XMLWriter {
-        var xml = XMLWriter()
-        xml.element("PostResponse") { xml in
-            xml.element("Location", location)
-            xml.element("Bucket", name.bucket.text)
-            xml.element("Key", utf8: name.key.utf8)
-            xml.element("ETag", "\"\(etag)\"")
-        }
-        return xml
     }
 }
 
@@ -158,7 +150,7 @@ package final class FormFile: BodySource {
             case .fileBytes(let bytes):
                 self.receivedBytes += UInt64(bytes.count)
                 guard self.receivedBytes <= self.allowed.upperBound else {
-                    throw S3Refusal(.entityTooLarge)
+                    throw S3Refusal(.bodyTooLarge)
                 }
                 self.rest = bytes[...]
             case .fileEnded:

@@ -50,7 +50,7 @@ package struct PostPolicy: Equatable, Sendable {
     ///   condition.
     package func check(_ fields: [(name: String, value: String)], at now: Timestamp) throws {
         guard now <= self.expiration else {
-            throw S3Refusal(.accessDenied, "Invalid according to Policy: Policy expired.")
+            throw S3Refusal(.forbidden, "Invalid according to Policy: Policy expired.")
         }
         func value(_ field: String) -> String {
             fields.first { $0.name == field }?.value ?? ""
@@ -69,13 +69,12 @@ package struct PostPolicy: Equatable, Sendable {
             }
             guard holds else {
                 throw S3Refusal(
-                    .accessDenied,
+                    .forbidden,
                     "Invalid according to Policy: Policy Condition failed: \(condition.text)")
             }
         }
         for (name, _) in fields where !allowed.contains(name) && !Self.isExempt(name) {
-            throw S3Refusal(
-                .accessDenied, "Invalid according to Policy: Extra input fields: \(name)")
+            throw S3Refusal(.forbidden, "Invalid according to Policy: Extra input fields: \(name)")
         }
     }
 

@@ -27,7 +27,7 @@ package struct PutRequest: Sendable {
         try Self.refuseUnknown(head.headers)
         self.options = try PutOptions(head)
         if !mayLackLength, head.framing == .none, !head.headers.contains("content-length") {
-            throw S3Refusal(.missingContentLength)
+            throw S3Refusal(.missingLength)
         }
         switch payload {
         case .hash(let digest):
@@ -72,7 +72,7 @@ package struct PutRequest: Sendable {
     /// Reads the headers of an `aws-chunked` body: its decoded length and its trailer.
     private mutating func readChunked(_ headers: Headers, withTrailer: Bool) throws {
         guard let text = headers.text("x-amz-decoded-content-length"), let length = UInt64(text)
-        else { throw S3Refusal(.missingContentLength) }
+        else { throw S3Refusal(.missingLength) }
         self.options.declared.sizeBytes = length
         guard withTrailer, let trailer = headers.text("x-amz-trailer"), !trailer.isEmpty else {
             return
@@ -93,7 +93,7 @@ package struct PutRequest: Sendable {
     /// The `x-amz-checksum-` headers that don't contain a checksum.
     private static let notChecksums = ["algorithm", "mode", "type"]
 
-    private static func algorithm(ofHeader name: String) -> ChecksumAlgorithm? {
+    static func algorithm(ofHeader name: String) -> ChecksumAlgorithm? {
         guard name.hasPrefix(self.checksumPrefix) else { return nil }
         let word = name.dropFirst(self.checksumPrefix.utf8.count)
         return ChecksumAlgorithm.allCases.first { $0.name == word }
@@ -104,12 +104,10 @@ package struct PutRequest: Sendable {
         for index in 0..<headers.count {
             let name = String(decoding: headers.name(at: index), as: UTF8.self)
             guard name.hasPrefix(Self.checksumPrefix),
-                !Self.notChecksums.contains(
-                    String(name.dropFirst(Self.checksumPrefix.utf8.count)))
+                !Self.notChecksums.contains(String(name.dropFirst(Self.checksumPrefix.utf8.count)))
             else { continue }
             guard found == nil, self.form.checksum == nil else {
-                throw S3Refusal(
-                    .invalidRequest, "Expecting a single x-amz-checksum- header")
+                throw S3Refusal(.invalidRequest, "Expecting a single x-amz-checksum- header")
             }
             guard let algorithm = Self.algorithm(ofHeader: name) else {
                 throw S3Refusal(.invalidRequest, "\(name) is not a supported checksum")
@@ -131,7 +129,7 @@ package struct PutRequest: Sendable {
         case .crc32c: self.options.declared.crc32c = checksum.value
         case .sha256:
             if let signed = self.options.declared.sha256, signed != checksum.value {
-                throw S3Refusal(.badDigest)
+                throw S3Refusal(.wrongDigest)
             }
             self.options.declared.sha256 = checksum.value
             self.form.verifiedElsewhere = [checksum]
@@ -142,7 +140,7 @@ package struct PutRequest: Sendable {
 
     /// S3 has different codes for a mismatch of the signed SHA-256 and of a checksum header.
     var wrongSHA256: S3Refusal {
-        self.isSignedHash ? S3Refusal(Refusal(.wrongSignedDigest)) : S3Refusal(.badDigest)
+        self.isSignedHash ? S3Refusal(.wrongSignedDigest) : S3Refusal(.wrongDigest)
     }
 
     /// Verifies a buffered body against its declared length and checksums.
@@ -156,11 +154,9 @@ package struct PutRequest: Sendable {
         }
         let isRight =
             (declared.md5 == nil || declared.md5 == MD5.hash(body))
-            && (declared.crc32 ?? []).elementsEqual(
-                declared.crc32 == nil ? [] : BodyChecksum.of(body, .crc32))
-            && (declared.crc32c ?? []).elementsEqual(
-                declared.crc32c == nil ? [] : BodyChecksum.of(body, .crc32c))
-        guard isRight else { throw S3Refusal(.badDigest) }
+            && (declared.crc32 == nil || declared.crc32 == BodyChecksum.of(body, .crc32))
+            && (declared.crc32c == nil || declared.crc32c == BodyChecksum.of(body, .crc32c))
+        guard isRight else { throw S3Refusal(.wrongDigest) }
     }
 
     // MARK: Unsupported headers
@@ -206,7 +202,6 @@ package struct BodyFormat: Equatable, Sendable {
     /// Whether the body uses the `aws-chunked` encoding.
     package enum Encoding: Equatable, Sendable {
         case plain
-        /// `aws-chunked`.
         case chunks(isSigned: Bool)
     }
 

@@ -114,7 +114,7 @@ package final class S3RequestBody: BodySource {
         self.chunkDigest = SHA256Digest()
         let holds = self.chain?.accepts(
             chunkHash: hash, signature: signature ?? "", using: OpenSSLPrimitives())
-        guard holds == true else { throw S3Refusal(.signatureDoesNotMatch) }
+        guard holds == true else { throw S3Refusal(.wrongSignature) }
     }
 
     private static let trailerSignature = "x-amz-trailer-signature"
@@ -136,9 +136,8 @@ package final class S3RequestBody: BodySource {
             else { throw S3Refusal(.malformedTrailer) }
             expected = value
         }
-        guard expected == checksum.finish() else { throw S3Refusal(.badDigest) }
-        self.verifiedChecksums.append(
-            ObjectChecksum(algorithm: wanted.algorithm, value: expected))
+        guard expected == checksum.finish() else { throw S3Refusal(.wrongDigest) }
+        self.verifiedChecksums.append(ObjectChecksum(algorithm: wanted.algorithm, value: expected))
         self.checksum = nil
     }
 
@@ -149,6 +148,6 @@ package final class S3RequestBody: BodySource {
         let signature = trailer.first { $0.name == Self.trailerSignature }?.value ?? ""
         let holds = self.chain?.accepts(
             trailer: Array(text.utf8), signature: signature, using: OpenSSLPrimitives())
-        guard holds == true else { throw S3Refusal(.signatureDoesNotMatch) }
+        guard holds == true else { throw S3Refusal(.wrongSignature) }
     }
 }

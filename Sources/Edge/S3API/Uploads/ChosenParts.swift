@@ -26,23 +26,18 @@ package struct ChosenParts: Equatable, Sendable {
         for named in document.parts {
             rest = rest.drop { $0.number < named.number }
             guard let part = rest.first, part.number == named.number,
-                part.etag.text == named.etag
-            else { throw Self.refusal(.invalidPart, named) }
-            if let declared = named.checksum {
-                guard part.checksums.contains(declared) else {
-                    throw Self.refusal(.invalidPart, named)
-                }
+                part.etag.text == named.etag, named.checksum.map(part.checksums.contains) ?? true
+            else {
+                throw S3Refusal(.invalidPart)
+                    .with(["PartNumber": "\(named.number)", "ETag": named.etag])
             }
             parts.append(part)
         }
         for part in parts.dropLast() where part.size < Self.minPartBytes {
-            var refusal = S3Refusal(.entityTooSmall)
-            refusal.details = [
-                .init("ProposedSize", "\(part.size)"),
-                .init("MinSizeAllowed", "\(Self.minPartBytes)"),
-                .init("PartNumber", "\(part.number)"), .init("ETag", part.etag.text),
-            ]
-            throw refusal
+            throw S3Refusal(.entityTooSmall).with([
+                "ProposedSize": "\(part.size)", "MinSizeAllowed": "\(Self.minPartBytes)",
+                "PartNumber": "\(part.number)", "ETag": part.etag.text,
+            ])
         }
         let digests = parts.compactMap { Hex.decode($0.etag.text) }
         guard digests.count == parts.count,
@@ -58,16 +53,6 @@ package struct ChosenParts: Equatable, Sendable {
         UploadCompletion(
             parts: self.parts.map(\.number), etag: self.etag,
             checksums: self.checksums, precondition: precondition)
-    }
-
-    private static func refusal(
-        _ code: S3ErrorCode, _ part: CompleteDocument.Part
-    ) -> S3Refusal {
-        var refusal = S3Refusal(code)
-        refusal.details = [
-            .init("PartNumber", "\(part.number)"), .init("ETag", part.etag),
-        ]
-        return refusal
     }
 
     /// Returns the object's checksum, or `nil` if a part has none, as with a copied range.

@@ -1,4 +1,5 @@
 import Catalog
+import Formats
 import Gateway
 import HTTPSyntax
 import HTTPTransport
@@ -21,12 +22,15 @@ enum MultipartOperations {
             checksum: checksum, deadline: request.deadline)
         var headers = request.exchange.makeHeaders()
         if let checksum {
-            headers.addChecked(
-                "x-amz-checksum-algorithm", checksum.algorithm.name.uppercased())
+            headers.addChecked("x-amz-checksum-algorithm", checksum.algorithm.name.uppercased())
             headers.addChecked("x-amz-checksum-type", checksum.kind.text)
         }
-        await request.respond(
-            UploadDocuments.opened(upload, of: object.key, in: object.bucket), headers)
+        let xml = XMLWriter(s3: "InitiateMultipartUploadResult") { xml in
+            xml.element("Bucket", object.bucket.text)
+            xml.element("Key", utf8: object.key.utf8)
+            xml.element("UploadId", upload.text)
+        }
+        await request.respond(xml, headers)
     }
 
     /// Returns `uploadId`, unless it could name a `FileUpload`, which only its user may reach.
@@ -109,10 +113,14 @@ enum MultipartOperations {
         let path = String(decoding: request.exchange.path, as: UTF8.self)
         var headers = request.exchange.makeHeaders()
         headers.add(version: completed.version)
-        await request.respond(
-            UploadDocuments.completed(
-                object.key, in: object.bucket, location: request.exchange.url(of: path),
-                etag: completed.etag.text, checksums: completed.checksums), headers)
+        let xml = XMLWriter(s3: "CompleteMultipartUploadResult") { xml in
+            xml.element("Location", request.exchange.url(of: path))
+            xml.element("Bucket", object.bucket.text)
+            xml.element("Key", utf8: object.key.utf8)
+            xml.element("ETag", "\"\(completed.etag.text)\"")
+            xml.checksums(completed.checksums, withType: true)
+        }
+        await request.respond(xml, headers)
     }
 
     static func abort(_ object: ObjectName, _ request: S3Request) async throws {
@@ -155,40 +163,25 @@ struct DeclaredCompletion {
     private let kind: UploadChecksum.Kind?
 
     init(_ headers: Headers) throws {
-        if let text = headers.text("x-amz-mp-object-size") {
+        self.sizeBytes = try headers.text("x-amz-mp-object-size").map { text in
             guard let size = UInt64(text) else {
                 throw S3Refusal(.invalidRequest, "x-amz-mp-object-size is not a valid size")
             }
-            self.sizeBytes = size
-        } else {
-            self.sizeBytes = nil
+            return size
         }
-        var checksums: [(algorithm: ChecksumAlgorithm, text: String)] = []
-        for index in 0..<headers.count {
-            let name = String(decoding: headers.name(at: index), as: UTF8.self)
-            guard
-                let algorithm = ChecksumAlgorithm.allCases.first(where: {
-                    name == "x-amz-checksum-\($0.name)"
-                })
-            else { continue }
-            checksums.append(
-                (algorithm, String(decoding: headers.value(at: index), as: UTF8.self)))
+        self.checksums = (0..<headers.count).compactMap { index in
+            PutRequest.algorithm(ofHeader: String(decoding: headers.name(at: index), as: UTF8.self))
+                .map { ($0, String(decoding: headers.value(at: index), as: UTF8.self)) }
         }
-        self.checksums = checksums
-        self.kind = try headers.nonEmptyText("x-amz-checksum-type").map { text in
-            guard let kind = UploadChecksum.Kind(text: text.uppercased()) else {
-                throw S3Refusal(
-                    .invalidRequest, "Value for x-amz-checksum-type header is invalid")
-            }
-            return kind
-        }
+        self.kind = try headers.nonEmptyText("x-amz-checksum-type")
+            .map { try UploadChecksum.Kind(header: $0) }
     }
 
     /// Throws if the declared checksum type differs from the upload's.
     func check(_ checksum: UploadChecksum?) throws {
         guard let kind = self.kind, let checksum, checksum.kind != kind else { return }
         throw S3Refusal(
-            .badDigest,
+            .wrongDigest,
             "The upload was created with the checksum type \(checksum.kind.text), not "
                 + kind.text)
     }
@@ -204,7 +197,7 @@ struct DeclaredCompletion {
             let text = declared.text.prefix { $0 != "-" }
             let value = Base64.decode(String(text))
             let known = chosen.checksums.first { $0.algorithm == declared.algorithm }
-            guard let known, known.value == value else { throw S3Refusal(.badDigest) }
+            guard let known, known.value == value else { throw S3Refusal(.wrongDigest) }
         }
     }
 }

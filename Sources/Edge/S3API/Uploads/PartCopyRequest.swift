@@ -43,17 +43,15 @@ package struct PartCopyRequest: Sendable {
         return UInt64(text)
     }
 
-    /// Returns the byte range to copy, or the error if a condition fails or the range is out of
-    /// bounds.
-    package func range(of head: ObjectHead) -> Result<Range<UInt64>, S3Refusal> {
-        if let refusal = self.conditions.refusal(ofCopying: head) { return .failure(refusal) }
-        guard let bytes = self.bytes else { return .success(0..<head.size) }
+    /// Returns the byte range to copy. Throws if a condition fails or the range is out of bounds.
+    package func range(of head: ObjectHead) throws -> Range<UInt64> {
+        try self.conditions.check(copyOf: head)
+        guard let bytes = self.bytes else { return 0..<head.size }
         guard bytes.upperBound < head.size else {
-            return .failure(
-                S3Refusal(
-                    .invalidArgument,
-                    "Range specified is not valid for source object of size: \(head.size)"))
+            throw S3Refusal(
+                .invalidArgument,
+                "Range specified is not valid for source object of size: \(head.size)")
         }
-        return .success(bytes.lowerBound..<bytes.upperBound + 1)
+        return Range(bytes)
     }
 }

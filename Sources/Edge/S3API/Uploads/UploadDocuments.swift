@@ -4,42 +4,14 @@ import Gateway
 import HTTPSyntax
 import Primitives
 
-/// The response bodies of the multipart upload operations (Amazon S3 API Reference).
-package enum UploadDocuments {
-    package static func opened(
-        _ upload: UploadID, of key: ObjectKey, in bucket: BucketName
-    ) -> XMLWriter {
-        var xml = XMLWriter()
-        xml.element("InitiateMultipartUploadResult", namespace: XMLWriter.s3Namespace) { xml in
-            xml.element("Bucket", bucket.text)
-            xml.element("Key", utf8: key.utf8)
-            xml.element("UploadId", upload.text)
-        }
-        return xml
-    }
-
-    package static func completed(
-        _ key: ObjectKey, in bucket: BucketName, location: String, etag: String,
-        checksums: [ObjectChecksum]
-    ) -> XMLWriter {
-        var xml = XMLWriter()
-        xml.element("CompleteMultipartUploadResult", namespace: XMLWriter.s3Namespace) { xml in
-            xml.element("Location", location)
-            xml.element("Bucket", bucket.text)
-            xml.element("Key", utf8: key.utf8)
-            xml.element("ETag", "\"\(etag)\"")
-            xml.checksums(checksums, withType: true)
-        }
-        return xml
-    }
-
-    package static func listing(
+/// The response bodies of ListMultipartUploads and ListParts.
+enum UploadDocuments {
+    static func listing(
         of page: UploadPage, in bucket: BucketName, _ request: MemberListingRequest<UploadID>,
         owner: OwnerID
     ) -> XMLWriter {
         let encoded = request.encoded
-        var xml = XMLWriter()
-        xml.element("ListMultipartUploadsResult", namespace: XMLWriter.s3Namespace) { xml in
+        return XMLWriter(s3: "ListMultipartUploadsResult") { xml in
             xml.element("Bucket", bucket.text)
             xml.element("KeyMarker", utf8: encoded(request.keyMarker))
             xml.element("UploadIdMarker", request.memberMarker?.text ?? "")
@@ -65,19 +37,15 @@ package enum UploadDocuments {
                     if let checksum = upload.checksum { xml.checksumKind(checksum) }
                 }
             }
-            for prefix in page.commonPrefixes {
-                xml.element("CommonPrefixes") { $0.element("Prefix", utf8: encoded(prefix)) }
-            }
+            xml.commonPrefixes(page.commonPrefixes.map(encoded))
         }
-        return xml
     }
 
-    package static func listing(
+    static func listing(
         of page: UploadPartPage, of upload: UploadName, _ key: ObjectKey,
         checksum: UploadChecksum?, after marker: PartNumber?, limit: Int, owner: OwnerID
     ) -> XMLWriter {
-        var xml = XMLWriter()
-        xml.element("ListPartsResult", namespace: XMLWriter.s3Namespace) { xml in
+        XMLWriter(s3: "ListPartsResult") { xml in
             xml.element("Bucket", upload.bucket.text)
             xml.element("Key", utf8: key.utf8)
             xml.element("UploadId", upload.id.text)
@@ -101,7 +69,6 @@ package enum UploadDocuments {
                 }
             }
         }
-        return xml
     }
 }
 
@@ -151,11 +118,12 @@ extension UploadChecksum.Kind {
         }
     }
 
-    init?(text: String) {
-        switch text {
+    /// Parses `x-amz-checksum-type`.
+    init(header: String) throws {
+        switch header.uppercased() {
         case "COMPOSITE": self = .composite
         case "FULL_OBJECT": self = .fullObject
-        default: return nil
+        default: throw S3Refusal(.invalidRequest, "Value for x-amz-checksum-type header is invalid")
         }
     }
 }
@@ -164,7 +132,7 @@ extension UploadChecksum {
     /// Parses the checksum headers of CreateMultipartUpload: the algorithm, and how the parts'
     /// checksums are combined (Amazon S3, "Checking object integrity").
     static func read(_ headers: Headers) throws -> UploadChecksum? {
-        let kindText = headers.text("x-amz-checksum-type")?.uppercased()
+        let kindText = headers.text("x-amz-checksum-type")
         guard let name = headers.text("x-amz-checksum-algorithm")?.lowercased() else {
             guard kindText == nil else {
                 throw S3Refusal(
@@ -176,9 +144,7 @@ extension UploadChecksum {
             throw S3Refusal(.invalidRequest, "Checksum algorithm provided is unsupported")
         }
         let defaultKind: Kind = algorithm == .crc64nvme ? .fullObject : .composite
-        guard let kind = kindText.map({ Kind(text: $0) }) ?? defaultKind else {
-            throw S3Refusal(.invalidRequest, "Value for x-amz-checksum-type header is invalid")
-        }
+        let kind = try kindText.map { try Kind(header: $0) } ?? defaultKind
         let isPossible =
             switch algorithm {
             case .crc32, .crc32c: true

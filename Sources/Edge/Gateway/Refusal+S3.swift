@@ -1,13 +1,12 @@
 import Formats
-import Gateway
 import Signing
 
-/// The XML body of this API's error responses. It uses S3's elements and codes, because S3 clients
-/// also follow signed URLs.
-package enum SignedURLErrorDocument {
-    package static func code(of refusal: Refusal) -> String {
-        if let signature = refusal.signature { return signature.code }
-        return switch refusal.kind {
+/// Errors in S3's format, which signed URLs use too, because S3 clients follow them.
+extension Refusal {
+    /// The `Code` element (Amazon S3 API Reference, "Error responses").
+    package var s3Code: String {
+        if let signature { return signature.code }
+        return switch self.kind {
         case .malformedTarget: "InvalidURI"
         case .invalidRequest, .protocolSpecific: "InvalidRequest"
         case .invalidArgument: "InvalidArgument"
@@ -38,22 +37,25 @@ package enum SignedURLErrorDocument {
         case .notImplemented: "NotImplemented"
         case .unavailable: "ServiceUnavailable"
         case .overloaded: "SlowDown"
+        // Amazon has neither. The first is Ceph's, and the second the name of its HTTP status.
         case .quotaExceeded: "QuotaExceeded"
         case .diskFull: "InsufficientStorage"
         }
     }
 
-    /// Returns the body for an error.
+    /// Returns the XML body of the error response.
     ///
-    /// - Parameter resource: The request's path as it was sent.
-    package static func write(
-        _ refusal: Refusal, resource: ArraySlice<UInt8>, id: RequestID
+    /// - Parameters:
+    ///   - code: Replaces `s3Code`.
+    ///   - resource: The request's path as it was sent.
+    package func s3Document(
+        code: String? = nil, resource: ArraySlice<UInt8>, id: RequestID
     ) -> [UInt8] {
         var xml = XMLWriter()
         xml.element("Error") { xml in
-            xml.element("Code", Self.code(of: refusal))
-            xml.element("Message", refusal.message)
-            for detail in refusal.details { xml.element(named: detail.name, detail.value) }
+            xml.element("Code", code ?? self.s3Code)
+            xml.element("Message", self.message)
+            for detail in self.details { xml.element(named: detail.name, detail.value) }
             xml.element("Resource", utf8: resource)
             xml.element("RequestId", id.text)
             xml.element("HostId", id.host)
