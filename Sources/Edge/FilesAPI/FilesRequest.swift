@@ -1,5 +1,6 @@
 import APIDocuments
 import Catalog
+import ClusterClient
 import Compression
 import DriveAccess
 import Formats
@@ -10,8 +11,6 @@ import IORuntime
 import ObjectAccess
 import Primitives
 import Signing
-
-typealias Member = JSONValue.Member
 
 /// An authenticated request to the files API, with everything that an operation needs to serve it.
 struct FilesRequest: DriveRequest {
@@ -30,7 +29,7 @@ struct FilesRequest: DriveRequest {
     var receivedDocument: JSONBody?
     /// When the operation began, if its response has a `Server-Timing` header.
     var timedSince: Instant?
-    private let query: [(name: String, value: String)]
+    private let query: [String: String]
 
     init(
         _ exchange: APIExchange, _ drives: DriveAccess,
@@ -47,7 +46,7 @@ struct FilesRequest: DriveRequest {
         self.memory = RequestMemory(drives.objects, on: exchange.loop)
         self.query = try Self.parameters(exchange.head.query).filter {
             !SignedURL.isDriveFile(exchange.head.path)
-                || ReuseKey.signedParameters.contains(ArraySlice($0.name.utf8))
+                || ReuseKey.signedParameters.contains(ArraySlice($0.key.utf8))
         }
     }
 
@@ -83,18 +82,14 @@ struct FilesRequest: DriveRequest {
         return true
     }
 
-    private static func parameters(
-        _ query: ArraySlice<UInt8>?
-    ) throws -> [(name: String, value: String)] {
-        var parameters: [(name: String, value: String)] = []
-        var names: Set<String> = []
+    private static func parameters(_ query: ArraySlice<UInt8>?) throws -> [String: String] {
+        var parameters: [String: String] = [:]
         for parameter in QueryParameter.split(query ?? []) {
             guard let name = Self.text(parameter.name), let value = Self.text(parameter.value ?? [])
             else { throw Refusal.invalid("query", "The URL's query is not percent-encoded UTF-8") }
-            guard names.insert(name).inserted else {
+            guard parameters.updateValue(value, forKey: name) == nil else {
                 throw Refusal.invalid(name, "The parameter \(name) appears more than once")
             }
-            parameters.append((name, value))
         }
         return parameters
     }
@@ -102,6 +97,9 @@ struct FilesRequest: DriveRequest {
     static func text(_ escaped: ArraySlice<UInt8>) -> String? {
         PercentCoding.decode(escaped).flatMap { String(validating: $0, as: UTF8.self) }
     }
+
+    var cluster: ClusterClient { self.drives.objects.metadata.cluster }
+    var uploads: FileUploads { FileUploads(self.drives) }
 
     // MARK: Reading from drives
 
@@ -115,7 +113,7 @@ struct FilesRequest: DriveRequest {
     /// Looks up an item, and throws 404 if it is in the trash.
     func findPresent(_ file: FileReference) async throws -> LocatedItem {
         let item = try await self.find(file).located
-        guard item.isPresent else { throw Refusal(of: DriveRefusal.noSuchItem) }
+        guard item.isPresent else { throw DriveRefusal.noSuchItem }
         return item
     }
 
@@ -126,12 +124,28 @@ struct FilesRequest: DriveRequest {
         get throws { try FileReference(id: self.captures[0], field: "id") }
     }
 
-    var user: UserName {
+    /// The parameter `version_id`.
+    var version: VersionID? {
+        get throws { try self.parameter("version_id").map(VersionOperations.id) }
+    }
+
+    /// Returns the username in one of the path's captures.
+    func username(at index: Int) throws -> UserName {
+        guard let name = UserName(self.captures[index]) else {
+            throw Refusal(.notFound, code: "no-such-user", "Invalid username")
+        }
+        return name
+    }
+
+    /// Like `signedIn`, but throws 401 if there is none.
+    var caller: SignedInUser {
         get throws {
             guard let signedIn else { throw Refusal.notSignedIn }
-            return signedIn.user.name
+            return signedIn
         }
     }
+
+    var user: UserName { get throws { try self.caller.user.name } }
 
     /// The client's address.
     var address: String { self.exchange.clientAddress }
@@ -140,8 +154,7 @@ struct FilesRequest: DriveRequest {
     var subject: Subject {
         get throws {
             if let signedURL { return signedURL.subject }
-            guard let signedIn else { throw Refusal.notSignedIn }
-            var subject = signedIn.subject(at: self.address)
+            var subject = try self.caller.subject(at: self.address)
             subject.fencingToken = try FenceOperations.token(in: self.exchange.head)
             return subject
         }
@@ -150,14 +163,13 @@ struct FilesRequest: DriveRequest {
     /// Returns the path and query of a signed URL for each target, which acts as the caller.
     func sign(_ targets: [DriveURLs.Target], _ options: DriveURLs.Options) async throws -> [String]
     {
-        guard let signedIn else { throw Refusal.notSignedIn }
-        return try await self.urls.sign(targets, options, for: signedIn, deadline: self.deadline)
+        try await self.urls.sign(targets, options, for: self.caller, deadline: self.deadline)
     }
 
     /// The accounts, for one operation that starts now on behalf of the caller.
     var accounts: Accounts {
         var accounts = Accounts(
-            environment: self.drives.environment, cluster: self.drives.objects.metadata.cluster,
+            environment: self.drives.environment, cluster: self.cluster,
             passwords: self.drives.passwords,
             by: .signedInUser(secret: UserAuthenticator.token(of: self.exchange) ?? ""),
             deadline: self.deadline)
@@ -171,7 +183,7 @@ struct FilesRequest: DriveRequest {
         RequestOrigin(address: self.address, label: self.signedIn?.session.label ?? "")
     }
 
-    func parameter(_ name: String) -> String? { self.query.first { $0.name == name }?.value }
+    func parameter(_ name: String) -> String? { self.query[name] }
 
     func number(_ name: String, in range: ClosedRange<Int>, default defaultValue: Int)
         throws -> Int
@@ -258,6 +270,13 @@ struct FilesRequest: DriveRequest {
             of: self.exchange, limitBytes: Self.documentLimitBytes, self.drives.objects)
     }
 
+    /// Reads a small JSON body that may have only these members. See `JSONBody.allow(only:)`.
+    func document(allowing names: [String]) async throws -> JSONBody {
+        let document = try await self.document()
+        try document.allow(only: names)
+        return document
+    }
+
     /// Reads a JSON body that may be large, within the edge's memory budgets.
     ///
     /// - Parameter bufferBytes: The memory that the operation needs besides the document.
@@ -322,19 +341,5 @@ struct FilesRequest: DriveRequest {
         let body = document.line
         let coding = body.count < Compressibility.minBodyBytes ? nil : self.exchange.generatedCoding
         await self.exchange.respond(status, headers, body: body, as: coding)
-    }
-
-    /// Sends a 200 response whose body is generated while it is sent, compressed if the client
-    /// accepts that. An error after the response has started aborts the connection.
-    ///
-    /// - Parameter next: Returns the next bytes, or `nil` at the end.
-    func respondStreaming(
-        contentType: String, _ next: () async throws -> ArraySlice<UInt8>?
-    ) async throws {
-        var headers = self.exchange.makeHeaders()
-        headers.addChecked("Cache-Control", "no-store")
-        headers.addChecked("Content-Type", contentType)
-        try await self.exchange.stream(
-            .ok, headers, lengthBytes: nil, as: self.exchange.generatedCoding, next)
     }
 }

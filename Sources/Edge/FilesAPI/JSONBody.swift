@@ -24,7 +24,7 @@ struct JSONBody {
 
     func requiredText(_ name: String, limitBytes: Int = 4_096) throws -> String {
         guard let text = try self.text(name, limitBytes: limitBytes) else {
-            throw Refusal.invalid(name, "\(name) is missing")
+            throw Refusal.missing(name)
         }
         return text
     }
@@ -88,11 +88,25 @@ struct JSONBody {
         return values
     }
 
+    func documents(_ name: String, limit: Int) throws -> [JSONBody]? {
+        try self.list(name, limit: limit)?.map { value in
+            guard value.names != nil else {
+                throw Refusal.invalid(name, "Each entry of \(name) must be an object")
+            }
+            return JSONBody(value)
+        }
+    }
+
     /// Returns an array's elements, or a single value as an array.
     func members(_ name: String, limit: Int) throws -> [JSONValue] {
         guard let member = self.value[name], member != .null else { return [] }
         if case .array = member { return try self.list(name, limit: limit) ?? [] }
         return [member]
+    }
+
+    /// Returns the item whose ID is in a member.
+    func file(_ name: String) throws -> FileReference {
+        try FileReference(id: try self.requiredText(name), field: name)
     }
 
     func role(_ name: String) throws -> DriveRole? {

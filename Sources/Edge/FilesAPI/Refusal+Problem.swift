@@ -18,6 +18,8 @@ extension Refusal {
         Refusal(.badRequest, code: "invalid", message, field: field)
     }
 
+    static func missing(_ field: String) -> Refusal { .invalid(field, "\(field) is missing") }
+
     static func invalidCursor(_ field: String = "cursor") -> Refusal {
         .invalid(field, "Invalid cursor. Use the one from the previous response")
     }

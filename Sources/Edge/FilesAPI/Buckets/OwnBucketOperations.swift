@@ -46,9 +46,8 @@ enum OwnBucketOperations {
     }
 
     static func create(_ request: FilesRequest) async throws {
-        let document = try await request.document()
-        try document.allow(only: ["name"])
-        let (name, principal) = (try document.bucket("name"), try self.principal(request))
+        let document = try await request.document(allowing: ["name"])
+        let (name, principal) = (try document.bucket("name"), Principal(of: try request.caller))
         let (authority, deadline) = (Authority(request.drives.objects), request.deadline)
         try await authority.authorizeCreation(of: name, by: principal, deadline: deadline)
         let drive = try await authority.drive(
@@ -64,11 +63,8 @@ enum OwnBucketOperations {
     }
 
     static func setAccess(_ request: FilesRequest) async throws {
-        let document = try await request.document()
-        try document.allow(only: ["public"])
-        guard let isPublic = try document.choice("public") else {
-            throw Refusal.invalid("public", "public is missing")
-        }
+        let document = try await request.document(allowing: ["public"])
+        guard let isPublic = try document.choice("public") else { throw Refusal.missing("public") }
         // No policy can deny the owner PutBucketPolicy.
         try await self.change(request, .putBucketPublicAccessBlock) {
             try isPublic ? PublicAccess($0).changesToPublic() : PublicAccess($0).changesToPrivate()
@@ -76,8 +72,7 @@ enum OwnBucketOperations {
     }
 
     static func setExpiry(_ request: FilesRequest) async throws {
-        let document = try await request.document()
-        try document.allow(only: ["prefix", "days"])
+        let document = try await request.document(allowing: ["prefix", "days"])
         let prefix = Array(try document.keyPrefix().utf8)
         let days = try document.number("days").map { Int(clamping: $0) }
         guard document.has("days"), (1...LifecycleRule.maxDays).contains(days ?? 1) else {
@@ -94,7 +89,7 @@ enum OwnBucketOperations {
         _ request: FilesRequest, _ action: S3Action,
         _ plan: (Bucket) throws -> [ConfigureBucket.Change]
     ) async throws {
-        let (principal, access) = (try self.principal(request), request.drives.objects)
+        let (principal, access) = (Principal(of: try request.caller), request.drives.objects)
         let unknown = Refusal(.noSuchBucket)
         guard let name = BucketName(request.captures[0]) else { throw unknown }
         let bucket = try await access.buckets.currentBucket(name, deadline: request.deadline)
@@ -108,10 +103,5 @@ enum OwnBucketOperations {
         for step in steps { try await changes.check(step, from: bucket.settings) }
         for step in steps { try await changes.apply(step, to: bucket) }
         await request.respond(.noContent)
-    }
-
-    private static func principal(_ request: FilesRequest) throws -> Principal {
-        guard let signedIn = request.signedIn else { throw Refusal.notSignedIn }
-        return Principal(of: signedIn)
     }
 }

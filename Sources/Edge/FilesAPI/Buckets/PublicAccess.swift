@@ -65,11 +65,11 @@ struct PublicAccess {
     private func policy(_ statements: [JSONValue], isPublic: Bool) throws -> ConfigureBucket.Change
     {
         guard !statements.isEmpty else { return .policy(nil, isPublic: false) }
-        var members = [Member("Version", "2012-10-17")]
+        var members = [JSONValue.Member("Version", "2012-10-17")]
         if case .object(let old)? = self.document {
             members = old.filter { $0.name != "Statement" }
         }
-        let bytes = JSONValue.object(members + [Member("Statement", .array(statements))]).bytes
+        let bytes = JSONValue.object(members + [.init("Statement", .array(statements))]).bytes
         guard bytes.count <= BucketPolicy.maxBytes else { throw BucketRefusal.settingsTooLarge }
         return .policy(String(decoding: bytes, as: UTF8.self), isPublic: isPublic)
     }

@@ -50,7 +50,7 @@ enum AuditOperations {
     static func listActivity(_ request: FilesRequest) async throws {
         let file = try request.file
         let entries = try await request.query(
-            ActivityQuery(of: DriveItem(file.path.start, in: file.drive), for: try request.subject))
+            ActivityQuery(of: file.start, for: try request.subject))
         let documents = entries.map {
             ActivityDocument(
                 time: ISOTime.text($0.time), action: "\($0.action)", username: $0.user.text)

@@ -42,10 +42,10 @@ struct BatchChange: Sendable {
         }
         let file =
             switch verb {
-            case .put: try Self.destination(in: document, orID: "id")
+            case .put: try FileReference(target: document, orID: "id")
             case .createFolder: try FileReference(target: document)
             case .setAttributes, .move, .copy, .delete, .restore, .purge:
-                try FileReference(id: try document.requiredText("id"), field: "id")
+                try document.file("id")
             }
         (self.verb, self.drive, self.path) = (verb, file.drive, file.path)
         self.details = try Self.details(in: document)
@@ -55,20 +55,13 @@ struct BatchChange: Sendable {
             throw Refusal.invalid("changes", "Specify modified_at, executable or owner_only")
         }
         guard verb == .move || verb == .copy else { return }
-        let target = try Self.destination(in: document, orID: "target_id")
+        let target = try FileReference(target: document, orID: "target_id")
         guard target.drive == file.drive else {
             throw Refusal.invalid(
                 "parent_id", "A batch can't move or copy to another drive. Send a separate request")
         }
         self.target = target.path
         self.version = try document.text("version_id").map(VersionOperations.id)
-    }
-
-    private static func destination(
-        in document: JSONBody, orID field: String
-    ) throws -> FileReference {
-        guard let id = try document.text(field) else { return try FileReference(target: document) }
-        return try FileReference(id: id, field: field)
     }
 
     private static func details(in document: JSONBody) throws -> FileDetails? {

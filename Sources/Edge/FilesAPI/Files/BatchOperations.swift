@@ -49,18 +49,14 @@ struct BatchOperations: Sendable {
     ) async throws -> [Result<BatchChange, any Error>] {
         let body = try await BatchBody(of: request)
         let document = body.document
-        guard let values = try document.list("changes", limit: Self.maxChanges) else {
-            throw Refusal.invalid("changes", "changes is missing")
+        guard let members = try document.documents("changes", limit: Self.maxChanges) else {
+            throw Refusal.missing("changes")
         }
         let restoreGeneration = try document.text("restore_generation")
         var changes: [Result<BatchChange, any Error>] = []
         var sizes: [Int] = []
         var checkedDrive: BucketName?
-        for value in values {
-            guard value.names != nil else {
-                throw Refusal.invalid("changes", "A change must be an object")
-            }
-            let member = JSONBody(value)
+        for member in members {
             sizes.append(try self.contentSize(of: member))
             do {
                 let change = try BatchChange(member)

@@ -31,9 +31,7 @@ enum ChangeOperations {
         try await request.checkRestoreGeneration(restoreGeneration, of: folder.drive)
         let text = request.parameter("since")
         if let text {
-            guard var cursor = ChangeCursor(text: text) else {
-                throw Refusal.invalidCursor("since")
-            }
+            var cursor = try ChangeCursor(cursor: text, field: "since")
             let seen = try self.seen(request)
             if cursor.places.isEmpty, seen.isEmpty, wait > 0,
                 try await self.holds(request, for: folder, after: cursor.since, seconds: wait)
@@ -60,7 +58,7 @@ enum ChangeOperations {
             below: folder.path, since: VersionID(rawValue: .max), in: folder.drive, for: subject,
             snapshot: try self.snapshot(request))
         guard let found = try await self.changes(latest, request) else {
-            throw Refusal(of: DriveRefusal.noSuchDrive)
+            throw DriveRefusal.noSuchDrive
         }
         await self.respond(
             found, in: folder.drive, ChangeCursor(after: found), isReset: text != nil, request)
@@ -131,7 +129,8 @@ enum ChangeOperations {
         let (folder, fields) = (changes.folder, FileDocument.fields(of: request))
         let entries = changes.entries.map { self.describe($0, in: drive, of: folder.owner, fields) }
         let page = ChangesDocument(
-            reset: isReset, changes: entries, cursor: cursor.text, hasMore: !cursor.places.isEmpty,
+            reset: isReset, changes: entries, cursor: cursor.cursorText,
+            hasMore: !cursor.places.isEmpty,
             role: "\(folder.role)", folder: .make(folder, in: drive),
             restoreGeneration: RestoreGeneration.token(created: changes.driveCreated),
             time: ISOTime.text(request.drives.environment.wallClock),
@@ -155,43 +154,18 @@ enum ChangeOperations {
 }
 
 /// A client's position in the change feed. Clients treat it as an opaque string.
-private struct ChangeCursor {
+@Wire struct ChangeCursor: WireMessage, Equatable {
     let since: VersionID
     /// See `ItemChanges.driveCreated`.
     let driveCreated: Timestamp
     /// The folder's change number when the last page was read.
     var seen: VersionID
     /// Where the next page begins, in the middle of a pass.
-    var places: [ChangePosition] = []
+    @Limit(CatalogLimits.itemDepth) var places: [ChangePosition] = []
 
     /// Creates the cursor for what happens after a page was read.
     init(after changes: ItemChanges) {
         (self.since, self.seen) = (changes.folder.item.change, changes.folder.item.change)
         self.driveCreated = changes.driveCreated
-    }
-
-    var text: String {
-        var writer = ByteWriter()
-        writer.write(UInt8(3))
-        writer.write(self.driveCreated.milliseconds)
-        writer.write(self.seen.rawValue)
-        writer.write(self.since.rawValue)
-        writer.writeArray(self.places) { $1.encode(into: &$0) }
-        return Base64.encodeForURL(writer.bytes)
-    }
-
-    init?(text: String) {
-        guard let bytes = Base64.decodeForURL(text) else { return nil }
-        var reader = ByteReader(bytes)
-        do throws(FormatError) {
-            guard try reader.read(UInt8.self) == 3 else { return nil }
-            self.driveCreated = Timestamp(milliseconds: try reader.read())
-            self.seen = VersionID(rawValue: try reader.read())
-            self.since = VersionID(rawValue: try reader.read())
-            self.places = try reader.readArray(
-                field: "places", limit: CatalogLimits.itemDepth
-            ) { (reader) throws(FormatError) in try ChangePosition(from: &reader) }
-            try reader.finish()
-        } catch { return nil }
     }
 }

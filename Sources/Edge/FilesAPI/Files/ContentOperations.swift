@@ -11,7 +11,7 @@ import Primitives
 enum ContentOperations {
     static func get(_ request: FilesRequest) async throws {
         let file = try FileReference(path: request.captures, field: "path")
-        let version = try request.parameter("version_id").map(VersionOperations.id)
+        let version = try request.version
         try await self.send(file, version: version, request)
     }
 
@@ -20,7 +20,7 @@ enum ContentOperations {
     ) async throws {
         let subject = try request.subject
         let found = try await request.find(file, version: version, withBytes: true)
-        guard found.located.isPresent else { throw Refusal(of: DriveRefusal.noSuchItem) }
+        guard found.located.isPresent else { throw DriveRefusal.noSuchItem }
         guard !found.item.isFolder else {
             let id = FileDocument.id(found.item.number, in: file.drive)
             throw Refusal(

@@ -76,7 +76,7 @@ enum DownloadURLOperations {
 
     /// Returns the origin of the client's cache node, or else that of this edge.
     static func nearestOrigin(_ request: FilesRequest) -> String {
-        request.exchange.nearestCache(in: request.drives.objects.metadata.cluster)
+        request.exchange.nearestCache(in: request.cluster)
             ?? request.exchange.origin
     }
 
@@ -111,7 +111,7 @@ enum DownloadURLOperations {
                 if let path = try member.text("path", limitBytes: 1 << 14) {
                     try FileReference(path: path, field: "path")
                 } else {
-                    try FileReference(id: try member.requiredText("id"), field: "id")
+                    try member.file("id")
                 }
             files.append(
                 Wanted(
@@ -169,7 +169,7 @@ enum DownloadURLOperations {
     private static func open(_ request: FilesRequest) throws -> (FileReference, VersionID) {
         guard let url = request.signedURL else { throw Refusal.notSignedIn }
         let file = try request.file
-        let item = DriveItem(file.path.start, in: file.drive)
+        let item = file.start
         request.exchange.allowReuse(
             until: url.expires, network: url.policy.network,
             tags: [.signingKeys, .file(item), .user(url.subject.user), .linkRules])

@@ -79,9 +79,7 @@ enum DriveOperations {
             throw Refusal(.notFound, code: "no-such-drive", "Invalid drive name")
         }
         let document = try await request.document()
-        guard document.has("quota_bytes") else {
-            throw Refusal.invalid("quota_bytes", "quota_bytes is missing")
-        }
+        guard document.has("quota_bytes") else { throw Refusal.missing("quota_bytes") }
         let quota = try document.number("quota_bytes")
         try await request.accounts.setQuota(quota, of: drive)
         await request.respond(.noContent)

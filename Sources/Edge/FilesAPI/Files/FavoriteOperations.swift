@@ -9,8 +9,7 @@ import Primitives
 enum FavoriteOperations {
     /// Lists the favorites that the user can open and that aren't in the trash.
     static func list(_ request: FilesRequest) async throws {
-        let favorites = try self.favorites(of: request)
-        let items = try await favorites.locatedItems()
+        let items = try await UserFavorites(request.userDrives).locatedItems()
         var files: [FileDocument] = []
         var unavailable: Set<BucketName> = []
         for (item, result) in items {
@@ -27,10 +26,9 @@ enum FavoriteOperations {
     }
 
     static func add(_ request: FilesRequest) async throws {
-        let (file, favorites) = (try request.file, try self.favorites(of: request))
+        let file = try request.file
         let item = DriveItem(try await request.findPresent(file).item.number, in: file.drive)
-        guard try await favorites.add(item)
-        else {
+        guard try await UserFavorites(request.userDrives).add(item) else {
             throw Refusal(
                 .conflict, code: "too-many-favorites",
                 "You can have at most \(Favorites.maxCount) favorites")
@@ -39,12 +37,7 @@ enum FavoriteOperations {
     }
 
     static func remove(_ request: FilesRequest) async throws {
-        let (file, favorites) = (try request.file, try self.favorites(of: request))
-        try await favorites.remove(DriveItem(file.path.start, in: file.drive))
+        try await UserFavorites(request.userDrives).remove(request.file.start)
         await request.respond(.noContent)
-    }
-
-    private static func favorites(of request: FilesRequest) throws -> UserFavorites {
-        UserFavorites(try request.userDrives)
     }
 }

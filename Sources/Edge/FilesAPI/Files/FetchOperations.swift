@@ -26,7 +26,11 @@ enum FetchOperations {
         let fetch = FileFetch(
             files, in: drive, for: try request.subject, request.drives, on: request.exchange.loop)
         var large: ArraySlice<UInt8>?
-        try await request.respondStreaming(contentType: "application/octet-stream") {
+        var headers = request.exchange.makeHeaders()
+        headers.addChecked("Cache-Control", "no-store")
+        headers.addChecked("Content-Type", "application/octet-stream")
+        let coding = request.exchange.generatedCoding
+        try await request.exchange.stream(.ok, headers, lengthBytes: nil, as: coding) {
             var piece: [UInt8] = []
             while large == nil, piece.count < Self.pieceBytes {
                 let part = try await fetch.next()
@@ -53,7 +57,7 @@ enum FetchOperations {
         var rangesLeft = Self.maxRanges
         for value in try document.list("files", limit: Self.maxFiles) ?? [] {
             let member = JSONBody(value)
-            let file = try FileReference(id: try member.requiredText("id"), field: "id")
+            let file = try member.file("id")
             guard file.drive == drive ?? file.drive else {
                 throw Refusal.invalid("id", "All files must be in the same drive")
             }

@@ -112,10 +112,7 @@ enum FileOperations {
         let item = try await request.findPresent(source).item
         let target: FileReference
         if try document.text("path") == nil, try document.text("parent_id") == nil {
-            let text = try document.requiredText("name")
-            guard let name = ItemName(text) else {
-                throw Refusal.invalid("name", ItemName.error(in: text))
-            }
+            let name = try ItemName(try document.requiredText("name"), field: "name")
             target = FileReference(source.drive, ItemPath(from: .none, [name]))
         } else {
             target = try FileReference(target: document, defaultName: item.name)
@@ -144,9 +141,7 @@ enum FileOperations {
                 guard found.role >= .editor else { throw DriveRefusal.forbidden }
             } catch DriveRefusal.noSuchItem { throw DriveRefusal.forbidden }
         }
-        guard try request.precondition().holds(for: item) else {
-            throw Refusal(of: DriveRefusal.changed)
-        }
+        guard try request.precondition().holds(for: item) else { throw DriveRefusal.changed }
         if JobOperations.isWanted(request), !(try document.flag("replace")) {
             let located = try await request.findPresent(source)
             return try await JobOperations.start(

@@ -10,39 +10,24 @@ import Primitives
     @Label("_") let drive: BucketName
     @Label("_") let path: ItemPath
 
+    /// The item at which the path begins. For an ID, that is the item itself.
+    var start: DriveItem { DriveItem(self.path.start, in: self.drive) }
+
     /// - Parameter field: The parameter or member that the ID came from, for error messages.
     init(id: String, field: String) throws {
-        guard let item = Self.item(id) else {
+        guard let item = DriveItem(id: id) else {
             throw Refusal.invalid(field, "\(field) must be a file ID such as ada:1k9x")
         }
         self.init(item.drive, ItemPath(from: item.number))
     }
 
-    private static func item(_ id: String) -> DriveItem? {
-        let words = id.split(separator: ":", omittingEmptySubsequences: false)
-        guard words.count == 2, let drive = BucketName(String(words[0])),
-            let number = ItemNumber(text: words[1])
-        else { return nil }
-        return DriveItem(number, in: drive)
-    }
-
-    private static func start(_ word: String) -> DriveItem? {
-        self.item(word) ?? BucketName(word).map { DriveItem(.root, in: $0) }
-    }
-
     init(path: [String], field: String) throws {
-        guard let first = path.first, let start = Self.start(first) else {
+        guard let first = path.first, let start = DriveItem.start(ofPath: first) else {
             throw Refusal.invalid(
                 field,
                 "A path must begin with a drive name or a folder ID, as in ada/photos/2026")
         }
-        var names: [ItemName] = []
-        for word in path.dropFirst() {
-            guard let name = ItemName(word) else {
-                throw Refusal.invalid(field, ItemName.error(in: word))
-            }
-            names.append(name)
-        }
+        let names = try path.dropFirst().map { try ItemName($0, field: field) }
         guard names.count <= CatalogLimits.itemDepth else {
             throw Refusal.invalid(
                 field, "The path has more than \(CatalogLimits.itemDepth) components")
@@ -62,15 +47,25 @@ import Primitives
             try self.init(path: path, field: "path")
             return
         }
-        let folder = try FileReference(
-            id: try document.requiredText("parent_id"), field: "parent_id")
-        let text = try document.text("name")
-        var name = defaultName
-        if let text { name = ItemName(text) }
-        guard let name else {
-            throw Refusal.invalid("name", ItemName.error(in: text ?? ""))
+        let folder = try document.file("parent_id")
+        let given = try document.text("name").map { try ItemName($0, field: "name") }
+        guard let name = given ?? defaultName else {
+            throw Refusal.invalid("name", ItemName.error(in: ""))
         }
         self.init(folder.drive, ItemPath(from: folder.path.start, [name]))
+    }
+
+    /// Reads a destination that may also be an existing file, whose ID is in `field`.
+    init(target document: JSONBody, orID field: String) throws {
+        self = try document.text(field) == nil ? Self(target: document) : document.file(field)
+    }
+}
+
+extension ItemName {
+    /// - Throws: 400 with the reason if the name is invalid.
+    init(_ text: String, field: String) throws {
+        guard let name = ItemName(text) else { throw Refusal.invalid(field, Self.error(in: text)) }
+        self = name
     }
 }
 

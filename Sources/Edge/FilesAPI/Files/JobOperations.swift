@@ -38,18 +38,14 @@ enum JobOperations {
         }
     }
 
-    private static func all(_ request: FilesRequest) async throws -> [DriveJob] {
-        try await self.jobs(request).jobs()
-    }
-
     static func list(_ request: FilesRequest) async throws {
-        let jobs = try await self.all(request).map(self.describe)
+        let jobs = try await self.jobs(request).jobs().map(self.describe)
         await request.respond(.ok, DocumentList(jobs))
     }
 
     static func get(_ request: FilesRequest) async throws {
         let id = UInt64(request.captures[0], radix: 16)
-        guard let job = try await self.all(request).first(where: { $0.id == id }) else {
+        guard let job = try await self.jobs(request).jobs().first(where: { $0.id == id }) else {
             throw Refusal(.notFound, code: "no-such-job", "You have no such job")
         }
         await request.respond(.ok, self.describe(job))

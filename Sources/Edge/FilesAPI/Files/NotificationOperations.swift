@@ -24,7 +24,9 @@ enum NotificationOperations {
         }
         let seconds = try request.number("wait", in: 0...Self.maxWaitSeconds, default: 30)
         let view = try await ChangeView(request)
-        if view.state == request.parameter("since"), await view.hold(request, seconds: seconds) {
+        if view.state == request.parameter("since"),
+            await request.hold(view.watch, seconds: seconds)
+        {
             return
         }
         view.end(request)
@@ -38,13 +40,8 @@ enum NotificationOperations {
 
     private static func stream(_ request: FilesRequest) async throws {
         let view = try await ChangeView(request)
-        let opened: WebSocketConnection?
-        do { opened = try await request.exchange.switchToWebSocket() } catch {
-            view.end(request)
-            throw error
-        }
         defer { view.end(request) }
-        guard let socket = opened else { return }
+        guard let socket = try await request.exchange.switchToWebSocket() else { return }
         let loop = request.exchange.loop
         var lastSent = loop.now
         do throws(StreamError) {
@@ -100,7 +97,7 @@ private final class ChangeView {
     }
 
     private(set) var changes: [Change] = []
-    private var watch: DriveWatch
+    private(set) var watch: DriveWatch
     private var teams: [Membership]?
     /// The user's notifications, or `nil` if the client didn't ask to follow the account.
     private var inbox: Inbox?
@@ -127,11 +124,6 @@ private final class ChangeView {
     }
 
     func end(_ request: FilesRequest) { request.drives.watchers.end(self.watch) }
-
-    /// Parks the request until something changes. Returns `false` if it must be answered now.
-    func hold(_ request: FilesRequest, seconds: Int) async -> Bool {
-        await request.hold(self.watch, seconds: seconds)
-    }
 
     /// An opaque token that stays the same as long as nothing changes.
     var state: String {

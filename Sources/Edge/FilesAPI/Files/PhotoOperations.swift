@@ -51,12 +51,11 @@ enum PhotoOperations {
 
     /// Stores the choice. Access is checked whenever it is used.
     static func setFolders(_ request: FilesRequest) async throws {
-        let document = try await request.document()
-        try document.allow(only: ["included", "excluded"])
+        let document = try await request.document(allowing: ["included", "excluded"])
         func items(_ name: String) throws -> [DriveItem] {
             try (document.list(name, limit: PhotoFolders.maxCount) ?? []).map {
                 let folder = try FileReference(id: $0.text ?? "", field: name)
-                return DriveItem(folder.path.start, in: folder.drive)
+                return folder.start
             }
         }
         let folders = try PhotoFolders(included: items("included"), excluded: items("excluded"))

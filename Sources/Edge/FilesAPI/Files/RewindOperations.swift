@@ -64,9 +64,7 @@ enum RewindOperations {
     }
 
     private static func rewind(_ request: FilesRequest) throws -> FolderRewind {
-        let file = try request.file
-        return FolderRewind(
-            DriveItem(file.path.start, in: file.drive), request.drives, for: try request.subject)
+        try FolderRewind(request.file.start, request.drives, for: request.subject)
     }
 
     private static func preview(

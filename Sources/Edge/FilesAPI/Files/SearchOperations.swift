@@ -14,8 +14,7 @@ enum SearchOperations {
         let page: DriveSearch.Page
         if let id = request.parameter("folder") {
             let folder = try FileReference(id: id, field: "folder")
-            page = try await search.page(
-                below: DriveItem(folder.path.start, in: folder.drive), deadline: request.deadline)
+            page = try await search.page(below: folder.start, deadline: request.deadline)
         } else {
             page = try await search.page(deadline: request.deadline)
         }
@@ -29,7 +28,7 @@ enum SearchOperations {
         options.from = try self.time("after", of: request)
         options.until = try self.time("before", of: request)
         var search = DriveSearch(options, for: try request.subject, request.drives)
-        search.after = try self.position(of: request)
+        search.after = try request.parameter("cursor").map { try SearchPosition(cursor: $0) }
         search.limit = try request.number("limit", in: 1...CatalogLimits.listPage, default: 100)
         return search
     }
@@ -38,9 +37,7 @@ enum SearchOperations {
         to request: FilesRequest, with files: [FileDocument], of page: DriveSearch.Page
     ) async {
         let document = SearchDocument(
-            files: files,
-            total: Int(page.total),
-            nextCursor: page.next.map { Base64.encodeForURL($0.encoded) },
+            files: files, total: Int(page.total), nextCursor: page.next?.cursorText,
             unavailable: page.unavailable.sorted().map(\.text),
             indexing: page.indexing.sorted().map(\.text))
         await request.respond(.ok, document)
@@ -78,12 +75,5 @@ enum SearchOperations {
             throw Refusal.invalid(name, "\(name) must be a time such as 2026-12-24T18:00:00Z")
         }
         return Timestamp(milliseconds: nanoseconds / 1_000_000)
-    }
-
-    private static func position(of request: FilesRequest) throws -> SearchPosition? {
-        guard let text = request.parameter("cursor") else { return nil }
-        do throws(FormatError) {
-            return try SearchPosition(decoding: Base64.decodeForURL(text) ?? [])
-        } catch { throw Refusal.invalidCursor() }
     }
 }

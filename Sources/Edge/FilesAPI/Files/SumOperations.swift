@@ -16,13 +16,13 @@ enum SumOperations {
 
     static func get(_ request: FilesRequest) async throws {
         let (file, subject) = (try request.file, try request.subject)
-        let version = try request.parameter("version_id").map(VersionOperations.id)
+        let version = try request.version
         let offset = try self.blocks("offset", in: 0...Int.max / Self.blockBytes / 2, request)
         let length = try self.blocks("length", in: 1...FileBlocks.maxReadBlocks, request)
         let pieceBytes = try self.pieceBytes(request)
         let found = try await request.find(file, version: version, withBytes: true)
-        guard found.located.isPresent else { throw Refusal(of: DriveRefusal.noSuchItem) }
-        guard let object = found.object else { throw Refusal(of: DriveRefusal.wrongKind) }
+        guard found.located.isPresent else { throw DriveRefusal.noSuchItem }
+        guard let object = found.object else { throw DriveRefusal.wrongKind }
         let loop = request.exchange.loop
         // Sums tell enough about the content to confirm a guess of it.
         request.drives.reads.note(found.item, in: file.drive, by: subject, on: loop)

@@ -7,7 +7,7 @@ import Primitives
 /// Serves thumbnails of images, PDFs and videos.
 enum ThumbnailOperations {
     static func get(_ request: FilesRequest) async throws {
-        let version = try request.parameter("version_id").map(VersionOperations.id)
+        let version = try request.version
         let size = try request.parameter("size").map { name in
             try self.size(named: name, field: "size")
         }
@@ -15,7 +15,7 @@ enum ThumbnailOperations {
     }
 
     static func getPage(_ request: FilesRequest) async throws {
-        let version = try request.parameter("version_id").map(VersionOperations.id)
+        let version = try request.version
         let file = try request.file
         try await PDFPageResponse.serve(
             request.captures[1], of: request.find(file, version: version, withBytes: true),

@@ -11,8 +11,7 @@ enum TrashOperations {
     static func list(_ request: FilesRequest) async throws {
         let subject = try request.subject
         let drive = try DriveOperations.drive(request)
-        var after: TrashPosition?
-        if let cursor = request.parameter("cursor") { after = try TrashCursor.read(cursor) }
+        let after = try request.parameter("cursor").map(TrashCursor.read)
         let query = TrashQuery(
             of: drive, for: subject, after: after,
             limit: try request.number("limit", in: 1...CatalogLimits.listPage, default: 100))
@@ -49,10 +48,7 @@ enum TrashOperations {
         if request.exchange.head.contentLength != 0,
             let text = try await request.document().text("name")
         {
-            guard let other = ItemName(text) else {
-                throw Refusal.invalid("name", ItemName.error(in: text))
-            }
-            name = other
+            name = try ItemName(text, field: "name")
         }
         let restored = try await request.perform(as: .editor, on: file) {
             try await request.drive(file.drive).restore(found.located, as: name)

@@ -15,7 +15,7 @@ enum TreeOperations {
         let folder = try request.file
         let query = TreeQuery(
             below: folder.path, in: folder.drive, for: try request.subject,
-            start: try TreeCursor.positions(of: request),
+            start: try request.parameter("cursor").map { try TreeCursor(cursor: $0).next } ?? [],
             limit: try request.number("limit", in: 1...CatalogLimits.itemPage, default: 1_000),
             snapshot: try ChangeOperations.snapshot(request))
         let wantsDigest = try request.flag("digest")
@@ -28,7 +28,8 @@ enum TreeOperations {
             var tree = TreeDocument(
                 folder: .make(page.folder, in: folder.drive),
                 interrupted: page.interrupted.map { FileDocument.id($0, in: folder.drive) },
-                nextCursor: TreeCursor.value(page.next), snapshot: page.snapshot.map { "\($0)" })
+                nextCursor: page.next.isEmpty ? nil : TreeCursor(next: page.next).cursorText,
+                snapshot: page.snapshot.map { "\($0)" })
             if wantsDigest {
                 tree.digest = self.digest(of: page.items)
             } else {
@@ -53,29 +54,6 @@ enum TreeOperations {
 }
 
 /// The cursor of a listing that walks a tree.
-private enum TreeCursor {
-    private static let formatVersion: UInt8 = 1
-
-    /// Returns the `next_cursor` for a page's `next`.
-    static func value(_ positions: [TreePosition]) -> String? {
-        guard !positions.isEmpty else { return nil }
-        var writer = ByteWriter()
-        writer.write(Self.formatVersion)
-        writer.writeArray(positions) { $1.encode(into: &$0) }
-        return Base64.encodeForURL(writer.bytes)
-    }
-
-    /// Decodes a request's `cursor`. Returns no positions if it has none.
-    static func positions(of request: FilesRequest) throws -> [TreePosition] {
-        guard let text = request.parameter("cursor") else { return [] }
-        var reader = ByteReader(Base64.decodeForURL(text) ?? [])
-        do throws(FormatError) {
-            try reader.readVersion(Self.formatVersion)
-            let positions = try reader.readArray(
-                field: "positions", limit: CatalogLimits.itemDepth
-            ) { (reader) throws(FormatError) in try TreePosition(from: &reader) }
-            try reader.finish()
-            return positions
-        } catch { throw Refusal.invalidCursor() }
-    }
+@Wire struct TreeCursor: WireMessage, Equatable {
+    @Limit(CatalogLimits.itemDepth) let next: [TreePosition]
 }

@@ -24,7 +24,7 @@ enum UploadOperations {
             try await request.document(limitBytes: Self.documentLimitBytes), request)
         let (target, subject) = (wanted.target, try request.subject)
         try await request.checkRestoreGeneration(wanted.restoreGeneration, of: target.drive)
-        let (uploads, loop) = (FileUploads(request.drives), request.exchange.loop)
+        let (uploads, loop) = (request.uploads, request.exchange.loop)
         var upload = try await request.perform(as: .editor, on: target) {
             try await uploads.open(
                 wanted.plan, to: target.path, in: target.drive, by: subject,
@@ -42,8 +42,8 @@ enum UploadOperations {
         if upload.isComplete, wanted.plan.details.contentHash != nil {
             file = try await uploads.complete(
                 upload, name, by: subject, on: loop, deadline: request.deadline)
+            upload = try await self.upload(name, request)
         }
-        if file != nil { upload = try await self.upload(name, request) }
         var progress = self.progress(of: upload, name, file: file)
         if wanted.includesURLs {
             progress.chunks = try await self.chunkList(
@@ -56,9 +56,7 @@ enum UploadOperations {
     ///
     /// - Parameter field: The member's name in error messages.
     static func size(_ document: JSONBody, field: String) throws -> UInt64 {
-        guard let size = try document.number("size") else {
-            throw Refusal.invalid(field, "\(field) is missing")
-        }
+        guard let size = try document.number("size") else { throw Refusal.missing(field) }
         guard size <= FileUploads.maxBytes else {
             throw Refusal.invalid(field, "A file can have at most \(FileUploads.maxBytes) bytes")
         }
@@ -71,7 +69,7 @@ enum UploadOperations {
         let subject = try request.subject
         if request.parameter("drive") != nil {
             let drive = try DriveOperations.drive(request)
-            let uploads = try await FileUploads(request.drives).all(
+            let uploads = try await request.uploads.all(
                 in: drive, for: subject, deadline: request.deadline)
             let documents = uploads.map { self.describe($0, UploadName(bucket: drive, id: $0.id)) }
             return await request.respond(.ok, DocumentList(documents))
@@ -111,7 +109,7 @@ enum UploadOperations {
         for upload in known ?? [] {
             // Access to the folder may have been revoked, or be outside the session's scope.
             let found = try await unlessRefused {
-                try await FileUploads(request.drives).upload(
+                try await request.uploads.upload(
                     UploadName(bucket: drive, id: upload.id), of: subject, deadline: deadline)
             }
             if let found { uploads.append(found) }
@@ -142,7 +140,7 @@ enum UploadOperations {
 
     static func cancel(_ request: FilesRequest) async throws {
         let (name, subject) = (try self.name(request), try request.subject)
-        try await FileUploads(request.drives).cancel(name, by: subject, deadline: request.deadline)
+        try await request.uploads.cancel(name, by: subject, deadline: request.deadline)
         await request.respond(.noContent)
     }
 
@@ -180,7 +178,7 @@ enum UploadOperations {
             patched = PatchedBody(body, of: request.exchange, base: base, outputBytes: size)
         }
         if size < chunkBytes {
-            let (offset, file) = try await FileUploads(request.drives).append(
+            let (offset, file) = try await request.uploads.append(
                 range, to: number, of: upload, name, patched ?? body, sha256: declared.sha256,
                 by: subject, on: request.exchange.loop, deadline: request.deadline)
             let response = StoredChunkDocument(
@@ -188,7 +186,7 @@ enum UploadOperations {
                 file: file.map { .make($0, in: name.bucket) })
             return await request.respond(.ok, response)
         }
-        let stored = try await FileUploads(request.drives).store(
+        let stored = try await request.uploads.store(
             number, of: upload, name, patched ?? body, declared: declared, by: subject,
             on: request.exchange.loop, deadline: request.deadline)
         guard let stored else {
@@ -249,9 +247,8 @@ enum UploadOperations {
                 path = target.path
             }
         }
-        let place = path
-        let file = try await FileUploads(request.drives).complete(
-            upload, name, to: place, by: subject, on: request.exchange.loop,
+        let file = try await request.uploads.complete(
+            upload, name, to: path, by: subject, on: request.exchange.loop,
             deadline: request.deadline)
         await FileOperations.respond(.ok, file, in: name.bucket, request)
     }
@@ -264,16 +261,14 @@ enum UploadOperations {
         let words = request.captures[0].split(separator: ":", omittingEmptySubsequences: false)
         guard words.count == 2, let drive = BucketName(String(words[0])),
             let number = UInt128(words[1], radix: 16)
-        else { throw Refusal(of: DriveRefusal.noSuchUpload) }
+        else { throw DriveRefusal.noSuchUpload }
         return UploadName(bucket: drive, id: UploadID(rawValue: number))
     }
 
     private static func upload(
         _ name: UploadName, _ request: FilesRequest
     ) async throws -> FileUpload {
-        let subject = try request.subject
-        return try await FileUploads(request.drives).upload(
-            name, of: subject, deadline: request.deadline)
+        try await request.uploads.upload(name, of: request.subject, deadline: request.deadline)
     }
 
     // MARK: Documents
@@ -316,9 +311,7 @@ enum UploadOperations {
     ) async throws -> [UploadProgressDocument.Chunk] {
         var stored: [Int: [UInt8]] = [:]
         if upload.received.count > 0 {
-            stored =
-                try await FileUploads(request.drives).hashes(
-                    of: name, deadline: request.deadline) ?? [:]
+            stored = try await request.uploads.hashes(of: name, deadline: request.deadline) ?? [:]
         }
         return try await self.chunks(of: upload, name, hashes: hashes, request).map { chunk in
             UploadProgressDocument.Chunk(

@@ -20,11 +20,7 @@ struct UploadRequest {
 
     /// - Throws: 400 if a member is invalid.
     init(_ document: JSONBody, _ request: FilesRequest) throws {
-        if let id = try document.text("file_id") {
-            self.target = try FileReference(id: id, field: "file_id")
-        } else {
-            self.target = try FileReference(target: document)
-        }
+        self.target = try FileReference(target: document, orID: "file_id")
         self.chunkHashes = try Self.chunkHashes(in: document)
         var plan = try Self.plan(document, chunkCount: self.chunkHashes?.count)
         plan.precondition = try Self.precondition(document, request)
@@ -43,17 +39,13 @@ struct UploadRequest {
     }
 
     private static func chunkHashes(in document: JSONBody) throws -> [[UInt8]]? {
-        let limit = Int(CatalogLimits.partsPerUpload)
-        guard let values = try document.list("chunks", limit: limit) else { return nil }
-        var hashes: [[UInt8]] = []
-        for value in values {
+        try document.list("chunks", limit: Int(CatalogLimits.partsPerUpload))?.map { value in
             guard let hash = value.text.flatMap({ Hex.decode($0) }), hash.count == 32 else {
                 throw Refusal.invalid(
                     "chunks", "chunks must be the SHA-256 of each chunk, in hexadecimal")
             }
-            hashes.append(hash)
+            return hash
         }
-        return hashes
     }
 
     private static func plan(_ document: JSONBody, chunkCount: Int?) throws -> FileUpload.Plan {

@@ -41,12 +41,9 @@ enum GrantOperations {
     /// Grants a role, or changes an existing one.
     static func set(_ request: FilesRequest) async throws {
         let file = try request.file
-        let document = try await request.document()
-        try document.allow(only: ["username", "role", "expires_at"])
+        let document = try await request.document(allowing: ["username", "role", "expires_at"])
         let recipient = try await DirectoryOperations.recipient(in: document, request)
-        guard let role = try document.role("role") else {
-            throw Refusal.invalid("role", "role is missing")
-        }
+        guard let role = try document.role("role") else { throw Refusal.missing("role") }
         let expires = try document.time("expires_at").map {
             Timestamp(milliseconds: $0 / 1_000_000)
         }
@@ -66,9 +63,7 @@ enum GrantOperations {
     /// Revokes a grant. Users may revoke their own.
     static func delete(_ request: FilesRequest) async throws {
         let file = try request.file
-        guard let recipient = UserName(request.captures[1]) else {
-            throw Refusal(.notFound, code: "no-such-user", "Invalid username")
-        }
+        let recipient = try request.username(at: 1)
         try await request.perform(as: .manager, on: file) {
             try await request.drive(file.drive).setRole(nil, of: recipient, on: file.path)
         }

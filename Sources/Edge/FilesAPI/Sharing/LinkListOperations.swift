@@ -55,7 +55,7 @@ enum LinkListOperations {
             }
             return KeySuffix(bytes)
         }
-        return try await request.drives.objects.metadata.cluster.shareLinks(
+        return try await request.cluster.shareLinks(
             ClusterShareLinksQuery(by: creator, after: after, limit: min(limit, Self.maxPage)),
             deadline: request.deadline)
     }

@@ -100,8 +100,7 @@ enum ShareLinkOperations {
     /// Creates a link, and responds with its URL.
     static func create(_ request: FilesRequest) async throws {
         let file = try request.file
-        let document = try await request.document()
-        try document.allow(only: Self.settings)
+        let document = try await request.document(allowing: Self.settings)
         var link = DriveAccess.NewShareLink()
         link.label = try self.text("label", document) ?? ""
         link.password = try self.password(document)
@@ -133,8 +132,7 @@ enum ShareLinkOperations {
         if let reason = self.describe(listed).detail {
             throw Refusal(.conflict, code: "link-inactive", "The link doesn't work: \(reason)")
         }
-        let document = try await request.document()
-        try document.allow(only: ["to"])
+        let document = try await request.document(allowing: ["to"])
         let emails = try document.members("to", limit: QueueMail.maxRecipients).map {
             $0.text ?? ""
         }
@@ -161,8 +159,7 @@ enum ShareLinkOperations {
     /// Changes the settings that the body names, and responds with the link.
     static func change(_ request: FilesRequest) async throws {
         let file = try request.file
-        let document = try await request.document()
-        try document.allow(only: Self.settings)
+        let document = try await request.document(allowing: Self.settings)
         var changes = ShareLinkChanges()
         if document.has("label") { changes.label = try self.text("label", document) ?? "" }
         changes.role = try self.role(document)
@@ -183,9 +180,8 @@ enum ShareLinkOperations {
             changes.publicCacheSeconds = NewSetting(
                 try self.publicCacheSeconds(document, isPublic: isPublic, request))
         }
-        let wanted = changes
         try await request.perform(as: .manager, on: file) {
-            try await request.drive(link.item.drive).change(link, wanted, password: newPassword)
+            try await request.drive(link.item.drive).change(link, changes, password: newPassword)
         }
         await request.respond(.ok, self.describe(try await self.find(request, of: file)))
     }
@@ -200,8 +196,7 @@ enum ShareLinkOperations {
         return link
     }
 
-    static let noSuchLink = Refusal(
-        .notFound, code: "no-such-link", "There is no such link")
+    static let noSuchLink = Refusal(.notFound, code: "no-such-link", "There is no such link")
 
     static func delete(_ request: FilesRequest) async throws {
         let file = try request.file
@@ -215,6 +210,7 @@ enum ShareLinkOperations {
         guard isRevoked else { throw self.noSuchLink }
         await request.respond(.noContent)
     }
+
     // MARK: Link settings
 
     private static func text(_ name: String, _ document: JSONBody) throws -> String? {

@@ -48,7 +48,7 @@ enum ShareOperations {
         }
         do {
             try await request.userDrives.answerShare(
-                of: DriveItem(file.path.start, in: file.drive), isDeclined: state == "declined")
+                of: file.start, isDeclined: state == "declined")
         } catch DriveRefusal.noSuchItem {
             throw Refusal(.notFound, code: "no-such-share", "This is not shared with you")
         }

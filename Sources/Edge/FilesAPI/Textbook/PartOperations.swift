@@ -22,7 +22,7 @@ enum PartOperations {
 
     private static func id(_ document: JSONBody) throws -> UploadID {
         guard let id = UInt128(try document.requiredText("uploadId"), radix: 16) else {
-            throw Refusal(of: DriveRefusal.noSuchUpload)
+            throw DriveRefusal.noSuchUpload
         }
         return UploadID(rawValue: id)
     }
@@ -34,11 +34,11 @@ enum PartOperations {
         let query = ItemQuery(file.path, in: user.drive, for: try request.subject)
         let old = try await request.drives.objects.metadata.query(query, deadline: request.deadline)
         let path = old.found?.item.file == nil ? ItemPath() : file.path
-        let id = try await FileUploads(request.drives).open(
+        let id = try await request.uploads.open(
             FileUpload.Plan(label: file.name), to: path, in: user.drive, by: request.subject,
             createsParents: false, deadline: request.deadline
         ).id
-        await request.respond(.ok, .object([Member("uploadId", .text(id.description))]))
+        await request.respond(.ok, ["uploadId": .text(id.description)])
     }
 
     /// `POST /api/get-presigned-url {fileName, uploadId, partNumber}`.
@@ -53,7 +53,7 @@ enum PartOperations {
         let target = try await request.sign(
             [DriveURLs.Target("/api/parts/\(id)/\(part)")], UploadOperations.urlOptions(request))[0]
         let url = request.exchange.url(of: "\(target)&fileName=\(name)")
-        await request.respond(.ok, .object([Member("presignedUrl", .text(url))]))
+        await request.respond(.ok, ["presignedUrl": .text(url)])
     }
 
     static func put(_ request: FilesRequest) async throws {
@@ -61,11 +61,11 @@ enum PartOperations {
         guard let id = UInt128(request.captures[0], radix: 16),
             let number = Int(request.captures[1]).flatMap({ PartNumber($0) }),
             let label = request.parameter("fileName")
-        else { throw Refusal(of: DriveRefusal.noSuchUpload) }
+        else { throw DriveRefusal.noSuchUpload }
         let name = UploadName(bucket: drive, id: UploadID(rawValue: id))
         let declared = try PutOptions(request.exchange.head).declared
         let body = ExchangeBody(request.exchange)
-        let etag = try await FileUploads(request.drives).store(
+        let etag = try await request.uploads.store(
             number, of: name, label: label, body, declared: declared, by: request.subject,
             on: request.exchange.loop, deadline: request.deadline)
         await request.respond(.ok) { $0.add(etag: etag) }
@@ -77,7 +77,7 @@ enum PartOperations {
         let document = try await request.document(limitBytes: 1 << 20)
         let (file, id) = (try self.file(document), try self.id(document))
         let wanted = try self.parts(document)
-        let (uploads, name) = (FileUploads(request.drives), UploadName(bucket: user.drive, id: id))
+        let (uploads, name) = (request.uploads, UploadName(bucket: user.drive, id: id))
         if var parts = try await uploads.parts(of: name, deadline: request.deadline) {
             _ = try await uploads.upload(
                 name, label: file.name, of: request.subject, deadline: request.deadline)
@@ -92,12 +92,8 @@ enum PartOperations {
         let state = try await objects.upload(
             id, of: OpenFileUpload.key, in: user.drive, deadline: objects.callDeadline)
         guard case .completed(let stored) = state else { throw DriveRefusal.noSuchUpload }
-        await request.respond(
-            .ok,
-            .object([
-                Member("status", .text("uploaded")), Member("size", stored.size.json),
-                Member("ETag", .text("\"\(stored.etag)\"")),
-            ]))
+        let etag = JSONValue.text("\"\(stored.etag)\"")
+        await request.respond(.ok, ["status": "uploaded", "size": stored.size.json, "ETag": etag])
     }
 
     private struct Part {
@@ -107,22 +103,14 @@ enum PartOperations {
 
     private static func parts(_ document: JSONBody) throws -> [Part] {
         let limit = Int(CatalogLimits.partsPerUpload)
-        var parts: [Part] = []
-        for value in try document.list("parts", limit: limit) ?? [] {
-            guard value.names != nil else {
-                throw Refusal.invalid("parts", "Each part must be an object")
+        var parts = try (document.documents("parts", limit: limit) ?? []).map { part in
+            guard let number = PartNumber(Int(clamping: try part.number("PartNumber") ?? 0)) else {
+                throw Refusal.invalid("parts", "PartNumber must be from 1 to 10,000")
             }
-            let part = JSONBody(value)
-            guard
-                let number = try part.number("PartNumber").flatMap({ PartNumber(Int(clamping: $0)) }
-                )
-            else { throw Refusal.invalid("parts", "PartNumber must be from 1 to 10,000") }
-            parts.append(
-                Part(
-                    number: number,
-                    etag: try part.requiredText("ETag").replacing("\"", with: "")))
+            let etag = try part.requiredText("ETag").replacing("\"", with: "")
+            return Part(number: number, etag: etag)
         }
-        guard !parts.isEmpty else { throw Refusal.invalid("parts", "parts is missing") }
+        guard !parts.isEmpty else { throw Refusal.missing("parts") }
         parts.sort { $0.number < $1.number }
         for (part, next) in zip(parts, parts.dropFirst()) where part.number == next.number {
             throw Refusal.invalid("parts", "Part \(part.number) appears more than once")

@@ -13,57 +13,54 @@ import Signing
 /// The textbook API's calls below `/files`.
 enum TextbookOperations {
     /// Resolves a name or relative path in the user's own drive.
-    static func place(
-        _ name: String, field: String, _ request: FilesRequest
-    ) throws -> FileReference {
-        try FileReference(
-            path: [try request.user.drive.text]
-                + name.splitBytes(separator: "/").map(String.init),
-            field: field)
+    private static func place(_ name: String, _ request: FilesRequest) throws -> FileReference {
+        try FileReference(path: "\(request.user.drive.text)/\(name)", field: "name")
     }
 
     // MARK: Storing
 
     static let documentLimitBytes = 2 << 20
 
+    /// Starts or resumes an upload, and responds with the URLs of its missing chunks.
+    ///
+    /// - Parameter hashes: The SHA-256 of each chunk, if the client has named them.
     private static func open(
-        _ plan: FileUpload.Plan, named name: String, type: String?, _ request: FilesRequest
-    ) async throws -> (UploadName, FileUpload) {
-        let target = try self.place(name, field: "name", request)
-        var plan = plan
-        plan.attributes.contentType = type
-        let (wanted, subject) = (plan, try request.subject)
-        let upload = try await FileUploads(request.drives).open(
-            wanted, to: target.path, in: target.drive, by: subject, createsParents: true,
+        _ plan: FileUpload.Plan, named path: String, hashes: [[UInt8]]?, _ request: FilesRequest
+    ) async throws {
+        let target = try self.place(path, request)
+        let upload = try await request.uploads.open(
+            plan, to: target.path, in: target.drive, by: request.subject, createsParents: true,
             deadline: request.deadline)
-        return (UploadName(bucket: target.drive, id: upload.id), upload)
+        let name = UploadName(bucket: target.drive, id: upload.id)
+        let chunks = try await UploadOperations.chunks(of: upload, name, hashes: hashes, request)
+        var members: [JSONValue.Member] = [
+            .init("file_id", .text(FileDocument.id(upload.item, in: name.bucket))),
+            .init("upload_id", .text(UploadOperations.id(name))),
+            .init("chunk_size", upload.plan.chunkBytes.json),
+            .init("upload_urls", chunks.map(\.url).json),
+        ]
+        if let hashes {
+            let described = zip(chunks, hashes).map { chunk, hash -> JSONValue in
+                [
+                    "index": .integer(chunk.number - 1), "id": .text(Hex.encode(hash)),
+                    "status": chunk.url == nil ? "uploaded" : "not-uploaded", "url": chunk.url.json,
+                ]
+            }
+            members.append(.init("chunks", .array(described)))
+        }
+        await request.respond(.created, .object(members))
     }
 
     /// `POST /files/upload {metadata: {name, size, type}}`.
     static func beginUpload(_ request: FilesRequest) async throws {
         guard let metadata = try await request.document().document("metadata") else {
-            throw Refusal.invalid("metadata", "metadata is missing")
+            throw Refusal.missing("metadata")
         }
         let size = try UploadOperations.size(metadata, field: "metadata.size")
-        let plan = FileUpload.Plan(sizeBytes: size, chunkBytes: FileUploads.chunkBytes(for: size))
-        let (name, upload) = try await self.open(
-            plan, named: try metadata.requiredText("name"),
-            type: try metadata.mediaType("type"), request)
-        let chunks = try await UploadOperations.chunks(of: upload, name, hashes: nil, request)
-        await request.respond(
-            .created,
-            .object(
-                self.members(of: upload, name) + [
-                    Member("upload_urls", .array(chunks.map { $0.url.map { .text($0) } ?? .null }))
-                ]))
-    }
-
-    private static func members(of upload: FileUpload, _ name: UploadName) -> [Member] {
-        [
-            Member("file_id", .text(FileDocument.id(upload.item, in: name.bucket))),
-            Member("upload_id", .text(UploadOperations.id(name))),
-            Member("chunk_size", upload.plan.chunkBytes.json),
-        ]
+        var plan = FileUpload.Plan(sizeBytes: size, chunkBytes: FileUploads.chunkBytes(for: size))
+        let name = try metadata.requiredText("name")
+        plan.attributes.contentType = try metadata.mediaType("type")
+        try await self.open(plan, named: name, hashes: nil, request)
     }
 
     /// `POST /files/presigned-url {name, size, mimeType, chunks: [{id, size}]}`, where an ID is the
@@ -73,7 +70,7 @@ enum TextbookOperations {
         let size = try UploadOperations.size(document, field: "size")
         let declared = try self.chunks(in: document)
         guard let first = declared.first, let last = declared.last else {
-            throw Refusal.invalid("chunks", "chunks is missing")
+            throw Refusal.missing("chunks")
         }
         guard declared.dropLast().allSatisfy({ $0.size == first.size }), last.size <= first.size,
             last.size > 0 || declared.count == 1
@@ -92,45 +89,22 @@ enum TextbookOperations {
         plan.fingerprint = SHA256.hash(declared.flatMap(\.hash))
         // If the chunks are blocks, this is the hash by which the drive finds content that it has.
         if first.size == CatalogLimits.blockBytes { plan.details.contentHash = plan.fingerprint }
-        let (name, upload) = try await self.open(
-            plan, named: try document.requiredText("name"),
-            type: try document.mediaType("mimeType"), request)
-        let hashes = declared.map(\.hash)
-        let chunks = try await UploadOperations.chunks(of: upload, name, hashes: hashes, request)
-        let described = zip(chunks, hashes).map { chunk, hash in
-            JSONValue.object([
-                Member("index", .integer(chunk.number - 1)),
-                Member("id", .text(Hex.encode(hash))),
-                Member("status", .text(chunk.url == nil ? "uploaded" : "not-uploaded")),
-                Member("url", chunk.url.map { .text($0) } ?? .null),
-            ])
-        }
-        await request.respond(
-            .created,
-            .object(
-                self.members(of: upload, name) + [
-                    Member("upload_urls", .array(chunks.map { $0.url.map { .text($0) } ?? .null })),
-                    Member("chunks", .array(described)),
-                ]))
+        let name = try document.requiredText("name")
+        plan.attributes.contentType = try document.mediaType("mimeType")
+        try await self.open(plan, named: name, hashes: declared.map(\.hash), request)
     }
 
     private static func chunks(in document: JSONBody) throws -> [(hash: [UInt8], size: UInt64)] {
         let limit = Int(CatalogLimits.partsPerUpload)
-        var chunks: [(hash: [UInt8], size: UInt64)] = []
-        for value in try document.list("chunks", limit: limit) ?? [] {
-            guard value.names != nil else {
-                throw Refusal.invalid("chunks", "Each chunk must be an object")
-            }
-            let chunk = JSONBody(value)
+        return try (document.documents("chunks", limit: limit) ?? []).map { chunk in
             guard let hash = Hex.decode(try chunk.requiredText("id")), hash.count == 32,
                 let size = try chunk.number("size")
             else {
                 throw Refusal.invalid(
                     "chunks", "Each chunk needs its SHA-256 in hexadecimal as id, and its size")
             }
-            chunks.append((hash, size))
+            return (hash, size)
         }
-        return chunks
     }
 
     /// `PATCH /files/{id}/chunks {chunks: [{id, status}]}`. The server doesn't trust the reported
@@ -154,7 +128,7 @@ enum TextbookOperations {
     private static func storedHashes(
         of file: FileReference, _ request: FilesRequest
     ) async throws -> Set<[UInt8]> {
-        let uploads = FileUploads(request.drives)
+        let uploads = request.uploads
         let known = try await request.drive(file.drive).uploads()
         let unfinished = known.last {
             $0.item == file.path.start && $0.finished == nil && !$0.plan.isOpenEnded
@@ -215,17 +189,15 @@ enum TextbookOperations {
             body = ExchangeBody(request.exchange)
         }
         let name = names.compactMap(\.self).first { !$0.isEmpty } ?? self.generatedName(request)
-        let target = try self.place(name, field: "name", request)
+        let target = try self.place(name, request)
         var upload = DriveAccess.Upload(to: target.path, in: target.drive, by: try request.subject)
         upload.createsParents = true
-        let stored = try await request.store(body, upload)
-        await request.respond(
-            .created,
-            .object([
-                Member("file_id", .text(FileDocument.id(stored.item.number, in: target.drive))),
-                Member("name", .text(stored.item.name.description)),
-                Member("size", stored.item.bytes.json),
-            ]))
+        let item = try await request.store(body, upload).item
+        let response: JSONValue = [
+            "file_id": .text(FileDocument.id(item.number, in: target.drive)),
+            "name": .text(item.name.description), "size": item.bytes.json,
+        ]
+        await request.respond(.created, response)
     }
 
     /// Returns a name for a file that was sent without one.
@@ -242,17 +214,17 @@ enum TextbookOperations {
     // MARK: Reading
 
     private static func describe(_ item: Item) -> JSONValue {
-        .object([
-            Member("name", .text(item.name.description)), Member("size", item.bytes.json),
-            Member("type", .text(item.mediaType ?? MediaTypes.unknown)),
-            Member("upload_date", .text(ISOTime.text(item.file?.head.modified ?? item.updated))),
-            Member("version_id", item.file.map { .text($0.head.version.description) } ?? .null),
-        ])
+        [
+            "name": .text(item.name.description), "size": item.bytes.json,
+            "type": .text(item.mediaType ?? MediaTypes.unknown),
+            "upload_date": .text(ISOTime.text(item.file?.head.modified ?? item.updated)),
+            "version_id": item.file.map { .text($0.head.version.description) } ?? .null,
+        ]
     }
 
     static func metadata(_ request: FilesRequest) async throws {
         let located = try await request.findPresent(try request.file)
-        await request.respond(.ok, .object([Member("metadata", self.describe(located.item))]))
+        await request.respond(.ok, ["metadata": self.describe(located.item)])
     }
 
     private static let downloadSeconds: Int64 = 300
@@ -261,24 +233,19 @@ enum TextbookOperations {
     static func download(_ request: FilesRequest) async throws {
         let file = try request.file
         let located = try await request.findPresent(file)
-        guard let head = located.item.file?.head else { throw Refusal(of: DriveRefusal.wrongKind) }
+        guard let head = located.item.file?.head else { throw DriveRefusal.wrongKind }
         let path = DriveURLs.path(of: located.item.number, head.version, in: file.drive)
         let expiry = request.drives.environment.wallClock.seconds + self.downloadSeconds
         let target = try await request.sign(
             [DriveURLs.Target(path)], DriveURLs.Options(.read, expirySeconds: expiry))[0]
-        await request.respond(
-            .ok,
-            .object([
-                Member(
-                    "download_url", .text(DownloadURLOperations.nearestOrigin(request) + target)),
-                Member("metadata", self.describe(located.item)),
-            ]))
+        let url = JSONValue.text(DownloadURLOperations.nearestOrigin(request) + target)
+        await request.respond(.ok, ["download_url": url, "metadata": self.describe(located.item)])
     }
 
     static func delete(_ request: FilesRequest) async throws {
         let file = try request.file
         try await request.drive(file.drive).delete(file.path)
-        await request.respond(.ok, .object([Member("status", .text("deleted"))]))
+        await request.respond(.ok, ["status": "deleted"])
     }
 
     // MARK: Sharing
@@ -287,19 +254,14 @@ enum TextbookOperations {
     /// `read`.
     static func share(_ request: FilesRequest) async throws {
         let document = try await request.document()
-        let file = try FileReference(id: try document.requiredText("file_id"), field: "file_id")
+        let file = try document.file("file_id")
         try document.allow(only: ["file_id", "shared_with", "users", "permissions", "auth_token"])
         let role = try self.role(document)
         let drive = try request.drive(file.drive)
         for name in try await self.users(document, toShare: file, request) {
             try await drive.setRole(role, of: name, on: file.path)
         }
-        await request.respond(
-            .created,
-            .object([
-                Member("share_id", .text(FileDocument.id(file.path.start, in: file.drive))),
-                Member("status", .text("shared")),
-            ]))
+        await request.respond(.created, ["share_id": .text(file.start.fileID), "status": "shared"])
     }
 
     private static func role(_ document: JSONBody) throws -> DriveRole {

@@ -17,7 +17,7 @@ enum ClusterOperations {
     private static let path = Array("/v1/cluster".utf8)
 
     static func get(_ request: FilesRequest) async throws {
-        let cluster = request.drives.objects.metadata.cluster
+        let cluster = request.cluster
         let status = await HealthMonitor(cluster).check()
         let repairs = status.repairs
         let problems = status.problems.map {
@@ -46,14 +46,14 @@ enum ClusterOperations {
     /// app's banner must warn an administrator who is doing something else.
     static func getHealth(_ request: FilesRequest) async throws {
         guard request.signedIn?.user.isAdministrator == true else { throw Refusal.notAdministrator }
-        let status = await HealthMonitor(request.drives.objects.metadata.cluster).check()
+        let status = await HealthMonitor(request.cluster).check()
         await request.respond(.ok, DocumentList(status.problems.map { self.describe($0.check) }))
     }
 
     /// Says what is left to set up. Like `getHealth`, it needs no recent sign-in.
     static func getSetup(_ request: FilesRequest) async throws {
         guard request.signedIn?.user.isAdministrator == true else { throw Refusal.notAdministrator }
-        let status = await HealthMonitor(request.drives.objects.metadata.cluster).check()
+        let status = await HealthMonitor(request.cluster).check()
         let reports = status.nodes.filter(\.isResponding).compactMap(\.report)
         let key = reports.compactMap(\.newestMasterKey).first
         let saved = try await request.accounts.policy().savedMasterKey
@@ -67,8 +67,7 @@ enum ClusterOperations {
 
     /// Records that the administrator has copied a master key, which no node can observe.
     static func changeSetup(_ request: FilesRequest) async throws {
-        let document = try await request.document()
-        try document.allow(only: ["saved_master_key"])
+        let document = try await request.document(allowing: ["saved_master_key"])
         guard let key = MasterKeyID(try document.requiredText("saved_master_key")) else {
             throw Refusal.invalid("saved_master_key", "saved_master_key must be a master key's ID")
         }
@@ -92,7 +91,7 @@ enum ClusterOperations {
 
     /// Lists the edges and cache nodes for any user, and names the caller's own cache node.
     static func listEdges(_ request: FilesRequest) async throws {
-        let (cluster, exchange) = (request.drives.objects.metadata.cluster, request.exchange)
+        let (cluster, exchange) = (request.cluster, request.exchange)
         let edges = cluster.caches.compactMap { node -> EdgesDocument.Edge? in
             let record = node.record
             // Behind a proxy, the edges' own addresses are of no use to clients, and stay private.

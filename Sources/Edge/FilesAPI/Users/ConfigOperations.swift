@@ -22,8 +22,7 @@ enum ConfigOperations {
                 .forbidden, code: "forbidden",
                 "Only the operator can change this, with: holdfast config set \(section.name)")
         }
-        let document = try await request.document()
-        try document.allow(only: section.fields.map(\.name))
+        let document = try await request.document(allowing: section.fields.map(\.name))
         var changes: [String: String] = [:]
         for field in section.fields where document.has(field.name) {
             changes[field.name] = try document.text(field.name, limitBytes: .max) ?? ""

@@ -10,7 +10,7 @@ import Primitives
 enum DirectoryOperations {
     /// Suggests users and teams to share with.
     static func search(_ request: FilesRequest) async throws {
-        guard let caller = request.signedIn else { throw Refusal.notSignedIn }
+        let caller = try request.caller
         let text = request.parameter("q") ?? ""
         guard text.utf8.count <= CatalogLimits.userLabelBytes else {
             throw Refusal.invalid("q", "q can have at most \(CatalogLimits.userLabelBytes) bytes")
@@ -46,8 +46,7 @@ enum DirectoryOperations {
     }
 
     static func changePolicy(_ request: FilesRequest) async throws {
-        let document = try await request.document()
-        try document.allow(only: ["directory", "require_two_factor"])
+        let document = try await request.document(allowing: ["directory", "require_two_factor"])
         let change = ChangeAccountPolicy(
             hasDirectory: try document.choice("directory"),
             requiresTwoFactor: try document.choice("require_two_factor"))

@@ -22,8 +22,7 @@ enum MailOperations {
     }
 
     static func changePreferences(_ request: FilesRequest) async throws {
-        let document = try await request.document()
-        try document.allow(only: Self.topics.map(\.name))
+        let document = try await request.document(allowing: Self.topics.map(\.name))
         let user = try await request.query(UserQuery(try request.user))
         let muted = try Self.topics.filter {
             try document.choice($0.name).map(!) ?? user.mutedMail.contains($0.topic)
@@ -50,7 +49,7 @@ enum MailOperations {
     /// Needs the user's session too. Otherwise a mail scanner or a careless click would give the
     /// address to whoever had entered it.
     static func confirm(_ request: FilesRequest) async throws {
-        guard let signedIn = request.signedIn else { throw Refusal.notSignedIn }
+        let signedIn = try request.caller
         let secret = try await request.document().requiredText("token", limitBytes: 256)
         try await request.accounts.confirmEmail(of: signedIn.user.name, token: secret)
         request.users.forget(signedIn.session.token)

@@ -14,8 +14,9 @@ enum SessionOperations {
         .notFound, code: "no-such-session", "You have no such session")
 
     static func create(_ request: FilesRequest) async throws {
-        let document = try await request.document()
-        try document.allow(only: ["username", "password", "code", "label", "scope"])
+        let document = try await request.document(allowing: [
+            "username", "password", "code", "label", "scope",
+        ])
         let name = try document.requiredText("username", limitBytes: 256)
         let password = try document.requiredText("password", limitBytes: Self.passwordLimitBytes)
         var signIn = UserAuthenticator.SignIn(
@@ -28,8 +29,7 @@ enum SessionOperations {
 
     /// Creates a session for files only, which a device can keep in place of the request's.
     static func derive(_ request: FilesRequest) async throws {
-        let document = try await request.document()
-        try document.allow(only: ["label", "scope"])
+        let document = try await request.document(allowing: ["label", "scope"])
         guard let parent = request.signedIn?.session else { throw Self.noSuchSession }
         let origin = RequestOrigin(
             address: request.address, label: try self.label(document, request))
@@ -69,12 +69,8 @@ enum SessionOperations {
     private static func scope(_ document: JSONBody) throws -> AccessScope? {
         guard let scope = try document.document("scope") else { return nil }
         try scope.allow(only: ["role", "folder"])
-        var item: DriveItem?
-        if let id = try scope.text("folder") {
-            let file = try FileReference(id: id, field: "scope.folder")
-            item = DriveItem(file.path.start, in: file.drive)
-        }
-        return AccessScope(try scope.role("role") ?? .manager, on: item)
+        let item = try scope.text("folder").map { try FileReference(id: $0, field: "scope.folder") }
+        return AccessScope(try scope.role("role") ?? .manager, on: item?.start)
     }
 
     /// Signs a user in, and responds with the new session.

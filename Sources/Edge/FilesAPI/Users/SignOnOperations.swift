@@ -24,8 +24,9 @@ enum SignOnOperations {
 
     /// Begins a sign-in that creates a session, for an invited user too.
     static func begin(_ request: FilesRequest) async throws {
-        let document = try await request.document()
-        try document.allow(only: ["label", "route", "username", "invitation"])
+        let document = try await request.document(allowing: [
+            "label", "route", "username", "invitation",
+        ])
         var purpose = SignOnFlow.Purpose.browser
         if let secret = try document.text("invitation", limitBytes: BearerToken.textBytes) {
             purpose = .invitation(token: secret, of: try document.user("username"))
@@ -36,8 +37,7 @@ enum SignOnOperations {
 
     /// Begins a sign-in that reauthenticates the request's session, or links its user's identity.
     static func confirm(_ request: FilesRequest) async throws {
-        let document = try await request.document()
-        try document.allow(only: ["route"])
+        let document = try await request.document(allowing: ["route"])
         guard let signedIn = request.signedIn,
             let token = UserAuthenticator.token(of: request.exchange)
         else { throw Refusal.notSignedIn }
@@ -85,7 +85,7 @@ enum SignOnOperations {
     }
 
     static func unlink(_ request: FilesRequest) async throws {
-        let name = try UserOperations.name(request)
+        let name = try request.username(at: 0)
         try await request.accounts.unlinkIdentity(of: name)
         await request.respond(.noContent)
     }

@@ -17,7 +17,7 @@ enum TeamOperations {
 
     /// Lists the user's teams, or all teams for administrators who don't pass `mine`.
     static func list(_ request: FilesRequest) async throws {
-        guard let user = request.signedIn?.user else { throw Refusal.notSignedIn }
+        let user = try request.caller.user
         let seesAll = try request.flag("mine") ? false : try await request.actsAsAdministrator()
         let accounts = request.accounts
         var teams = seesAll ? try await accounts.teams() : []
@@ -31,7 +31,7 @@ enum TeamOperations {
 
     static func get(_ request: FilesRequest) async throws {
         let name = try self.name(request)
-        guard let user = request.signedIn?.user else { throw Refusal.notSignedIn }
+        let user = try request.caller.user
         if !user.teams.contains(where: { $0.team == name }),
             try await !request.actsAsAdministrator()
         {
@@ -105,23 +105,16 @@ enum TeamOperations {
 
     /// Adds a member, or changes their role. Members are editors by default.
     static func setMember(_ request: FilesRequest) async throws {
-        let (team, user) = (try self.name(request), try self.member(request))
-        let document = try await request.document()
-        try document.allow(only: ["role"])
+        let (team, user) = (try self.name(request), try request.username(at: 1))
+        let document = try await request.document(allowing: ["role"])
         let role = try document.role("role") ?? .editor
         try await self.set(role, of: user, in: team, request)
     }
 
     /// Removes a member. Any member may remove themselves.
     static func removeMember(_ request: FilesRequest) async throws {
-        try await self.set(nil, of: try self.member(request), in: try self.name(request), request)
-    }
-
-    private static func member(_ request: FilesRequest) throws -> UserName {
-        guard let user = UserName(request.captures[1]) else {
-            throw Refusal(.notFound, code: "no-such-user", "Invalid username")
-        }
-        return user
+        try await self.set(
+            nil, of: try request.username(at: 1), in: try self.name(request), request)
     }
 
     private static func set(

@@ -49,7 +49,7 @@ enum TwoFactorOperations {
 
     /// Turns off two-factor authentication for a user who has lost their authenticator.
     static func reset(_ request: FilesRequest) async throws {
-        try await self.remove(of: try UserOperations.name(request), request)
+        try await self.remove(of: try request.username(at: 0), request)
     }
 
     private static func remove(of user: UserName, _ request: FilesRequest) async throws {

@@ -9,7 +9,7 @@ import Primitives
 /// The user's own account, and user management for administrators.
 enum UserOperations {
     static func me(_ request: FilesRequest) async throws {
-        guard let signedIn = request.signedIn else { throw Refusal.notSignedIn }
+        let signedIn = try request.caller
         let user = signedIn.user
         var drive: DriveDocument?
         do {
@@ -25,7 +25,7 @@ enum UserOperations {
 
     /// Changes the user's display name and email address.
     static func changeMe(_ request: FilesRequest) async throws {
-        guard let signedIn = request.signedIn else { throw Refusal.notSignedIn }
+        let signedIn = try request.caller
         let changes = try self.changes(try await request.document())
         var user = signedIn.user
         let name = user.name
@@ -69,11 +69,10 @@ enum UserOperations {
         user.changes = try self.changes(document)
         user.changes.confirmsEmail = user.changes.email != nil
         user.changes.mayCreateBuckets = try document.choice("may_create_buckets")
-        let new = user
-        try await request.accounts.create(new)
+        try await request.accounts.create(user)
         let invitation =
-            new.password == nil ? try await self.invite(new.name, isReset: false, request) : nil
-        request.audit(.userChanged, new.name, [.created])
+            user.password == nil ? try await self.invite(user.name, isReset: false, request) : nil
+        request.audit(.userChanged, user.name, [.created])
         await request.respond(
             .created, NewUserDocument(username: user.name.text, invitation: invitation))
     }
@@ -96,7 +95,7 @@ enum UserOperations {
     }
 
     static func change(_ request: FilesRequest) async throws {
-        let name = try self.name(request)
+        let name = try request.username(at: 0)
         let document = try await request.document()
         var changes = try self.changes(document)
         changes.confirmsEmail = changes.email != nil
@@ -108,10 +107,8 @@ enum UserOperations {
         }
         let quota = try document.number("quota_bytes")
         try await request.accounts.change(name, changes)
-        if document.has("quota_bytes") {
-            try await request.accounts.setQuota(quota, of: name)
-        }
         let hasQuota = document.has("quota_bytes")
+        if hasQuota { try await request.accounts.setQuota(quota, of: name) }
         request.audit(
             .userChanged, name, self.noted(changes) + (hasQuota ? [.quota] : []),
             details: [.quota: hasQuota ? AuditDetails.text(quota) : nil])
@@ -130,7 +127,7 @@ enum UserOperations {
     }
 
     static func remove(_ request: FilesRequest) async throws {
-        let name = try self.name(request)
+        let name = try request.username(at: 0)
         guard name != (try request.user) else {
             throw Refusal(.conflict, code: "is-yourself", "You can't remove yourself")
         }
@@ -159,7 +156,7 @@ enum UserOperations {
     // MARK: Invitations
 
     static func invite(_ request: FilesRequest) async throws {
-        let invitation = try await self.invite(try self.name(request), isReset: true, request)
+        let invitation = try await self.invite(try request.username(at: 0), isReset: true, request)
         await request.respond(.created, invitation)
     }
 
@@ -186,13 +183,6 @@ enum UserOperations {
                 name: name.text, password: password, label: label,
                 address: request.address),
             request)
-    }
-
-    static func name(_ request: FilesRequest) throws -> UserName {
-        guard let name = UserName(request.captures[0]) else {
-            throw Refusal(.notFound, code: "no-such-user", "Invalid username")
-        }
-        return name
     }
 
     private static func describe(_ listed: ListedUser) -> ManagedUserDocument {

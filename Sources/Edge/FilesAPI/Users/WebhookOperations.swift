@@ -71,11 +71,10 @@ enum WebhookOperations {
     }
 
     static func create(_ request: FilesRequest) async throws {
-        let document = try await request.document()
-        try document.allow(only: ["folder_id", "url"])
+        let document = try await request.document(allowing: ["folder_id", "url"])
         let url = try document.requiredText("url", limitBytes: Webhook.maxURLBytes)
         guard HTTPURL(url) != nil else { throw Refusal.invalid("url", "Enter \(HTTPURL.rule)") }
-        let file = try FileReference(id: try document.requiredText("folder_id"), field: "folder_id")
+        let file = try document.file("folder_id")
         let folder = try await request.findPresent(file).item
         guard folder.isFolder else {
             throw Refusal.invalid("folder_id", "A webhook needs a drive or a folder, not a file")
