@@ -70,8 +70,7 @@ package struct NextcloudAPI: EdgeAPI {
             // The mobile apps' connectivity check.
             await exchange.respond(.noContent, exchange.makeHeaders())
         } else if PushConnection.isRequested(by: head) {
-            try await PushConnection.serve(
-                exchange, self.dav.drives, self.dav.mounts, self.dav.users)
+            try await PushConnection.serve(exchange, self.dav)
         } else {
             return try await self.logins.handle(exchange)
         }
@@ -119,7 +118,7 @@ package struct NextcloudAPI: EdgeAPI {
         let problem = DAVProblem(of: error)
         let head = exchange.head
         guard ClientQuirks(head).isDesktopSync else {
-            return await WebDAVAPI.refuse(problem, exchange)
+            return await self.dav.refuse(problem, exchange)
         }
         // Except for transfers, desktop clients ignore the body and show this header.
         if head.method != .put, head.method != .get {
@@ -132,11 +131,11 @@ package struct NextcloudAPI: EdgeAPI {
         }
         let isTemporary = problem.status == .preconditionFailed || problem.status.isTransient
         guard isTemporary, head.method == Method("PROPFIND"), head.headers.text("depth") == "1"
-        else { return await WebDAVAPI.refuse(problem, exchange) }
+        else { return await self.dav.refuse(problem, exchange) }
         // If a listing fails with a status above 402, the client skips the folder but records the
         // ETags above it, so it never lists the folder again. After a 400 it repeats the sync run.
         let refusal = Refusal(
             .protocolSpecific, status: .badRequest, problem.message, cause: problem.refusal.cause)
-        await WebDAVAPI.refuse(DAVProblem(refusal), exchange)
+        await self.dav.refuse(refusal, exchange)
     }
 }

@@ -1,5 +1,6 @@
 import Catalog
 import DriveAccess
+import Gateway
 import Primitives
 
 /// A parsed WebDAV URL path.
@@ -63,7 +64,7 @@ package struct DAVPath: Equatable {
                 self.init(.drives, base: Self.drivesPrefix)
                 return
             }
-            guard let start = Self.start(words[1]) else { throw DAVProblem.notFound }
+            guard let start = DriveItem.start(ofPath: words[1]) else { throw DAVProblem.notFound }
             try self.init(
                 start.drive, Array(words.prefix(2)), words.dropFirst(2), from: start.number)
         } else {
@@ -121,16 +122,6 @@ package struct DAVPath: Equatable {
         path.mount = mount
         path.treeName = first
         return path
-    }
-
-    /// Parses a drive's name, or the ID of a shared item such as `ada:1k9x`.
-    private static func start(_ word: String) -> DriveItem? {
-        let parts = word.split(separator: ":", omittingEmptySubsequences: false)
-        if parts.count == 1 { return BucketName(word).map { DriveItem(.root, in: $0) } }
-        guard parts.count == 2, let drive = BucketName(String(parts[0])),
-            let number = ItemNumber(text: parts[1])
-        else { return nil }
-        return DriveItem(number, in: drive)
     }
 
     package static func escaped(_ words: some Sequence<String>) -> String {

@@ -7,25 +7,19 @@ import ObjectAccess
 
 /// A WebDAV error response: a status, a message, and optionally a condition code.
 package struct DAVProblem: RefusalConvertible, Equatable {
-    package let status: Status
-    /// The message for the user.
-    package let message: String
     /// The name of the failed precondition's element (RFC 4918 §16).
     var condition: String?
-    package private(set) var refusal: Refusal
+    package let refusal: Refusal
+
+    package var status: Status { self.refusal.status }
+    package var message: String { self.refusal.message }
 
     package init(_ status: Status, _ message: String, condition: String? = nil) {
-        self.status = status
-        self.message = message
         self.condition = condition
         self.refusal = Refusal(.protocolSpecific, status: status, message)
     }
 
-    package init(_ refusal: Refusal) {
-        self.status = refusal.status
-        self.message = refusal.message
-        self.refusal = refusal
-    }
+    package init(_ refusal: Refusal) { self.refusal = refusal }
 
     /// Converts whatever a handler throws. Do that before inspecting an error's status.
     package init(of error: any Error) {
@@ -63,8 +57,7 @@ package struct DAVProblem: RefusalConvertible, Equatable {
         .preconditionFailed, "A precondition of the request failed")
     /// Replaces 404 for desktop clients, which would forget an item that may only have moved with
     /// its folder.
-    static let moved = DAVProblem(
-        .preconditionFailed, "The item was moved or deleted. Sync again")
+    static let moved = DAVProblem(.preconditionFailed, "The item was moved or deleted. Sync again")
     package static func malformed(_ message: String) -> DAVProblem {
         DAVProblem(.badRequest, message)
     }

@@ -69,32 +69,23 @@ package struct WebDAVAPI: EdgeAPI {
 
     // MARK: Methods
 
-    private struct Route: Sendable {
-        let method: Method
-        let operation: @Sendable (DAVRequest, DAVPath) async throws -> Void
-
-        init(
-            _ method: String,
-            _ operation:
-                @escaping @Sendable (DAVRequest, DAVPath) async throws -> Void
-        ) {
-            self.method = Method(method)
-            self.operation = operation
-        }
+    @Memberwise fileprivate struct Route: Sendable {
+        @Label("_") let method: Method
+        @Label("_") let operation: @Sendable (DAVRequest, DAVPath) async throws -> Void
     }
 
     private static let routes = [
-        Route("PROPFIND", PropertyMethods.find),
-        Route("PROPPATCH", PropertyMethods.patch),
-        Route("GET", FileMethods.get),
-        Route("HEAD", FileMethods.get),
-        Route("PUT", FileMethods.put),
-        Route("DELETE", FileMethods.delete),
-        Route("MKCOL", FileMethods.createFolder),
-        Route("COPY", CopyMoveMethods.copy),
-        Route("MOVE", CopyMoveMethods.move),
-        Route("LOCK", LockMethods.lock),
-        Route("UNLOCK", LockMethods.unlock),
+        Route(Method("PROPFIND"), PropertyMethods.find),
+        Route(Method("PROPPATCH"), PropertyMethods.patch),
+        Route(.get, FileMethods.get),
+        Route(.head, FileMethods.get),
+        Route(.put, FileMethods.put),
+        Route(.delete, FileMethods.delete),
+        Route(Method("MKCOL"), FileMethods.createFolder),
+        Route(Method("COPY"), CopyMoveMethods.transfer),
+        Route(Method("MOVE"), CopyMoveMethods.transfer),
+        Route(Method("LOCK"), LockMethods.lock),
+        Route(Method("UNLOCK"), LockMethods.unlock),
     ]
 
     /// The value of `Allow`. `NextcloudAPI` serves `REPORT` and `SEARCH` on all WebDAV paths.
@@ -129,12 +120,9 @@ package struct WebDAVAPI: EdgeAPI {
 
     // MARK: Errors
 
-    package func refuse(_ error: any Error, _ exchange: APIExchange) async {
-        await Self.refuse(DAVProblem(of: error), exchange)
-    }
-
     /// Sends an error response with a WebDAV error document.
-    package static func refuse(_ problem: DAVProblem, _ exchange: APIExchange) async {
+    package func refuse(_ error: any Error, _ exchange: APIExchange) async {
+        let problem = DAVProblem(of: error)
         if problem.status == .unauthorized {
             exchange.extendHeaders {
                 $0.addChecked("WWW-Authenticate", "Basic realm=\"holdfast\", charset=\"UTF-8\"")

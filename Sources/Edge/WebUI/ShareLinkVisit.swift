@@ -5,6 +5,7 @@ import Gateway
 /// A request through a valid link.
 struct ShareLinkVisit: DriveRequest {
     let exchange: APIExchange
+    let request: ShareLinkRequest
     let drives: DriveAccess
     let link: ShareLink
     let subject: Subject

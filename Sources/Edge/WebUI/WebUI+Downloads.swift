@@ -25,10 +25,8 @@ extension WebUI {
     /// whole download, and 304 or 416 as none.
     ///
     /// - Throws: `downloadLimitReached` if the response would exceed the limit.
-    func countingDownload(
-        by link: ShareLink, _ request: ShareLinkRequest, _ exchange: APIExchange,
-        send: () async throws -> Void
-    ) async throws {
+    func countingDownload(of opened: ShareLinkVisit, send: () async throws -> Void) async throws {
+        let (link, request, exchange) = (opened.link, opened.request, opened.exchange)
         guard link.options.maxDownloads != nil else { return try await send() }
         let ticket = request["ticket"].flatMap { UInt64($0, radix: 16) }
         if ticket == nil, link.isUsedUp { throw Self.downloadLimitReached }

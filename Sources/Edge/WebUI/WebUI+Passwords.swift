@@ -15,9 +15,8 @@ extension WebUI {
     /// Returns whether the request may use the link. If not, it has been answered.
     ///
     /// - Throws: 401 or 403 if a program lacks the password, or 429 after too many guesses.
-    func checkPassword(
-        of link: ShareLink, _ request: ShareLinkRequest, _ exchange: APIExchange
-    ) async throws -> Bool {
+    func checkPassword(of opened: ShareLinkVisit) async throws -> Bool {
+        let (link, request, exchange) = (opened.link, opened.request, opened.exchange)
         guard let record = link.password else { return true }
         let head = exchange.head
         // The form may have stayed open in a second tab, so a cookie doesn't settle it.
@@ -73,12 +72,8 @@ extension WebUI {
     }
 
     private func sendPasswordForm(isWrong: Bool, _ exchange: APIExchange) async {
-        var headers = Self.headers(exchange)
-        headers.addChecked("Cache-Control", "no-store")
-        headers.addChecked("Content-Type", "text/html; charset=utf-8")
-        await exchange.respond(
-            isWrong ? .forbidden : .ok, headers,
-            body: self.page("Password required").passwordForm(isWrong: isWrong))
+        let form = await self.page("Password required").passwordForm(isWrong: isWrong)
+        await Self.send(isWrong ? .forbidden : .ok, form, exchange)
     }
 
     /// Returns the password of HTTP Basic (RFC 7617), whatever the user name.

@@ -32,9 +32,9 @@ extension WebUI {
         }
         let link = found.link
         let opened = ShareLinkVisit(
-            exchange: exchange, drives: self.drives, link: link, subject: found.subject,
-            creatorName: found.creatorName)
-        guard try await self.checkPassword(of: link, request, exchange) else { return }
+            exchange: exchange, request: request, drives: self.drives, link: link,
+            subject: found.subject, creatorName: found.creatorName)
+        guard try await self.checkPassword(of: opened) else { return }
         exchange.identify(
             visitorOf: link.creator.text, link: Hex.encode(link.token.sha256.prefix(6)))
         self.drives.requireLink(link, secret: request.secret)
@@ -42,12 +42,12 @@ extension WebUI {
         case (.get, .uploader), (.head, .uploader):
             try await self.checkAcceptsUploads(opened)
             await Self.respond(self.uploadPage(of: opened).fileRequest(at: request.root), exchange)
-        case (.get, _), (.head, _): try await self.open(opened, request, exchange)
+        case (.get, _), (.head, _): try await self.open(opened)
         case (.post, .uploader), (.post, .editor):
             try await self.checkAcceptsUploads(opened)
-            try await self.receiveFiles(opened, at: request.root, exchange)
+            try await self.receiveFiles(opened)
         case (.put, .uploader) where request["upload"] != nil:
-            try await self.receiveResumably(opened, request, exchange)
+            try await self.receiveResumably(opened)
         default:
             throw Refusal.methodNotAllowed(
                 but: link.options.role == .viewer ? "GET, HEAD" : "GET, HEAD, POST")
@@ -67,22 +67,15 @@ extension WebUI {
         do { return try await work() } catch is DriveRefusal { throw refusal }
     }
 
-    private func open(
-        _ opened: ShareLinkVisit, _ request: ShareLinkRequest, _ exchange: APIExchange
-    ) async throws {
-        let link = opened.link
+    private func open(_ opened: ShareLinkVisit) async throws {
+        let (link, request, exchange) = (opened.link, opened.request, opened.exchange)
         guard let names = request.names else { throw Self.fileNotFound }
         let found: FoundItem
         do {
-            found = try await self.hidingRefusals(as: Self.fileNotFound) {
-                try await opened.drive.find(
-                    ItemPath(from: link.item.number, names), withBytes: true)
-            }
-        } catch {
-            guard error as? Refusal == Self.fileNotFound, let path = request.pathWithoutPunctuation
-            else {
-                throw error
-            }
+            let path = ItemPath(from: link.item.number, names)
+            found = try await opened.drive.find(path, withBytes: true)
+        } catch is DriveRefusal {
+            guard let path = request.pathWithoutPunctuation else { throw Self.fileNotFound }
             return await Self.redirect(to: path, exchange)
         }
         guard found.located.isPresent else { throw Self.linkNotFound }
@@ -99,24 +92,22 @@ extension WebUI {
         }
         switch request.action {
         case .thumbnail where !found.item.isFolder:
-            try await self.sendThumbnail(of: found.item, opened, request, exchange)
+            try await self.sendThumbnail(of: found.item, opened)
         case nil where request.client == .browser || request.client == .robot,
             _ where request.client == .robot && !link.hasPreviews:
-            try await self.sendPage(of: found, opened, request, exchange)
+            try await self.sendPage(of: found, opened)
         case .download, .show, .thumbnail, nil:
-            try await self.countingDownload(by: link, request, exchange) {
-                try await self.sendContent(of: found, opened, request, exchange)
+            try await self.countingDownload(of: opened) {
+                try await self.sendContent(of: found, opened)
             }
         }
     }
 
-    private func sendContent(
-        of found: FoundItem, _ opened: ShareLinkVisit, _ request: ShareLinkRequest,
-        _ exchange: APIExchange
-    ) async throws {
+    private func sendContent(of found: FoundItem, _ opened: ShareLinkVisit) async throws {
         let (drive, subject) = (opened.link.item.drive, opened.subject)
+        let (request, exchange) = (opened.request, opened.exchange)
         guard let sums = found.item.sums else {
-            if await self.redirectToCache(found.item, opened.link, request, exchange) { return }
+            if await self.redirectToCache(found.item, opened) { return }
             let maxAge = self.urls.publicMaxAge(of: opened.link, until: opened.link.expires)
             if maxAge != nil, request.action == nil {
                 // A browser gets a page from the same URL.
@@ -141,9 +132,8 @@ extension WebUI {
 
     /// Redirects a download to the visitor's cache node if it may, and returns whether it did. An
     /// embedded file stays here, because a player would keep its URL for more than an hour.
-    private func redirectToCache(
-        _ item: Item, _ link: ShareLink, _ request: ShareLinkRequest, _ exchange: APIExchange
-    ) async -> Bool {
+    private func redirectToCache(_ item: Item, _ opened: ShareLinkVisit) async -> Bool {
+        let (link, request, exchange) = (opened.link, opened.request, opened.exchange)
         guard link.isPublic, request.action != .show, let version = item.file?.head.version,
             let origin = exchange.cacheForRedirect(in: self.drives.objects.metadata.cluster)
         else { return false }
@@ -159,11 +149,9 @@ extension WebUI {
         return true
     }
 
-    private func sendPage(
-        of found: FoundItem, _ opened: ShareLinkVisit, _ request: ShareLinkRequest,
-        _ exchange: APIExchange
-    ) async throws {
-        let (link, item) = (opened.link, found.item)
+    private func sendPage(of found: FoundItem, _ opened: ShareLinkVisit) async throws {
+        let (link, request, exchange) = (opened.link, opened.request, opened.exchange)
+        let item = found.item
         // Downloads in progress can still resume, but no button on a page would work.
         guard !link.isUsedUp || link.options.role == .editor else {
             throw Self.downloadLimitReached
@@ -181,7 +169,7 @@ extension WebUI {
             let view = link.hasPreviews ? FileType(of: item).preview : nil
             let text =
                 (view == .text || view == .markdown) && request.client == .browser
-                ? try await self.readText(found, opened, exchange) : nil
+                ? try await self.readText(found, opened) : nil
             return await Self.respond(
                 page.file(item, at: url, view: view, text: text), exchange,
                 embedding: page.cacheOrigin)
@@ -235,9 +223,9 @@ extension WebUI {
 
     /// Reads the beginning of a file as text. Returns `nil` for binary content.
     private func readText(
-        _ found: FoundItem, _ opened: ShareLinkVisit, _ exchange: APIExchange
+        _ found: FoundItem, _ opened: ShareLinkVisit
     ) async throws -> ShareLinkPage.Text? {
-        let drive = opened.link.item.drive
+        let (drive, exchange) = (opened.link.item.drive, opened.exchange)
         guard let object = found.object else { return nil }
         self.drives.reads.note(found.item, in: drive, by: opened.subject, on: exchange.loop)
         var bytes: [UInt8] = []
@@ -247,14 +235,11 @@ extension WebUI {
         return ShareLinkPage.Text(bytes, isComplete: object.head.size <= Self.maxTextBytes)
     }
 
-    private func sendThumbnail(
-        of file: Item, _ opened: ShareLinkVisit, _ request: ShareLinkRequest,
-        _ exchange: APIExchange
-    ) async throws {
+    private func sendThumbnail(of file: Item, _ opened: ShareLinkVisit) async throws {
         let missing = Refusal(.noSuchKey, "This file has no thumbnail")
         guard opened.link.hasPreviews else { throw missing }
-        let drive = opened.link.item.drive
-        let size = request["size"].flatMap { ThumbnailSize(name: $0) } ?? .small
+        let (drive, exchange) = (opened.link.item.drive, opened.exchange)
+        let size = opened.request["size"].flatMap { ThumbnailSize(name: $0) } ?? .small
         let thumbnail = try await self.hidingRefusals {
             try await opened.drive.thumbnail(
                 of: ItemPath(from: file.number), size: size, on: exchange.loop)

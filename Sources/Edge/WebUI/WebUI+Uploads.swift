@@ -33,9 +33,8 @@ extension WebUI {
 
     // MARK: Forms
 
-    func receiveFiles(_ opened: ShareLinkVisit, at root: String, _ exchange: APIExchange)
-        async throws
-    {
+    func receiveFiles(_ opened: ShareLinkVisit) async throws {
+        let (exchange, root) = (opened.exchange, opened.request.root)
         guard let files = FormFiles(exchange) else {
             throw Refusal(.invalidRequest, "Upload files as multipart/form-data")
         }
@@ -75,9 +74,8 @@ extension WebUI {
     ///
     /// All senders act as the link's creator, and upload IDs can be guessed. So an upload belongs
     /// to whoever knows the `Upload-Key` from which its fingerprint was derived.
-    func receiveResumably(
-        _ opened: ShareLinkVisit, _ request: ShareLinkRequest, _ exchange: APIExchange
-    ) async throws {
+    func receiveResumably(_ opened: ShareLinkVisit) async throws {
+        let (request, exchange) = (opened.request, opened.exchange)
         guard let key = exchange.head.headers.first("upload-key"), key.count >= Self.minKeyBytes
         else {
             throw Refusal(
@@ -88,22 +86,19 @@ extension WebUI {
         let fingerprint = Array((opened.link.uploadPrefix + hash).prefix(hash.count))
         let document =
             if request["chunk"] == nil {
-                try await self.openUpload(fingerprint, opened, exchange)
+                try await self.openUpload(fingerprint, opened)
             } else {
-                try await self.receiveChunk(fingerprint, opened, request, exchange)
+                try await self.receiveChunk(fingerprint, opened)
             }
-        var headers = Self.headers(exchange)
-        headers.addChecked("Cache-Control", "no-store")
-        headers.addChecked("Content-Type", "application/json")
-        await exchange.respond(.ok, headers, body: document.line)
+        await Self.send(document, exchange)
     }
 
     private static let minKeyBytes = 32
 
     private func openUpload(
-        _ fingerprint: [UInt8], _ opened: ShareLinkVisit, _ exchange: APIExchange
+        _ fingerprint: [UInt8], _ opened: ShareLinkVisit
     ) async throws -> JSONValue {
-        let document = JSONValue(try await Self.body(of: exchange))
+        let document = JSONValue(try await Self.body(of: opened.exchange))
         guard let name = document?["name"]?.text,
             let size = document?["size"]?.integer(as: UInt64.self), size <= FileUploads.maxBytes
         else { throw Refusal(.invalidRequest, "Send the file's name and size as JSON") }
@@ -115,7 +110,7 @@ extension WebUI {
         do {
             upload = try await FileUploads(self.drives).open(
                 plan, to: path, in: opened.link.item.drive, by: opened.subject,
-                createsParents: false, deadline: exchange.deadline)
+                createsParents: false, deadline: opened.deadline)
         } catch { throw Self.refusalForVisitor(error) }
         let missing = (1...plan.chunkCount).filter {
             PartNumber($0).map { !upload.received.contains($0) } ?? false
@@ -129,9 +124,9 @@ extension WebUI {
     }
 
     private func receiveChunk(
-        _ fingerprint: [UInt8], _ opened: ShareLinkVisit, _ request: ShareLinkRequest,
-        _ exchange: APIExchange
+        _ fingerprint: [UInt8], _ opened: ShareLinkVisit
     ) async throws -> JSONValue {
+        let (request, exchange) = (opened.request, opened.exchange)
         guard let id = request["upload"].flatMap({ UInt128($0, radix: 16) }),
             let number = request["chunk"].flatMap({ Int($0) }).flatMap({ PartNumber($0) })
         else { throw Self.noSuchUpload }

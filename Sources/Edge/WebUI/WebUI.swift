@@ -24,7 +24,7 @@ package struct WebUI: EdgeAPI {
             || path.elementsEqual("/ui".utf8) || Self.isBrowserAtRoot(head)
     }
 
-    let drives: DriveAccess
+    private(set) var drives: DriveAccess
     let urls: DriveURLs
     let directory: UserDirectory
 
@@ -69,12 +69,9 @@ package struct WebUI: EdgeAPI {
     package func respond(to exchange: APIExchange) async throws {
         let path = exchange.head.path
         if path.starts(with: Self.linkPrefix) {
-            let drives = DriveAccess(self.drives, authorization: exchange.authorization)
-            try await Self(
-                drives: drives, urls: self.urls, directory: self.directory,
-                otherEdges: self.otherEdges
-            )
-            .respond(toLink: exchange)
+            var bound = self
+            bound.drives = DriveAccess(self.drives, authorization: exchange.authorization)
+            try await bound.respond(toLink: exchange)
         } else if path.starts(with: Self.appPrefix) {
             try await self.sendFile(at: path.dropFirst(Self.appPrefix.count), exchange)
         } else {
@@ -103,7 +100,9 @@ package struct WebUI: EdgeAPI {
             name = name.splitBytes(separator: "/").dropFirst().joined(separator: "/")
         }
         let others = self.otherEdges(exchange.isSecure, exchange.host)
-        if name == "edges.json" { return await Self.send(edges: others, exchange) }
+        if name == "edges.json" {
+            return await Self.send(.array(others.map { .text($0) }), exchange)
+        }
         if name.hasBytePrefix("brand/") { return try await self.sendBrandFile(name, exchange) }
         let isDocument = name == "index.html"
         let branded = isDocument ? StaticAssets.document(with: await self.directory.brand()) : nil
@@ -156,21 +155,25 @@ package struct WebUI: EdgeAPI {
     }
 
     private func sendNotFound(_ exchange: APIExchange) async {
-        var headers = Self.headers(exchange)
-        headers.addChecked("Content-Type", "text/html; charset=utf-8")
-        headers.addChecked("Cache-Control", "no-store")
         let page = await self.page("Page not found").message(
             "Check the address, or start from your files", icon: "link",
             action: "<a class=\"button primary\" href=\"/ui/\">Open Holdfast</a>")
-        await exchange.respond(.notFound, headers, body: page)
+        await Self.send(.notFound, page, exchange)
     }
 
-    private static func send(edges: [String], _ exchange: APIExchange) async {
+    static func send(_ document: JSONValue, _ exchange: APIExchange) async {
+        await self.send(.ok, document.line, as: "application/json", exchange)
+    }
+
+    /// Sends a response that must not be cached.
+    static func send(
+        _ status: Status, _ body: [UInt8], as type: String = "text/html; charset=utf-8",
+        _ exchange: APIExchange
+    ) async {
         var headers = self.headers(exchange)
         headers.addChecked("Cache-Control", "no-store")
-        headers.addChecked("Content-Type", "application/json")
-        await exchange.respond(
-            .ok, headers, body: JSONValue.array(edges.map { .text($0) }).line)
+        headers.addChecked("Content-Type", type)
+        await exchange.respond(status, headers, body: body)
     }
 
     /// Returns the security headers, with the default Content Security Policy if `policy` is `nil`.

@@ -74,11 +74,9 @@ struct LoginOperations {
 
     private func poll(_ exchange: APIExchange) async throws {
         let token = try await RequestParameters(exchange)["token"] ?? ""
-        guard let flow = LoginFlow(pollToken: token, from: exchange.clientAddress) else {
-            return await OCSOperations.respond(exchange, [], .notFound)
-        }
-        let session = try await self.users.claim(flow.id)
-        guard let session else { return await OCSOperations.respond(exchange, [], .notFound) }
+        guard let flow = LoginFlow(pollToken: token, from: exchange.clientAddress),
+            let session = try await self.users.claim(flow.id)
+        else { return await OCSOperations.respond(exchange, [], .notFound) }
         await OCSOperations.respond(
             exchange,
             [

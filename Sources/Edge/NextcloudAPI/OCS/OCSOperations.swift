@@ -64,14 +64,10 @@ enum OCSOperations {
         let query = request.head.query.map { String(decoding: $0, as: UTF8.self) } ?? ""
         let accepts = request.head.headers.text("accept") ?? ""
         if query.contains("format=json") || accepts.contains("application/json") {
-            await self.respond(
-                request.exchange, JSONValue.object([.init("ocs", document)]).line,
-                "application/json", isV2 ? status : .ok)
+            await self.respond(request.exchange, ["ocs": document], isV2 ? status : .ok)
         } else {
             let body = XMLWriter.document("ocs") { document.write(to: &$0) }
-            await self.respond(
-                request.exchange, body, XMLWriter.contentType,
-                isV2 ? status : .ok)
+            await self.respond(request.exchange, body, XMLWriter.contentType, isV2 ? status : .ok)
         }
         return true
     }
@@ -164,7 +160,7 @@ enum OCSOperations {
     }
 
     private static func respond(
-        _ exchange: APIExchange, _ body: [UInt8], _ type: String, _ status: Status = .ok
+        _ exchange: APIExchange, _ body: [UInt8], _ type: String, _ status: Status
     ) async {
         var headers = exchange.makeHeaders()
         headers.addChecked("Content-Type", type)

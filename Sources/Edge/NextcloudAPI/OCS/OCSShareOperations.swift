@@ -66,7 +66,10 @@ import WebDAV
         case ("POST", "shares", 1): return try await self.create(form)
         case ("GET", "shares", 2): return .array(try await self.reveal([self.share(words[1])]))
         case ("PUT", "shares", 2):
-            return try await self.change(try await self.share(words[1]), form)
+            switch try await self.share(words[1]) {
+            case .grant(let grant, let drive): return try await self.change(grant, in: drive, form)
+            case .link(let link, let located): return try await self.change(link, to: located, form)
+            }
         case ("DELETE", "shares", 2):
             try await self.delete(try await self.share(words[1]))
             return []
@@ -213,17 +216,16 @@ import WebDAV
         return NewSetting(try self.lifetimeSeconds(form).map { now + .seconds(Int64($0)) })
     }
 
-    private func change(_ share: Share, _ form: RequestParameters) async throws -> JSONValue {
-        if case .link(let link, let located) = share {
-            return try await self.change(link, to: located, form)
-        }
-        guard case .grant(let grant, let drive) = share else { throw DAVProblem.notFound }
+    private func change(
+        _ grant: ItemGrant, in drive: BucketName, _ form: RequestParameters
+    ) async throws -> JSONValue {
         let role = try SharePermissions.role(in: form, on: grant.located.item, isLink: false)
         try await self.set(
             role ?? grant.grant.role, for: grant.recipient, on: grant.located, in: drive,
             expires: try self.expiry(form))
         let shares = try await self.shares(of: grant.located, in: drive)
-        return shares.first { $0.id == share.id }.map { self.describe($0) } ?? []
+        return shares.first { $0.id == Share.grant(grant, drive).id }.map { self.describe($0) }
+            ?? []
     }
 
     /// Updates a link. Clients send only changed parameters, and an empty value to clear one.

@@ -14,7 +14,6 @@ import WebDAV
 struct PushConnection {
     static let path = "/ocs/push"
     private static let authenticationTimeout: Duration = .seconds(15)
-    private static let stepTimeout: Duration = .seconds(10)
     /// How often an idle connection is checked and reauthenticated.
     private static let checkInterval: Duration = .seconds(5)
     private static let pingInterval: Duration = .seconds(30)
@@ -25,22 +24,14 @@ struct PushConnection {
         head.path.elementsEqual(Self.path.utf8) && head.headers.contains("upgrade")
     }
 
-    static func serve(
-        _ exchange: APIExchange, _ drives: DriveAccess, _ mounts: Mounts,
-        _ users: UserAuthenticator
-    ) async throws {
-        let opened = try await exchange.switchToWebSocket()
-        guard let socket = opened else { return }
+    static func serve(_ exchange: APIExchange, _ dav: WebDAVAPI) async throws {
+        guard let socket = try await exchange.switchToWebSocket() else { return }
         do throws(StreamError) {
             let deadline = exchange.loop.now + Self.authenticationTimeout
             guard let name = try await socket.nextText(by: deadline),
                 let password = try await socket.nextText(by: deadline)
             else { return }
-            let tree = TreeWatch(exchange, drives, mounts) {
-                try await users.user(
-                    named: name, password: password, label: WebDAVAPI.sessionLabel(exchange.head),
-                    for: exchange, deadline: exchange.loop.now + Self.stepTimeout)
-            }
+            let tree = TreeWatch(exchange: exchange, dav: dav, name: name, password: password)
             defer { tree.end() }
             try await self.serve(socket, tree, on: exchange.loop)
         } catch {
@@ -80,39 +71,30 @@ struct PushConnection {
 }
 
 /// Watches all drives in a user's tree for changes.
-private final class TreeWatch {
+@Memberwise private final class TreeWatch {
     private static let stepTimeout: Duration = .seconds(10)
 
     private let exchange: APIExchange
-    private let drives: DriveAccess
-    private let mounts: Mounts
-    private let authenticate: () async throws -> SignedInUser?
+    private let dav: WebDAVAPI
+    /// The client's credentials, which every step checks again.
+    private let name: String
+    private let password: String
     private var watched: Set<BucketName> = []
     private var watch: DriveWatch?
     /// The last ETag of the tree's root, which changes with anything below it.
     private var etag: String?
 
-    /// Creates a watch.
-    ///
-    /// - Parameter authenticate: Checks the client's credentials again.
-    init(
-        _ exchange: APIExchange, _ drives: DriveAccess, _ mounts: Mounts,
-        authenticate: @escaping () async throws -> SignedInUser?
-    ) {
-        self.exchange = exchange
-        self.drives = drives
-        self.mounts = mounts
-        self.authenticate = authenticate
-    }
-
-    func end() { if let watch { self.drives.watchers.end(watch) } }
+    func end() { if let watch { self.dav.drives.watchers.end(watch) } }
 
     /// Waits until about `deadline` for a change. Returns whether the tree changed since the last
     /// call.
     func next(until deadline: Instant) async throws -> Bool {
         let isDue: Bool
         if let watch { isDue = await !watch.next(until: deadline).isEmpty } else { isDue = true }
-        let user = try await self.authenticate()
+        let user = try await self.dav.users.user(
+            named: self.name, password: self.password,
+            label: WebDAVAPI.sessionLabel(self.exchange.head), for: self.exchange,
+            deadline: self.exchange.loop.now + Self.stepTimeout)
         guard let user else { throw DAVProblem.notSignedIn }
         guard isDue else { return false }
         let subject = user.subject(at: self.exchange.clientAddress)
@@ -120,19 +102,19 @@ private final class TreeWatch {
         // Start watching before reading, so that no change is missed in between.
         try await self.follow(subject, step)
         let known = self.etag
-        let own = ItemPath()
-        let root = try await self.drives.find(
-            own, in: subject.user.drive, for: subject, deadline: step)
-        let found = try await FoundMounts(of: subject, self.mounts, self.drives, step)
+        let root = try await self.dav.drives.find(
+            ItemPath(), in: subject.user.drive, for: subject, deadline: step)
+        let found = try await FoundMounts(of: subject, self.dav.mounts, self.dav.drives, step)
         self.etag = found.etag(of: root.item)
         return self.etag != known
     }
 
     private func follow(_ subject: Subject, _ deadline: Instant) async throws {
-        let list = try await self.mounts.list(of: subject, bypassCache: true, deadline: deadline)
+        let list = try await self.dav.mounts.list(
+            of: subject, bypassCache: true, deadline: deadline)
         let drives = Set(list.items.map(\.item.drive)).union([subject.user.drive])
         guard drives != self.watched else { return }
-        let watch = try await self.drives.watchers.watch(Array(drives), deadline: deadline)
+        let watch = try await self.dav.drives.watchers.watch(Array(drives), deadline: deadline)
         self.end()
         (self.watched, self.watch) = (drives, watch)
     }

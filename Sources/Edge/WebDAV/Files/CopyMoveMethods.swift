@@ -7,14 +7,6 @@ import Primitives
 
 /// `COPY` and `MOVE` (RFC 4918 §9.8, §9.9).
 package enum CopyMoveMethods {
-    static func copy(_ request: DAVRequest, _ path: DAVPath) async throws {
-        try await self.transfer(request, path, isMove: false)
-    }
-
-    static func move(_ request: DAVRequest, _ path: DAVPath) async throws {
-        try await self.transfer(request, path, isMove: true)
-    }
-
     /// Resolves the `Destination` header.
     ///
     /// - Throws: `DAVProblem` if it is missing or can't be resolved.
@@ -32,9 +24,8 @@ package enum CopyMoveMethods {
         return path
     }
 
-    private static func transfer(
-        _ request: DAVRequest, _ path: DAVPath, isMove: Bool
-    ) async throws {
+    static func transfer(_ request: DAVRequest, _ path: DAVPath) async throws {
+        let isMove = request.head.method == Method("MOVE")
         let source = try await request.target(path, withFolder: false)
         let quirks = ClientQuirks(request.head)
         guard let found = source.located, quirks.matches(found, by: source.path) else {
@@ -46,9 +37,7 @@ package enum CopyMoveMethods {
             return try await MountMethods.rename(mount, to: destination, request)
         }
         let destination = try await self.destination(request)
-        if isMove {
-            try await request.device(in: source.drive)?.prepareToMove(found)
-        }
+        if isMove { try await request.device(in: source.drive)?.prepareToMove(found) }
         let target = try await request.target(destination)
         let overwrites = request.overwrites ?? !(isMove && quirks.isDesktopSync)
         let isSame = target.item?.number == found.item.number && target.drive == source.drive

@@ -74,8 +74,7 @@ package enum FileMethods {
     }
 
     package static func upload(to target: DAVTarget, _ request: DAVRequest) -> DriveAccess.Upload {
-        var upload = DriveAccess.Upload(
-            to: target.path, in: target.drive, by: request.subject)
+        var upload = DriveAccess.Upload(to: target.path, in: target.drive, by: request.subject)
         // Overwriting a file preserves its dead properties.
         upload.attributes.metadata = DeadProperties(of: target.item).headers
         return upload
@@ -136,10 +135,7 @@ package enum FileMethods {
         return Timestamp(milliseconds: Int64(min(max(seconds, -1e12), 1e12) * 1_000)).nanoseconds
     }
 
-    /// Stores a body as a file.
-    ///
-    /// - Throws: `DAVProblem` if the body fails its checks, the folder is missing, or the write
-    ///   fails.
+    /// Stores a body as a file. Throws 409 if its folder is missing.
     package static func store(
         _ body: SHA1Body, _ upload: DriveAccess.Upload, _ request: DAVRequest
     ) async throws -> LocatedItem {
@@ -224,8 +220,6 @@ package enum FileMethods {
     }
 
     /// Deletes an item and releases the locks on it and its descendants.
-    ///
-    /// - Throws: `DAVProblem` if the precondition doesn't hold or the deletion fails.
     package static func delete(
         _ target: DAVTarget, if precondition: ItemPrecondition, _ request: DAVRequest
     ) async throws {

@@ -10,8 +10,7 @@ enum MountMethods {
     /// Removes a share from the user's tree. Its owner and other recipients are unaffected.
     static func hide(_ mount: MountedItem, _ request: DAVRequest) async throws {
         guard mount.origin == .share else {
-            throw DAVProblem(
-                .forbidden, "This belongs to a team. Ask a team manager to remove you")
+            throw DAVProblem(.forbidden, "This belongs to a team. Ask a team manager to remove you")
         }
         try await request.mounts.decline(
             mount.item, for: request.subject, deadline: request.deadline)
@@ -62,11 +61,8 @@ package struct FoundMounts {
     private init() {}
 
     /// Looks up the mounts of the request's user.
-    ///
-    /// - Throws: `DAVProblem` if they can't be read.
     package init(_ request: DAVRequest) async throws {
-        try await self.init(
-            of: request.subject, request.mounts, request.drives, request.deadline)
+        try await self.init(of: request.subject, request.mounts, request.drives, request.deadline)
     }
 
     /// Looks up all mounts.

@@ -134,9 +134,8 @@ struct Listing {
         if case .named(let names) = self.wanted, names.contains(LiveProperty.photoSizeName),
             located.item.mayHaveThumbnail, located.role >= .viewer
         {
-            media = try await self.request.drives.query(
-                MediaDetailsQuery(of: self.folder, in: self.drive, for: self.request.subject),
-                deadline: self.request.deadline)
+            media = try await self.request.query(
+                MediaDetailsQuery(of: self.folder, in: self.drive, for: self.request.subject))
         }
         self.describe(
             located.item, in: located, at: isOpen ? self.href + "/" : self.href,
@@ -165,7 +164,7 @@ struct Listing {
     /// Reports a page to a sync client's hooks.
     private mutating func note(_ page: ListedPage) async throws {
         // The client's folder pickers list folders too, but without ETags.
-        guard self.hasChildren, self.wanted.includesETags else { return }
+        guard self.hasChildren, self.wanted.includes(.dav("getetag")) else { return }
         self.etags = try await self.request.device(in: self.drive)?.willList(page) ?? [:]
     }
 

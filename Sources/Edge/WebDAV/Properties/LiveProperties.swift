@@ -176,14 +176,11 @@ struct LiveProperty: Sendable {
     private static let windowsModified = XMLName(
         "urn:schemas-microsoft-com:", "Win32LastModifiedTime")
 
-    private static let byName = Dictionary(
-        uniqueKeysWithValues: Self.all.map { ($0.name, $0) })
+    private static let byName = Dictionary(uniqueKeysWithValues: Self.all.map { ($0.name, $0) })
 
     static func named(_ name: XMLName) -> LiveProperty? { self.byName[name] }
 
     /// The properties through which Nextcloud clients and Windows set a file's modification time.
     /// On a folder they are dead properties.
     static let dateNames: Set<XMLName> = [.dav("lastmodified"), Self.windowsModified]
-
-    static let quotaNames: Set<XMLName> = [.dav("quota-available-bytes")]
 }

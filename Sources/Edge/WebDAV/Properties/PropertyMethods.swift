@@ -37,7 +37,9 @@ enum PropertyMethods {
         if path.isMount { listing.displayName = path.mount?.name.description }
         listing.isSyncRoot = path.isTreeRoot || wanted.includesFingerprint
         if path.isTreeRoot { listing.mounts = try await FoundMounts(request) }
-        if wanted.needsFavorites { listing.favorites = Set(try await request.favoriteItems()) }
+        if wanted.includes(LiveProperty.favoriteName) {
+            listing.favorites = Set(try await request.favoriteItems())
+        }
         if wanted.needsQuota {
             listing.availableBytes = try await self.availableBytes(in: drive, request)
         }

@@ -76,13 +76,17 @@ package enum PropertySelection: Equatable {
         return .named(names.filter { $0 != name })
     }
 
-    var includesETags: Bool {
+    /// Returns whether the value of a live property is requested.
+    func includes(_ name: XMLName) -> Bool {
         switch self {
-        case .named(let names): names.contains(.dav("getetag"))
-        case .all: true
+        case .named(let names): names.contains(name)
+        case .all(let names): names.contains(name) || LiveProperty.named(name)?.isInAllprop == true
         case .names: false
         }
     }
+
+    var needsLocks: Bool { self.includes(.dav("lockdiscovery")) }
+    var needsQuota: Bool { self.includes(.dav("quota-available-bytes")) }
 
     /// Whether `data-fingerprint` is requested. Desktop clients do so only for their sync root.
     var includesFingerprint: Bool {
@@ -90,33 +94,8 @@ package enum PropertySelection: Equatable {
         return names.contains(.ownCloud("data-fingerprint"))
     }
 
-    var needsFavorites: Bool {
-        switch self {
-        case .named(let names), .all(let names): names.contains(LiveProperty.favoriteName)
-        case .names: false
-        }
-    }
-
-    var needsLocks: Bool {
-        switch self {
-        case .named(let names): names.contains(.dav("lockdiscovery"))
-        case .all: true
-        case .names: false
-        }
-    }
-
-    var needsQuota: Bool {
-        switch self {
-        case .named(let names), .all(let names):
-            names.contains(where: LiveProperty.quotaNames.contains)
-        case .names: false
-        }
-    }
-
     /// Adds an item to the response, with its properties in the requested order.
-    package func describe(
-        _ view: ItemView, at href: String, in response: inout MultiStatus
-    ) {
+    package func describe(_ view: ItemView, at href: String, in response: inout MultiStatus) {
         response.add(href, self.groups(of: view))
     }
 
