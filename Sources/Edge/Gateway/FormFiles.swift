@@ -12,7 +12,8 @@ package final class FormFiles: BodySource {
     /// Bytes that were decoded but not returned yet.
     private var rest: ArraySlice<UInt8> = []
     private var isInFile = false
-    /// The form fields read so far, keyed by lowercased name.
+    private var hasSeenFile = false
+    /// The fields before the first file, keyed by lowercased name. Later ones have no total limit.
     package private(set) var fields: [String: String] = [:]
 
     /// Returns `nil` unless the body is `multipart/form-data`.
@@ -32,10 +33,10 @@ package final class FormFiles: BodySource {
         while true {
             switch try await self.nextEvent() {
             case .fileBegan(let name):
-                self.isInFile = true
+                (self.isInFile, self.hasSeenFile) = (true, true)
                 return name
             case .field(let name, let value):
-                self.fields[name] = String(decoding: value, as: UTF8.self)
+                if !self.hasSeenFile { self.fields[name] = String(decoding: value, as: UTF8.self) }
             case .fileBytes, .fileEnded: self.rest = []
             case .part, .ended, .needsMore: return nil
             }

@@ -35,6 +35,17 @@ import Testing
         }
     }
 
+    @Test func `the fields after a form's first file aren't kept`() throws {
+        try ShareLinkTests.run { ben, plans, visitor, _ in
+            let path = try await ben.link(plans, ["role": "uploader"]).string("path")
+            var form = Form.body(fields: [("sender", "Eve")], files: [("one", [1])])
+            form.removeLast("--x--\r\n".utf8.count)
+            form += Form.body(fields: [("sender", "Joe")], files: [("two", [2])])
+            try await visitor.expect(200, "POST \(path)", body: form, headers: Form.headers)
+            try await ben.get("files/\(try await ben.id("\(plans)/two"))").has(["sent_by": "Eve"])
+        }
+    }
+
     @Test func `the sender is credited on the file, its versions and in the activity`() throws {
         try ShareLinkTests.run { ben, plans, visitor, _ in
             let path = try await ben.link(plans, ["role": "uploader"]).string("path")
