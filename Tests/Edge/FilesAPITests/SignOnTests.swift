@@ -49,6 +49,18 @@ import Testing
         }
     }
 
+    @Test func `a new account doesn't get the name of a bucket's owner`() throws {
+        try APIClient.run(hasAllSlots: true) { ada, _ in
+            let (bucket, owner) = (try #require(BucketName("dumps")), try #require(OwnerID("zoe")))
+            _ = try await ada.testbed.retry {
+                await $0.withAccess(on: ada.testbed[0]) { access, _, deadline in
+                    try await access.buckets.createBucket(bucket, owner: owner, deadline: deadline)
+                }
+            }
+            expectEqual(try await ForgingProvider(ada).signIn(Self.zoe).name, "zoe-2")
+        }
+    }
+
     @Test func `a forged or misdirected token signs nobody in`() throws {
         try APIClient.run(withSlotsFor: ["zoe"]) { ada, _ in
             let provider = try await ForgingProvider(ada)

@@ -145,6 +145,9 @@ struct ProviderSignIn {
         where !UserName.reserved.contains(name.text) && !owners.contains(name.owner) {
             let existing = try await self.find(UserQuery(name))
             guard existing == nil || existing?.identity?.id == self.id else { continue }
+            // Users may choose their name at the provider, and must not get an owner's buckets.
+            let owned = try await self.cluster.buckets(of: name.owner, deadline: self.deadline)
+            guard owned.allSatisfy(\.isDrive) else { continue }
             try await self.claim(for: name, replacing: previous)
             previous = name
             let key = try await self.cluster.generateBucketKey(
