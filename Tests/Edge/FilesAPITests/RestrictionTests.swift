@@ -17,6 +17,14 @@ import Testing
         return (response.status, response.document?["ocs"]?["data"])
     }
 
+    @Test func `a scoped session can't search the directory through any API`() throws {
+        try APIClient.run { ada, _ in
+            let app = try await ada.signIn(["scope": ["role": "viewer"]])
+            try await app.expect(403, "GET directory?q=b")
+            try await app.expect(403, "GET /ocs/v2.php/apps/files_sharing/api/v1/sharees?search=b")
+        }
+    }
+
     @Test func `an OCS share never allows more than was requested`() throws {
         try APIClient.run { ada, _ in
             try await ada.call("POST", "/v1/folders", ["path": "ada/docs"])

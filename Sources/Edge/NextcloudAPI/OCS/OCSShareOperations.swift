@@ -285,6 +285,9 @@ import WebDAV
 
     /// Searches the directory for recipients.
     private func recipients(_ text: String) async throws -> JSONValue {
+        guard self.request.subject.scope == nil else {
+            throw DAVProblem(.forbidden, "A scoped session can't search for users")
+        }
         let found = try await self.directory.search(text, by: self.request.signedIn)
         func lists(_ entries: [UserDirectory.Entry]) -> [JSONValue.Member] {
             func list(_ kind: Kind) -> JSONValue {
