@@ -24,7 +24,7 @@ package struct UserCollection {
         let exists =
             switch kind {
             case .uploads: names.count <= 2
-            case .trashbin: names.first == "trash"
+            case .trashbin: names.first == "trash" && names.count - 2 <= CatalogLimits.itemDepth
             case .versions: names.first == "versions" && names.count <= 3
             }
         guard exists, segments.dropFirst(3).first == user.text else { throw DAVProblem.notFound }

@@ -40,7 +40,8 @@ struct ShareLinkRequest {
             PercentCoding.decode(segment).flatMap { String(validating: $0, as: UTF8.self) }
                 .flatMap { ItemName($0) }
         }
-        self.names = names.count == segments.dropFirst().count ? names : nil
+        let isValid = names.count == segments.dropFirst().count
+        self.names = isValid && names.count <= CatalogLimits.itemDepth ? names : nil
         self.parameters = QueryParameter.split(head.query ?? []).filter {
             ReuseKey.linkParameters.contains($0.name)
         }

@@ -25,6 +25,18 @@ import Testing
         }
     }
 
+    @Test func `a path or code that a leader couldn't decode isn't sent to it`() throws {
+        try APIClient.run { ada, _ in
+            let long = String(repeating: "/a", count: 65)
+            let link = try await ada.link("ada:1").string("path")
+            try await ada.anonymous.expect(404, "GET \(link)\(long)")
+            try await ada.expect(404, "PROPFIND /remote.php/dav/trashbin/ada/trash/a.d1\(long)")
+            let response = try await ada.anonymous.request(
+                "POST /index.php/login/flow", text: "username=ada&password=wrong&code=\(long)")
+            expectEqual(response.statusCode, 401)
+        }
+    }
+
     @Test func `an OCS share never allows more than was requested`() throws {
         try APIClient.run { ada, _ in
             try await ada.call("POST", "/v1/folders", ["path": "ada/docs"])

@@ -117,7 +117,7 @@ struct LoginOperations {
         var signIn = UserAuthenticator.SignIn(
             name: form["username"] ?? "", password: form["password"] ?? "", label: app.name,
             address: exchange.clientAddress)
-        signIn.code = form["code"]
+        signIn.code = form["code"]?.prefix(bytes: SignInRequest.codeLimitBytes)
         signIn.scope = .allFiles
         do { try await submit(signIn) } catch {
             let refusal = Refusal(of: error)
