@@ -208,6 +208,7 @@ import Testing
             ("", [], nil),
             (#"{"key": "a"}"#, [("key", "a")], nil),
             (#"{"key": "a"}"#, [("key", "b")], "AccessDenied"),
+            (#"{"key": "K"}"#, [("key", "\u{212a}")], "AccessDenied"),
             (#"["eq", "$key", "a"]"#, [("key", "a")], nil),
             (#"["eq", "$key", "a"]"#, [], "AccessDenied"),
             (#"["starts-with", "$Key", "user/"]"#, [("key", "user/x")], nil),

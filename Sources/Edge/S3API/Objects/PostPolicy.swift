@@ -61,7 +61,7 @@ package struct PostPolicy: Equatable, Sendable {
             switch condition {
             case .equal(let field, let wanted):
                 allowed.insert(field)
-                holds = value(field) == wanted
+                holds = value(field).utf8.elementsEqual(wanted.utf8)
             case .startsWith(let field, let prefix):
                 allowed.insert(field)
                 holds = value(field).utf8.starts(with: prefix.utf8)
