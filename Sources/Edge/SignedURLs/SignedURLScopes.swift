@@ -12,8 +12,6 @@ package final class SignedURLScope: Sendable {
     let permissions: BucketPermissions
     /// The bucket's owner, with whose rights its URLs act.
     let owner: Principal
-    /// The state as of the revocation list, which may be newer than `bucket`.
-    package let revocations: URLRevocationState
     /// The IDs of individually revoked URLs.
     package let revoked: Set<UInt64>
     /// The epochs that a valid signed URL must have.
@@ -21,9 +19,9 @@ package final class SignedURLScope: Sendable {
     /// Whether all signed URLs are refused, because the owner is disabled or the bucket is a drive.
     package let isSuspended: Bool
 
-    /// Creates a scope.
-    ///
-    /// - Parameter user: The bucket's owner, or `nil` if the owner isn't a user.
+    /// - Parameters:
+    ///   - user: The bucket's owner, or `nil` if the owner isn't a user.
+    ///   - revocations: The state as of the revocation list, which may be newer than `bucket`.
     init(
         _ bucket: Bucket, user: User?, revocations: URLRevocationState, revoked: Set<UInt64>,
         after earlier: SignedURLScope?
@@ -31,12 +29,10 @@ package final class SignedURLScope: Sendable {
         self.bucket = bucket
         self.owner = Principal(bucket.owner, teams: user?.teams ?? [])
         self.permissions = BucketPermissions(bucket, after: earlier?.permissions)
-        self.revocations = revocations
         self.revoked = revoked
         self.epochs = SignedURLAPI.epochs(of: revocations, keyEpoch: user?.keyEpoch ?? 0)
         self.isSuspended = user?.isActive == false || bucket.isDrive
     }
-
 }
 
 /// A source of the metadata in a `SignedURLScope`.
