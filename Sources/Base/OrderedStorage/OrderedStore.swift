@@ -89,13 +89,9 @@ public protocol OrderedCursor: AnyObject {
 }
 
 /// A key and its value.
-public struct KeyValue: Equatable, Sendable {
+@Memberwise public struct KeyValue: Equatable, Sendable {
     public let key: [UInt8]
     public let value: [UInt8]
-    public init(key: [UInt8], value: [UInt8]) {
-        self.key = key
-        self.value = value
-    }
 }
 
 /// How a batch is persisted: logged and synced, logged without a sync, or not logged.
@@ -110,26 +106,18 @@ public enum CachedLookup: Equatable, Sendable {
 
 /// A column family: a key space that is tuned and scanned separately. A store is opened with all of
 /// its families, and a batch is atomic across them.
-public struct Family: Hashable, Sendable, CustomStringConvertible {
+@Memberwise public struct Family: Hashable, Sendable, CustomStringConvertible {
     /// The position in `StoreOptions.families`.
     public let index: Int
     public let name: String
-    public init(index: Int, name: String) {
-        self.index = index
-        self.name = name
-    }
     public var description: String { self.name }
 }
 
 /// A half-open range of keys. If `end` is `nil`, it extends to the end of the family. If `end` is
 /// at or before `start`, it is empty.
-public struct KeyRange: Equatable, Sendable {
+@Memberwise public struct KeyRange: Equatable, Sendable {
     public let start: [UInt8]
     public let end: [UInt8]?
-    public init(start: [UInt8], end: [UInt8]?) {
-        self.start = start
-        self.end = end
-    }
 
     /// Creates the range of all keys that start with `prefix`.
     public init(prefix: [UInt8]) {
@@ -222,19 +210,13 @@ extension StoreError: CustomStringConvertible {
 }
 
 /// The options for opening a store.
-public struct StoreOptions: Sendable, Equatable {
+@Memberwise public struct StoreOptions: Sendable, Equatable {
     /// All column families of the store, in order of `Family.index` from 0.
     public var families: [Family]
     /// Whether writes go through a write-ahead log (`.synced`, `.buffered`) or not (`.unlogged`).
     public var isLogged: Bool
     /// Whether the owner can rebuild the data. Missing or foreign files then count as corruption.
-    public var isDisposable: Bool
-
-    public init(families: [Family], isLogged: Bool, isDisposable: Bool = false) {
-        self.families = families
-        self.isLogged = isLogged
-        self.isDisposable = isDisposable
-    }
+    public var isDisposable = false
 }
 
 /// Opens stores: RocksDB in production, simulated maps in the simulator.

@@ -53,7 +53,7 @@ public struct Partition: RawRepresentable, Hashable, Comparable, Sendable, Custo
 
 /// The name of a chunk, from which its key derives. It is unique because it is random: a counter
 /// would repeat after a machine is restored from a snapshot.
-public struct ChunkName: Hashable, Comparable, Sendable, CustomStringConvertible {
+@Memberwise public struct ChunkName: Hashable, Comparable, Sendable, CustomStringConvertible {
     public static let randomBytes = 9
 
     /// 40 bits of milliseconds, then 24 random bits. The time only keeps new rows close together in
@@ -61,11 +61,6 @@ public struct ChunkName: Hashable, Comparable, Sendable, CustomStringConvertible
     public let high: UInt64
     /// 16 zero bits, which are reserved for erasure coding, then 48 random bits.
     public let low: UInt64
-
-    public init(high: UInt64, low: UInt64) {
-        self.high = high
-        self.low = low
-    }
 
     /// Creates a new name from `randomBytes` fresh random bytes.
     public init(time: Timestamp, random: [UInt8]) {

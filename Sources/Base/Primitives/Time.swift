@@ -110,29 +110,16 @@ extension Duration {
 
 /// A UTC date and time in the proleptic Gregorian calendar, for formatting and parsing. The
 /// conversions follow Howard Hinnant, "chrono-Compatible Low-Level Date Algorithms", 2013.
-public struct CalendarTime: Hashable, Sendable {
+@Memberwise public struct CalendarTime: Hashable, Sendable {
     public var year: Int
     /// 1...12
     public var month: Int
     /// 1...31
     public var day: Int
-    public var hour: Int
-    public var minute: Int
-    public var second: Int
-    public var millisecond: Int
-
-    public init(
-        year: Int, month: Int, day: Int, hour: Int = 0, minute: Int = 0, second: Int = 0,
-        millisecond: Int = 0
-    ) {
-        self.year = year
-        self.month = month
-        self.day = day
-        self.hour = hour
-        self.minute = minute
-        self.second = second
-        self.millisecond = millisecond
-    }
+    public var hour = 0
+    public var minute = 0
+    public var second = 0
+    public var millisecond = 0
 
     /// A time outside the years 0 to 9999, which text formats can't hold, becomes the nearest end
     /// of that range.

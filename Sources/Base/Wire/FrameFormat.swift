@@ -172,23 +172,12 @@ public struct FrameHeader: Equatable, Sendable {
 }
 
 /// A complete frame.
-public struct Frame: Equatable, Sendable {
+@Memberwise public struct Frame: Equatable, Sendable {
     public var kind: FrameKind
-    public var isLast: Bool
-    public var tag: UInt16
-    public var call: UInt64
-    public var payload: [UInt8]
-
-    public init(
-        kind: FrameKind, isLast: Bool = true, tag: UInt16 = 0, call: UInt64 = 0,
-        payload: [UInt8] = []
-    ) {
-        self.kind = kind
-        self.isLast = isLast
-        self.tag = tag
-        self.call = call
-        self.payload = payload
-    }
+    public var isLast = true
+    public var tag: UInt16 = 0
+    public var call: UInt64 = 0
+    public var payload: [UInt8] = []
 
     /// Appends the encoded header and payload to `bytes`.
     public func append(to bytes: inout [UInt8]) {

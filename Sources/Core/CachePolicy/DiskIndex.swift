@@ -1,15 +1,10 @@
 import Primitives
 
 /// Identifies a cached block.
-public struct BlockKey: Hashable, Sendable {
+@Memberwise public struct BlockKey: Hashable, Sendable {
     public let chunk: ChunkName
     /// The index of the block within its chunk.
     public let block: Int
-
-    public init(chunk: ChunkName, block: Int) {
-        self.chunk = chunk
-        self.block = block
-    }
 }
 
 /// Decides which blocks a disk cache holds.

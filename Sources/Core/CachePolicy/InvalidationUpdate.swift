@@ -25,11 +25,3 @@ import Wire
     public let index: LogIndex
     public let hash: NameHash
 }
-
-extension NameHash {
-    fileprivate func encode(into writer: inout ByteWriter) { writer.write(self.rawValue) }
-
-    fileprivate init(from reader: inout ByteReader) throws(FormatError) {
-        self.init(rawValue: try reader.read())
-    }
-}

@@ -1,10 +1,11 @@
 import Primitives
+import Wire
 
 /// A 64-bit hash that represents a name in invalidations. It is the same on every node.
 ///
 /// Colliding names are invalidated together, which is safe and costs one extra read. Hashes keep
 /// buffers and messages small, and don't reveal keys to other nodes.
-public struct NameHash: Hashable, Sendable, CustomStringConvertible {
+@Wire public struct NameHash: WireMessage, Hashable, CustomStringConvertible {
     public let rawValue: UInt64
     public init(rawValue: UInt64) { self.rawValue = rawValue }
 
@@ -33,13 +34,8 @@ public struct NameHash: Hashable, Sendable, CustomStringConvertible {
 }
 
 /// The hashes of a name and of its bucket.
-public struct HashedName: Hashable, Sendable {
+@Memberwise public struct HashedName: Hashable, Sendable {
     public let name: NameHash
     /// The bucket's hash. Invalidating a bucket invalidates all names in it.
     public let bucket: NameHash
-
-    public init(name: NameHash, bucket: NameHash) {
-        self.name = name
-        self.bucket = bucket
-    }
 }

@@ -94,8 +94,8 @@ public enum SegmentFormat {
         }
     }
 
-    /// A record of deletions.
-    public struct Tombstones: Equatable, Sendable {
+    /// A record of 1...`maxTombstones` deletions.
+    @Memberwise public struct Tombstones: Equatable, Sendable {
         @Memberwise public struct Chunk: Equatable, Sendable {
             public let name: ChunkName
             public let slot: Slot
@@ -103,12 +103,6 @@ public enum SegmentFormat {
 
         public let deletedAt: Timestamp
         public let chunks: [Chunk]
-
-        /// Creates a record of 1...`maxTombstones` deletions.
-        public init(deletedAt: Timestamp, chunks: [Chunk]) {
-            self.deletedAt = deletedAt
-            self.chunks = chunks
-        }
     }
 
     /// Rounds `offset` up to a multiple of `alignment`.

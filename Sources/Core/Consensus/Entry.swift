@@ -45,7 +45,7 @@ public enum EntryKind: UInt8, Sendable {
 }
 
 /// A Raft log entry.
-public struct Entry: Hashable, Sendable {
+@Memberwise public struct Entry: Hashable, Sendable {
     public let term: Term
     public let index: LogIndex
     public let kind: EntryKind
@@ -57,15 +57,6 @@ public struct Entry: Hashable, Sendable {
 
     /// The maximum payload size of the format. `RaftSettings` sets a lower limit for proposals.
     public static let maxPayloadBytes = 8 << 20
-
-    /// Creates an entry with a precomputed chain hash.
-    public init(term: Term, index: LogIndex, kind: EntryKind, payload: [UInt8], chain: UInt64) {
-        self.term = term
-        self.index = index
-        self.kind = kind
-        self.payload = payload
-        self.chain = chain
-    }
 
     /// Creates the entry that follows `previous`, and computes its chain hash.
     public init(after previous: LogAnchor, term: Term, kind: EntryKind, payload: [UInt8]) {

@@ -3,6 +3,8 @@
 // and `MultipartDecoder` for multipart bodies. `TarWriter` and `ZipLayout` in `Archives/` write
 // archives incrementally. Nothing here performs I/O.
 
+import Primitives
+
 /// A JSON value (RFC 8259).
 public enum JSONValue: Equatable, Sendable {
     case null
@@ -14,14 +16,9 @@ public enum JSONValue: Equatable, Sendable {
     /// An object's members, in document order.
     case object([Member])
 
-    public struct Member: Equatable, Sendable {
-        public let name: String
-        public let value: JSONValue
-
-        public init(_ name: String, _ value: JSONValue) {
-            self.name = name
-            self.value = value
-        }
+    @Memberwise public struct Member: Equatable, Sendable {
+        @Label("_") public let name: String
+        @Label("_") public let value: JSONValue
     }
 
     public static func integer(_ value: some BinaryInteger) -> JSONValue {

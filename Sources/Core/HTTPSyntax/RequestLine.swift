@@ -14,7 +14,7 @@ struct RequestLine: Sendable {
     static func parse(
         _ bytes: UnsafeRawBufferPointer, _ line: Range<Int>
     ) -> Result<RequestLine, HTTPRefusal> {
-        guard let firstSpace = Self.firstSpace(bytes, line),
+        guard let firstSpace = line.first(where: { bytes[$0] == ByteClass.space }),
             line.upperBound - firstSpace > Self.versionBytes
         else { return .failure(.malformedRequestLine) }
         let versionStart = line.upperBound - Self.versionBytes
@@ -35,18 +35,6 @@ struct RequestLine: Sendable {
         var parsed = RequestLine(
             method: method, minorVersion: version.minor, target: target, path: target)
         return parsed.split(bytes) ? .success(parsed) : .failure(.malformedTarget)
-    }
-
-    private init(method: Method, minorVersion: UInt8, target: Range<Int>, path: Range<Int>) {
-        self.method = method
-        self.minorVersion = minorVersion
-        self.target = target
-        self.path = path
-    }
-
-    private static func firstSpace(_ bytes: UnsafeRawBufferPointer, _ line: Range<Int>) -> Int? {
-        for position in line where bytes[position] == ByteClass.space { return position }
-        return nil
     }
 
     /// Splits the target into path and query. Returns `false` if its form is unsupported.

@@ -34,7 +34,7 @@ public struct ClusterStatus: Codable, Equatable, Sendable {
 
     public init(node: UInt32) { self.node = node }
 
-    public struct Member: Codable, Equatable, Sendable {
+    @Memberwise public struct Member: Codable, Equatable, Sendable {
         public enum State: String, Codable, Sendable {
             case up
             /// It answers, but has not joined the cluster since it started.
@@ -50,21 +50,13 @@ public struct ClusterStatus: Codable, Equatable, Sendable {
         public let address: String
         public let roles: [String]
         public let isDraining: Bool
-        public var state = State.down
+        public var state: State = .down
         /// The node's last report, however old.
         public var report: NodeReport?
         /// The age of the report if the node missed the latest request for one, otherwise `nil`.
         public var staleSeconds: UInt64?
         /// What is left of the pause during which the node keeps its chunks.
         public var pausedSeconds: UInt64?
-
-        public init(id: UInt32, zone: String, address: String, roles: [String], isDraining: Bool) {
-            self.id = id
-            self.zone = zone
-            self.address = address
-            self.roles = roles
-            self.isDraining = isDraining
-        }
 
         public var isResponding: Bool { self.state == .up || self.state == .joining }
     }

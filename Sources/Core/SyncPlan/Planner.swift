@@ -13,31 +13,18 @@ import Primitives
 /// runs the steps, records their outcomes, updates the remote tree, and plans again.
 public struct Planner {
     /// What a decision depends on besides the trees.
-    public struct Context {
+    @Memberwise public struct Context {
         public var isWritable: Bool
         /// The server's clock.
         public var now: Timestamp
         /// The name that labels conflict copies of local edits.
         public var user: String
         /// The name of this device, which labels the conflict copies that it creates.
-        public var device: String
+        public var device = ""
         /// The entries with an operation in progress, which the planner leaves alone.
-        public var busy: Set<EntryID>
+        public var busy: Set<EntryID> = []
         /// Returns whether an entry must wait, for example until its file is quiet.
-        public var isHeld: (EntryID) -> Bool
-
-        public init(
-            isWritable: Bool, now: Timestamp, user: String, device: String = "",
-            busy: Set<EntryID> = [],
-            isHeld: @escaping (EntryID) -> Bool = { _ in false }
-        ) {
-            self.isWritable = isWritable
-            self.now = now
-            self.user = user
-            self.device = device
-            self.busy = busy
-            self.isHeld = isHeld
-        }
+        public var isHeld: (EntryID) -> Bool = { _ in false }
     }
 
     /// The next thing to do about an entry.
