@@ -1,8 +1,7 @@
 import Primitives
 import Synchronization
 
-/// An in-memory `OrderedStore` for tests. It treats every write as durable and does not simulate
-/// crashes.
+/// An in-memory `OrderedStore`. It treats every write as durable and does not simulate crashes.
 public final class MemoryStore: OrderedStore {
     private let options: StoreOptions
     /// The key under which the contents are saved, so that the store can be reopened.

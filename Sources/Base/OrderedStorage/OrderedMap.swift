@@ -1,3 +1,5 @@
+import Primitives
+
 /// A copy-on-write map sorted by the bytes of its keys. A copy is a cheap snapshot.
 ///
 /// It is a two-level tree: an array of leaves with at most `leafCapacity` pairs each. A lookup is
@@ -115,31 +117,11 @@ public struct OrderedMap<Value: Sendable>: Sendable {
 
     /// Returns the index of the first leaf whose first key is greater than `key`.
     private func leaf(after key: [UInt8]) -> Int {
-        var low = 0
-        var high = self.leaves.count
-        while low < high {
-            let middle = (low + high) / 2
-            if KeyOrder.precedes(key, self.leaves[middle][0].key) {
-                high = middle
-            } else {
-                low = middle + 1
-            }
-        }
-        return low
+        self.leaves.partitioningIndex { KeyOrder.precedes(key, $0[0].key) }
     }
 
     private static func slot(atOrAfter key: [UInt8], in pairs: [Pair]) -> Int {
-        var low = 0
-        var high = pairs.count
-        while low < high {
-            let middle = (low + high) / 2
-            if KeyOrder.precedes(pairs[middle].key, key) {
-                low = middle + 1
-            } else {
-                high = middle
-            }
-        }
-        return low
+        pairs.partitioningIndex { !KeyOrder.precedes($0.key, key) }
     }
 }
 

@@ -1,7 +1,6 @@
 // OrderedStorage defines the interface of the key-value store that holds all metadata, so that its
 // users don't depend on RocksDB. Start with `OrderedStore`. `KeyWriter` encodes sortable keys,
-// `OverlayReader` reads through uncommitted writes, and `MemoryStore` is an implementation for
-// tests.
+// `OverlayReader` reads through uncommitted writes, and `MemoryStore` keeps a store in memory.
 
 import Primitives
 

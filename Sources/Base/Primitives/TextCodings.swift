@@ -171,6 +171,12 @@ public enum Base32 {
 }
 
 extension String {
+    /// Formats a number that isn't negative, with leading zeros up to `width` digits.
+    public init(_ number: some BinaryInteger, radix: Int = 10, width: Int) {
+        let digits = String(number, radix: radix)
+        self = String(repeating: "0", count: Swift.max(0, width - digits.utf8.count)) + digits
+    }
+
     /// Returns the longest prefix of whole scalars that fits in `limit` bytes of UTF-8.
     public func prefix(bytes limit: Int) -> String {
         var text = String.UnicodeScalarView()

@@ -61,8 +61,7 @@ extension Timestamp {
         let (whole, rest) = nanoseconds.magnitude.quotientAndRemainder(dividingBy: 1_000_000_000)
         let sign = nanoseconds < 0 ? "-" : ""
         guard rest > 0 else { return "\(sign)\(whole)" }
-        let digits = String(String(rest + 1_000_000_000).dropFirst())
-        return "\(sign)\(whole).\(digits)"
+        return "\(sign)\(whole).\(String(rest, width: 9))"
     }
 
     /// Parses decimal seconds into nanoseconds since 1970, clamped as by `nanoseconds(clamping:)`.
@@ -99,12 +98,7 @@ extension Duration {
         let whole = self.attoseconds
         let low = Int64(truncatingIfNeeded: whole)
         if Int128(low) == whole { return low / 1_000_000_000 }
-        let (seconds, attoseconds) = self.components
-        let (scaled, over) = seconds.multipliedReportingOverflow(by: 1_000_000_000)
-        guard !over else { return seconds < 0 ? .min : .max }
-        let (sum, over2) = scaled.addingReportingOverflow(attoseconds / 1_000_000_000)
-        guard !over2 else { return seconds < 0 ? .min : .max }
-        return sum
+        return Int64(clamping: whole / 1_000_000_000)
     }
 }
 
@@ -155,6 +149,9 @@ extension Duration {
         return era * 146_097 + yearOfEra * 365 + yearOfEra / 4 - yearOfEra / 100 + dayOfYear
             - 719_468
     }
+
+    /// Whether every field is in its range. February 30 and leap seconds are not.
+    public var exists: Bool { CalendarTime(self.timestamp) == self }
 
     /// The day of the week, where 0 is Sunday.
     public var weekday: Int { ((self.dayNumber + 4) % 7 + 7) % 7 }

@@ -33,8 +33,7 @@ enum Exposition {
     /// Formats a fixed-point number with the given number of decimals.
     static func number(_ value: Int64, decimals: Int) -> String {
         guard decimals > 0 else { return "\(value)" }
-        let digits = String(value.magnitude)
-        let padded = String(repeating: "0", count: max(0, decimals + 1 - digits.count)) + digits
+        let padded = String(value.magnitude, width: decimals + 1)
         return (value < 0 ? "-" : "") + padded.dropLast(decimals) + "." + padded.suffix(decimals)
     }
 
@@ -47,7 +46,7 @@ enum Exposition {
         return sorted.map { label, value in
             invariant(
                 Self.isName(label) && !label.contains(":"), "invalid label name \(label)")
-            return "\(label)=\"\(Self.escapedLabel(value))\""
+            return "\(label)=\"\(Self.escaped(value, quotes: true))\""
         }.joined(separator: ",")
     }
 
@@ -65,15 +64,7 @@ enum Exposition {
         return !name.isEmpty
     }
 
-    static func escapedHelp(_ text: String) -> String {
-        Self.escaped(text, quotes: false)
-    }
-
-    private static func escapedLabel(_ text: String) -> String {
-        Self.escaped(text, quotes: true)
-    }
-
-    private static func escaped(_ text: String, quotes: Bool) -> String {
+    static func escaped(_ text: String, quotes: Bool) -> String {
         var result = ""
         for scalar in text.unicodeScalars {
             switch scalar {
@@ -90,8 +81,7 @@ enum Exposition {
     private static func seconds(_ microseconds: UInt64) -> String {
         let fraction = microseconds % 1_000_000
         guard fraction > 0 else { return "\(microseconds / 1_000_000)" }
-        var digits = String(fraction)
-        digits = String(repeating: "0", count: 6 - digits.utf8.count) + digits
+        var digits = String(fraction, width: 6)
         while digits.hasSuffix("0") { digits.removeLast() }
         return "\(microseconds / 1_000_000).\(digits)"
     }

@@ -200,17 +200,10 @@ public struct Logger: Sendable {
 
     /// Formats a time as RFC 3339 in UTC, with milliseconds.
     private static func text(_ time: Timestamp) -> String {
-        let calendar = CalendarTime(time)
-        func padded(_ number: Int, _ width: Int) -> String {
-            let digits = String(number)
-            return String(repeating: "0", count: max(0, width - digits.utf8.count)) + digits
-        }
-        let date = [
-            padded(calendar.year, 4), padded(calendar.month, 2), padded(calendar.day, 2),
-        ].joined(separator: "-")
-        let clock = [
-            padded(calendar.hour, 2), padded(calendar.minute, 2), padded(calendar.second, 2),
-        ].joined(separator: ":")
-        return "\(date)T\(clock).\(padded(calendar.millisecond, 3))Z"
+        let at = CalendarTime(time)
+        let date = [at.month, at.day].map { String($0, width: 2) }.joined(separator: "-")
+        let clock = [at.hour, at.minute, at.second].map { String($0, width: 2) }
+        return "\(String(at.year, width: 4))-\(date)T\(clock.joined(separator: ":"))"
+            + ".\(String(at.millisecond, width: 3))Z"
     }
 }

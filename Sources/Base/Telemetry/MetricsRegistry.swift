@@ -57,7 +57,7 @@ public struct MetricsRegistry: Sendable {
         let families = self.families.byName.withLock { $0 }
         var text = ""
         for (name, family) in families.sorted(by: { $0.key < $1.key }) {
-            text += "# HELP \(name) \(Exposition.escapedHelp(family.help))\n"
+            text += "# HELP \(name) \(Exposition.escaped(family.help, quotes: false))\n"
             text += "# TYPE \(name) \(family.kind)\n"
             for (labels, metric) in family.series.sorted(by: { $0.key < $1.key }) {
                 Exposition.write(metric, name: name, labels: labels, into: &text)

@@ -30,12 +30,7 @@ static void count(void) {
     if (depth > 0) escaped += 1;
 }
 
-SWIFT_CC static void count_global(void *job, enqueue_original original) {
-    count();
-    original(job);
-}
-
-SWIFT_CC static void count_main(void *job, enqueue_original original) {
+SWIFT_CC static void count_job(void *job, enqueue_original original) {
     count();
     original(job);
 }
@@ -54,9 +49,9 @@ SWIFT_CC static void count_deadline(
 
 static void install(void) {
     // Leave existing hooks in place: a process that installed one manages its own jobs.
-    if (swift_task_enqueueGlobal_hook == NULL) swift_task_enqueueGlobal_hook = count_global;
+    if (swift_task_enqueueGlobal_hook == NULL) swift_task_enqueueGlobal_hook = count_job;
     if (swift_task_enqueueMainExecutor_hook == NULL)
-        swift_task_enqueueMainExecutor_hook = count_main;
+        swift_task_enqueueMainExecutor_hook = count_job;
     if (swift_task_enqueueGlobalWithDelay_hook == NULL)
         swift_task_enqueueGlobalWithDelay_hook = count_delay;
     if (swift_task_enqueueGlobalWithDeadline_hook == NULL)

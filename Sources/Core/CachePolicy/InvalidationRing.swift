@@ -28,11 +28,6 @@ public struct InvalidationRing: Sendable {
 
     public var count: Int { self.invalidated.count - self.start }
 
-    /// Clears the ring, after the state machine was replaced by one at `index`.
-    public mutating func restart(at index: LogIndex) {
-        self = Self(at: index, capacity: self.capacity)
-    }
-
     /// Appends the next applied entry and the names that it invalidated.
     public mutating func append(_ hashes: [NameHash], at index: LogIndex) {
         invariant(index == self.through.next, "entries must be appended without gaps")
@@ -47,7 +42,7 @@ public struct InvalidationRing: Sendable {
 
     /// Advances to `index` without recording names, for use when no edge follows the group.
     public mutating func skip(to index: LogIndex) {
-        self.restart(at: index)
+        self = Self(at: index, capacity: self.capacity)
     }
 
     private mutating func forgetOldestEntry() {
@@ -69,7 +64,7 @@ public struct InvalidationRing: Sendable {
         guard after >= self.floor, !RarePath.invalidationReset.isForced else {
             return .reset(self.through)
         }
-        let first = self.first(after: after)
+        let first = self.invalidated[self.start...].partitioningIndex { $0.index > after }
         var end = first
         while end < self.invalidated.count {
             let entryEnd = self.end(ofEntryAt: end)
@@ -82,16 +77,6 @@ public struct InvalidationRing: Sendable {
             end = entryEnd
         }
         return .names(Array(self.invalidated[first...]), after: after, through: self.through)
-    }
-
-    private func first(after index: LogIndex) -> Int {
-        var low = self.start
-        var high = self.invalidated.count
-        while low < high {
-            let middle = (low + high) / 2
-            if self.invalidated[middle].index > index { high = middle } else { low = middle + 1 }
-        }
-        return low
     }
 
     private func end(ofEntryAt position: Int) -> Int {

@@ -78,8 +78,11 @@ public struct Progress: Sendable {
         self.isRecentlyActive = false
     }
 
-    mutating func becomeProbe() {
-        self.state = .probe
+    mutating func becomeProbe() { self.restart(in: .probe) }
+    mutating func becomeReplicate() { self.restart(in: .replicate) }
+
+    private mutating func restart(in state: State) {
+        self.state = state
         self.next = self.match.next
         self.isProbeInFlight = false
         self.needsProbe = false
@@ -99,15 +102,6 @@ public struct Progress: Sendable {
         guard index < self.match else { return }
         self.match = index
         if self.state != .snapshot { self.becomeProbe() }
-    }
-
-    mutating func becomeReplicate() {
-        self.state = .replicate
-        self.next = self.match.next
-        self.isProbeInFlight = false
-        self.needsProbe = false
-        self.loading = nil
-        self.window.clear()
     }
 
     mutating func becomeSnapshot() {
@@ -164,20 +158,17 @@ public struct Progress: Sendable {
     }
 
     /// Records that the follower rejected the append after `previous`, and that the logs may match
-    /// up to `resume`. Returns `false` if the rejection is stale.
-    mutating func rejected(after previous: LogIndex, resumingAfter resume: LogIndex) -> Bool {
+    /// up to `resume`. A stale rejection is ignored.
+    mutating func rejected(after previous: LogIndex, resumingAfter resume: LogIndex) {
         switch self.state {
         case .replicate:
-            guard previous > self.match else { return false }
-            self.becomeProbe()
-            return true
+            if previous > self.match { self.becomeProbe() }
         case .probe:
-            guard self.next == previous.next else { return false }
+            guard self.next == previous.next else { return }
             self.next = max(min(previous, resume.next), self.match.next)
             self.isProbeInFlight = false
-            return true
         case .snapshot:
-            return false
+            break
         }
     }
 }

@@ -140,8 +140,7 @@ extension RaftReplica {
         if resume > self.log.before.index {
             resume = self.log.position(atMost: resume, termAtMost: response.hint.term).index
         }
-        _ = self.leadership.progress[peer]?.rejected(
-            after: response.previous, resumingAfter: resume)
+        self.leadership.progress[peer]?.rejected(after: response.previous, resumingAfter: resume)
     }
 
     mutating func peerUnreachable(_ peer: NodeID) {
@@ -149,7 +148,6 @@ extension RaftReplica {
         self.confirmReads(without: peer)
         if self.leadership.batch.fastFollowers.contains(peer) { self.forgetFastFollowers() }
         guard self.leadership.progress[peer]?.state == .replicate else { return }
-        self.leadership.progress[peer]?.becomeProbe()
         self.leadership.progress[peer]?.waitForHeartbeat()
     }
 

@@ -34,15 +34,10 @@ public struct CopyList: Sendable {
     ///
     /// - Parameter maxCopies: After this many copies, the rest of the range is one gap.
     public func segments(of range: Range<UInt64>, maxCopies: Int = .max) -> [Segment] {
-        var (low, high) = (0, self.copies.count)
-        while low < high {
-            let middle = (low + high) / 2
-            let isBefore = self.copies[middle].target.upperBound <= range.lowerBound
-            if isBefore { low = middle + 1 } else { high = middle }
-        }
+        let first = self.copies.partitioningIndex { $0.target.upperBound > range.lowerBound }
         var segments: [Segment] = []
         var end = range.lowerBound
-        for copy in self.copies[low...].prefix(maxCopies) {
+        for copy in self.copies[first...].prefix(maxCopies) {
             let target = copy.target.clamped(to: range)
             if target.isEmpty { break }
             if end < target.lowerBound {

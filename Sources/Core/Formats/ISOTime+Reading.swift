@@ -30,7 +30,8 @@ extension ISOTime {
             let day = number(2, then: UInt8(ascii: "T")),
             let hour = number(2, then: UInt8(ascii: ":")),
             let minute = number(2, then: UInt8(ascii: ":")), let second = number(2, then: nil),
-            (1...12).contains(month), (1...31).contains(day), hour < 24, minute < 60, second <= 60
+            CalendarTime(year: year, month: month, day: day).exists,
+            hour < 24, minute < 60, second <= 60
         else { return nil }
         var fraction: Int64 = 0
         if rest.first == UInt8(ascii: ".") {
@@ -49,8 +50,6 @@ extension ISOTime {
         } else {
             guard rest.elementsEqual("Z".utf8) || rest.elementsEqual("z".utf8) else { return nil }
         }
-        let date = CalendarTime(year: year, month: month, day: day, hour: 0, minute: 0, second: 0)
-        guard CalendarTime(date.timestamp).day == day else { return nil }
         let time = CalendarTime(
             year: year, month: month, day: day, hour: hour, minute: minute, second: second)
         let seconds = time.timestamp.seconds - Int64(offsetMinutes) * 60

@@ -94,12 +94,10 @@ public enum HTTPDate {
         _ year: Int, _ month: Int, _ day: Int, _ time: (Int, Int, Int)
     ) -> Timestamp? {
         // A leap second is read as the following second.
-        guard 1...31 ~= day, time.0 < 24, time.1 < 60, time.2 <= 60 else { return nil }
+        guard time.0 < 24, time.1 < 60, time.2 <= 60 else { return nil }
         let date = CalendarTime(
             year: year, month: month, day: day, hour: time.0, minute: time.1, second: time.2)
-        let start = CalendarTime(year: year, month: month, day: day)
-        guard CalendarTime(start.timestamp) == start else { return nil }
-        return date.timestamp
+        return CalendarTime(year: year, month: month, day: day).exists ? date.timestamp : nil
     }
 
     private struct Scanner {
@@ -120,14 +118,11 @@ public enum HTTPDate {
         }
 
         mutating func number(digits: Int) -> Int? {
-            guard self.rest.count >= digits else { return nil }
-            var number = 0
-            for byte in self.rest.prefix(digits) {
-                guard ByteClass.digit(byte) <= 9 else { return nil }
-                number = number * 10 + Int(ByteClass.digit(byte))
+            guard self.rest.count >= digits, let number = self.rest.prefix(digits).decimal() else {
+                return nil
             }
             self.rest.removeFirst(digits)
-            return number
+            return Int(number)
         }
 
         mutating func month(_ names: [String]) -> Int? {

@@ -125,13 +125,8 @@ public struct SigV4Claim: Equatable, Sendable {
 
     /// Returns whether a header is signed, by binary search.
     private func signs(_ name: String) -> Bool {
-        var range = self.signedHeaders[...]
-        while !range.isEmpty {
-            let middle = range.startIndex + range.count / 2
-            if range[middle] == name { return true }
-            range = range[middle] < name ? range[(middle + 1)...] : range[..<middle]
-        }
-        return false
+        let index = self.signedHeaders.partitioningIndex { $0 >= name }
+        return self.signedHeaders[index...].first == name
     }
 
     static let payloadHeader = "x-amz-content-sha256"

@@ -5,14 +5,14 @@ public enum SigV4Date {
     /// Formats a time as `20130524T000000Z`.
     public static func text(_ time: Timestamp) -> String {
         let at = CalendarTime(time)
-        return "\(Self.day(time))T\(Self.padded(at.hour))\(Self.padded(at.minute))"
-            + "\(Self.padded(at.second))Z"
+        let clock = [at.hour, at.minute, at.second].map { String($0, width: 2) }
+        return "\(Self.day(time))T\(clock.joined())Z"
     }
 
     /// Formats a day as `20130524`.
     public static func day(_ time: Timestamp) -> String {
         let at = CalendarTime(time)
-        return Self.padded(at.year, width: 4) + Self.padded(at.month) + Self.padded(at.day)
+        return String(at.year, width: 4) + String(at.month, width: 2) + String(at.day, width: 2)
     }
 
     /// Parses exactly the format `20130524T000000Z`.
@@ -52,13 +52,9 @@ public enum SigV4Date {
         "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec",
     ].map { Array($0.utf8) }
 
-    /// Returns `nil` for a nonexistent date or a leap second, detected by a round trip.
+    /// Returns `nil` for a nonexistent date or a leap second.
     private static func checked(_ time: CalendarTime) -> Timestamp? {
-        guard (1...12).contains(time.month), (1...31).contains(time.day), time.year >= 1970 else {
-            return nil
-        }
-        let timestamp = time.timestamp
-        return CalendarTime(timestamp) == time ? timestamp : nil
+        time.year >= 1970 && time.exists ? time.timestamp : nil
     }
 
     private static func number(_ digits: ArraySlice<UInt8>) -> Int? {
@@ -68,10 +64,5 @@ public enum SigV4Date {
             value = value * 10 + Int(digit - UInt8(ascii: "0"))
         }
         return value
-    }
-
-    private static func padded(_ number: Int, width: Int = 2) -> String {
-        let digits = String(number)
-        return String(repeating: "0", count: max(0, width - digits.count)) + digits
     }
 }

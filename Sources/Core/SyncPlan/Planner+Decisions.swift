@@ -19,10 +19,10 @@ extension Planner {
             return entry.synced == nil && entry.sent.isEmpty
                 ? .nothing : .record(.unsynced(entry.id))
         case (nil, let remote?):
-            guard let synced = entry.synced else {
+            guard entry.synced != nil else {
                 return entry.isExcluded ? .nothing : self.create(entry, remote, on: .local)
             }
-            return self.deleteRemote(entry, remote, synced)
+            return self.deleteRemote(entry, remote)
         case (let local?, nil):
             if let decision = self.pair(entry, local) { return decision }
             guard let synced = entry.synced else { return self.create(entry, local, on: .remote) }
@@ -74,9 +74,7 @@ extension Planner {
         return .wait(for: child.id, .completion)
     }
 
-    private func deleteRemote(_ entry: SyncEntry, _ remote: TreeNode, _ synced: TreeNode)
-        -> Decision
-    {
+    private func deleteRemote(_ entry: SyncEntry, _ remote: TreeNode) -> Decision {
         let isByUser = !entry.isExcluded && !entry.wasExcluded
         guard self.context.isWritable, isByUser, !entry.hasChangedRemotely else {
             return .record(.unsynced(entry.id))

@@ -61,7 +61,7 @@ extension SyncTrees {
             }
         }
         var changed: [(old: SyncEntry, item: RemoteNode)] = []
-        var unconfirmed = self.unconfirmedCreations()
+        let unconfirmed = self.unconfirmedCreations()
         for number in update.items.keys.sorted() where number != self.position.number {
             let known = self.entry(withNumber: number)
             guard let item = update.item(number) else {
@@ -69,7 +69,7 @@ extension SyncTrees {
                 continue
             }
             guard SyncRules.isValid(name: item.name),
-                let entry = known ?? self.introduce(item, &unconfirmed),
+                let entry = known ?? self.introduce(item, unconfirmed),
                 entry.isFolder == (item.content == nil)
             else { return false }
             if entry.remote == nil || entry.remoteStamp != item.stamp {
@@ -153,9 +153,7 @@ extension SyncTrees {
     }
 
     /// Returns the entry for an unknown item: the one that this device sent, or else a new one.
-    private func introduce(_ item: RemoteNode, _ unconfirmed: inout [String: [EntryID]])
-        -> SyncEntry?
-    {
+    private func introduce(_ item: RemoteNode, _ unconfirmed: [String: [EntryID]]) -> SyncEntry? {
         var sender: EntryID?
         if let candidates = unconfirmed[item.name], let parent = self.id(ofNumber: item.parent) {
             let place = Place(parent, item.name)

@@ -235,13 +235,12 @@ public final class SyncTrees {
             throw error
         }
         (self.changed, self.hasStoredChildren) = ([:], [:])
-        if self.open.isEmpty { self.displaced = [:] }
         self.hasNewExclusions = false
         self.storedHeader = self.header
         if self.open.isEmpty {
             // Release the capacity that a large change has left behind.
             (self.open, self.openIDs, self.names) = ([:], [], [:])
-            (self.inodes, self.numbers) = ([:], [:])
+            (self.inodes, self.numbers, self.displaced) = ([:], [:], [:])
         } else if self.open.count < self.openIDs.count {
             self.openIDs.removeAll { self.open[$0] == nil }
         }

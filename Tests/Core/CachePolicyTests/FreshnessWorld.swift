@@ -186,7 +186,7 @@ struct FreshnessWorld {
         let applied = self.groups[group].replicas[replica].applied
         let durable = applied - self.pick(0..<min(applied, 20) + 1)
         self.groups[group].replicas[replica].applied = durable
-        self.groups[group].replicas[replica].ring.restart(at: Self.index(durable))
+        self.groups[group].replicas[replica].ring.skip(to: Self.index(durable))
     }
 
     private static func index(_ number: Int) -> LogIndex { LogIndex(UInt64(number)) }

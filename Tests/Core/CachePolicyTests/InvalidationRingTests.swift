@@ -32,7 +32,7 @@ struct InvalidationRingTests {
         var ring = InvalidationRing(at: LogIndex(10))
         ring.append([self.hash(1)], at: LogIndex(11))
         #expect(ring.invalidations(after: LogIndex(9)) == .reset(LogIndex(11)))
-        ring.restart(at: LogIndex(8))
+        ring.skip(to: LogIndex(8))
         ring.append([self.hash(3)], at: LogIndex(9))
         #expect(ring.invalidations(after: LogIndex(7)) == .reset(LogIndex(9)))
         #expect(ring.invalidations(after: LogIndex(11)) == nil)

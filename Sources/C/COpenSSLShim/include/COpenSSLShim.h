@@ -30,7 +30,7 @@ void holdfast_dual_digest_update(holdfast_dual_digest *digest, const void *bytes
 /// Stores the digests of the input so far, 16 and 32 bytes. Further updates are allowed.
 void holdfast_dual_digest_final(const holdfast_dual_digest *digest, uint8_t *md5, uint8_t *sha256);
 
-/// Computes HMAC-SHA256 (RFC 2104) using a thread-local context. `out` must fit 32 bytes.
+/// Computes HMAC-SHA256 (RFC 2104). `out` must fit 32 bytes.
 int holdfast_hmac_sha256(const void *key, size_t key_count, const void *bytes, size_t count,
                          uint8_t *out);
 

@@ -75,8 +75,7 @@ public enum TarWriter {
             for (offset, byte) in bytes.enumerated() { block[place + offset] = byte }
         }
         func write(_ number: UInt64, at place: Int, digits: Int) {
-            let text = String(number, radix: 8)
-            write((String(repeating: "0", count: digits - text.utf8.count) + text).utf8, at: place)
+            write(String(number, radix: 8, width: digits).utf8, at: place)
         }
         write(path.prefix(100), at: 0)
         write(mode, at: 100, digits: 7)
