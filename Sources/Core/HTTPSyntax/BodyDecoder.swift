@@ -109,31 +109,13 @@ public struct BodyDecoder: Sendable {
                 self.advance(remaining - UInt64(count), then)
                 return .bytes(position..<position + count)
             case .chunkSize:
-                switch self.readChunkSize(bytes, &position) {
-                case .incomplete: return .needMore(consumed: position)
-                case .refused(let refusal): return .refused(refusal)
-                case .read: break
-                }
+                if let step = self.readChunkSize(bytes, &position) { return step }
             case .chunkEnd:
-                switch Self.readLineEnd(bytes, &position) {
-                case .incomplete: return .needMore(consumed: position)
-                case .refused(let refusal): return .refused(refusal)
-                case .read: self.state = .chunkSize
-                }
+                if let step = self.readChunkEnd(bytes, &position) { return step }
             case .trailers(let scan):
-                switch self.readTrailers(scan, bytes, &position) {
-                case .incomplete: return .needMore(consumed: position)
-                case .refused(let refusal): return .refused(refusal)
-                case .read: self.state = .ended
-                }
+                if let step = self.readTrailers(scan, bytes, &position) { return step }
             }
         }
-    }
-
-    private enum Reading {
-        case incomplete
-        case read
-        case refused(HTTPRefusal)
     }
 
     private mutating func advance(_ remaining: UInt64, _ then: RunEnd) {
@@ -147,16 +129,18 @@ public struct BodyDecoder: Sendable {
         }
     }
 
+    // Each of the readers below returns `nil` once it has advanced to the next state.
+
     /// Parses `size [extensions] CRLF` (RFC 9112 §7.1). Whitespace around the size is rejected,
     /// although some parsers accept it. Extensions are ignored, but must not contain control
     /// characters.
     private mutating func readChunkSize(
         _ bytes: UnsafeRawBufferPointer, _ position: inout Int
-    ) -> Reading {
+    ) -> Step? {
         let window = min(bytes.count, position + self.limits.chunkLineBytes)
         guard let lineFeed = bytes.firstLineFeed(from: position, to: window) else {
             return bytes.count - position >= self.limits.chunkLineBytes
-                ? .refused(.chunkLineTooLong) : .incomplete
+                ? .refused(.chunkLineTooLong) : .needMore(consumed: position)
         }
         guard lineFeed > position, bytes[lineFeed - 1] == ByteClass.carriageReturn else {
             return .refused(.bareLineFeed)
@@ -186,7 +170,7 @@ public struct BodyDecoder: Sendable {
             size == 0
             ? .trailers(HeadScanner(hasStartLine: false))
             : .run(remaining: size, then: .chunkEnd)
-        return .read
+        return nil
     }
 
     /// The framing overhead allowed per chunk, in addition to twice its size.
@@ -201,22 +185,23 @@ public struct BodyDecoder: Sendable {
         return self.excessLineBytes <= self.limits.chunkExcessBytes
     }
 
-    private static func readLineEnd(
+    private mutating func readChunkEnd(
         _ bytes: UnsafeRawBufferPointer, _ position: inout Int
-    ) -> Reading {
+    ) -> Step? {
         let held = bytes.count - position
         if held >= 1, bytes[position] != ByteClass.carriageReturn {
             return .refused(.unterminatedChunk)
         }
-        guard held >= 2 else { return .incomplete }
+        guard held >= 2 else { return .needMore(consumed: position) }
         guard bytes[position + 1] == ByteClass.lineFeed else { return .refused(.unterminatedChunk) }
         position += 2
-        return .read
+        self.state = .chunkSize
+        return nil
     }
 
     private mutating func readTrailers(
         _ before: HeadScanner, _ bytes: UnsafeRawBufferPointer, _ position: inout Int
-    ) -> Reading {
+    ) -> Step? {
         var scan = before
         let rest = UnsafeRawBufferPointer(rebasing: bytes[position...])
         let step = scan.step(
@@ -225,11 +210,12 @@ public struct BodyDecoder: Sendable {
         switch step {
         case .needMore:
             self.state = .trailers(scan)
-            return .incomplete
+            return .needMore(consumed: position)
         case .complete(let end):
             self.trailers = scan.headers(rest, end: end)
             position += end
-            return .read
+            self.state = .ended
+            return nil
         case .refused(.headTooLarge), .startLine: return .refused(.trailersTooLarge)
         case .refused(let refusal): return .refused(refusal)
         }

@@ -27,27 +27,13 @@ struct FramingHeaders: Sendable {
     mutating func add(
         name: Range<Int>, value: Range<Int>, in bytes: UnsafeRawBufferPointer
     ) -> HTTPRefusal? {
-        switch name.count {
-        case 4:
-            if bytes.equals(name, ignoringCaseOf: "host") { return self.parseHost(value, bytes) }
-        case 6:
-            if bytes.equals(name, ignoringCaseOf: "expect") {
-                self.expectsContinue =
-                    self.expectsContinue || bytes.equals(value, ignoringCaseOf: "100-continue")
-            }
-        case 10:
-            if bytes.equals(name, ignoringCaseOf: "connection") {
-                self.parseConnection(value, bytes)
-            }
-        case 14:
-            if bytes.equals(name, ignoringCaseOf: "content-length") {
-                return self.parseContentLength(value, bytes)
-            }
-        case 17:
-            if bytes.equals(name, ignoringCaseOf: "transfer-encoding") {
-                return self.parseTransferEncoding(value, bytes)
-            }
-        default: break
+        func isNamed(_ text: StaticString) -> Bool { bytes.equals(name, ignoringCaseOf: text) }
+        if isNamed("host") { return self.parseHost(value, bytes) }
+        if isNamed("content-length") { return self.parseContentLength(value, bytes) }
+        if isNamed("transfer-encoding") { return self.parseTransferEncoding(value, bytes) }
+        if isNamed("connection") { self.parseConnection(value, bytes) }
+        if isNamed("expect"), bytes.equals(value, ignoringCaseOf: "100-continue") {
+            self.expectsContinue = true
         }
         return nil
     }
@@ -97,13 +83,7 @@ struct FramingHeaders: Sendable {
         while start < value.upperBound {
             var end = start
             while end < value.upperBound, bytes[end] != ByteClass.comma { end += 1 }
-            var option = start..<end
-            while let first = option.first, ByteClass.isWhitespace(bytes[first]) {
-                option.removeFirst()
-            }
-            while let last = option.last, ByteClass.isWhitespace(bytes[last]) {
-                option.removeLast()
-            }
+            let option = bytes.trimmingWhitespace(start..<end)
             if bytes.equals(option, ignoringCaseOf: "close") { self.closes = true }
             if bytes.equals(option, ignoringCaseOf: "keep-alive") { self.keepsAlive = true }
             start = end + 1

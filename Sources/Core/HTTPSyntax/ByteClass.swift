@@ -103,6 +103,14 @@ extension UnsafeRawBufferPointer {
         return true
     }
 
+    /// Returns `range` without its leading and trailing spaces and tabs.
+    func trimmingWhitespace(_ range: Range<Int>) -> Range<Int> {
+        var (start, end) = (range.lowerBound, range.upperBound)
+        while start < end, ByteClass.isWhitespace(self[start]) { start &+= 1 }
+        while end > start, ByteClass.isWhitespace(self[end &- 1]) { end &-= 1 }
+        return start..<end
+    }
+
     /// Compares the bytes in `range` case-insensitively with `text`, which must be in lower case.
     func equals(_ range: Range<Int>, ignoringCaseOf text: StaticString) -> Bool {
         guard range.count == text.utf8CodeUnitCount else { return false }

@@ -68,9 +68,6 @@ public struct CacheControl: Equatable, Sendable {
 
     /// Parses a number of seconds. An invalid one is zero.
     private static func seconds(_ digits: [UInt8]) -> Int64 {
-        guard digits.allSatisfy({ (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }) else {
-            return 0
-        }
-        return digits.reduce(0) { min(self.maxSeconds, $0 * 10 + Int64($1 - UInt8(ascii: "0"))) }
+        min(self.maxSeconds, Int64(clamping: digits[...].decimal() ?? 0))
     }
 }

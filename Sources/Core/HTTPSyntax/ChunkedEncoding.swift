@@ -3,12 +3,7 @@ public enum ChunkedEncoding {
     /// Appends the size line for a chunk of `count` bytes. `count` must not be zero, which would
     /// end the body.
     public static func appendPrefix(ofChunk count: Int, to output: inout [UInt8]) {
-        var shift = max(0, (Int.bitWidth - count.leadingZeroBitCount + 3) / 4 - 1) * 4
-        while shift >= 0 {
-            let digit = UInt8(count >> shift & 15)
-            output.append(digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10)
-            shift -= 4
-        }
+        output += String(count, radix: 16).utf8
         output.append(contentsOf: Self.chunkEnd)
     }
 

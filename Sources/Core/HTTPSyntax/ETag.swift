@@ -6,12 +6,7 @@ public struct ETag: Hashable, Sendable, CustomStringConvertible {
 
     /// Returns `nil` if `opaque` contains a quote, a space or a control character.
     public init?(_ opaque: String, isWeak: Bool = false) {
-        var text = opaque
-        let isValid = text.withUTF8 { bytes in
-            for byte in bytes where !Self.isAllowed(byte) { return false }
-            return true
-        }
-        guard isValid else { return nil }
+        guard opaque.utf8.allSatisfy(Self.isAllowed) else { return nil }
         self.opaque = opaque
         self.isWeak = isWeak
     }

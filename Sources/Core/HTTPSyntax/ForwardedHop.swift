@@ -65,8 +65,7 @@ public struct ForwardedHop: Equatable, Sendable {
         var (end, isQuoted) = (text.endIndex, false)
         for index in (text.startIndex - 1..<text.endIndex).reversed() {
             if index < text.startIndex || text[index] == separator && !isQuoted {
-                var item = text[(index + 1)..<end].drop(while: ByteClass.isWhitespace)
-                while item.last.map(ByteClass.isWhitespace) == true { item.removeLast() }
+                let item = text[(index + 1)..<end].trimmingWhitespace()
                 if !item.isEmpty { items.append(item) }
                 if items.count == Self.maxCount { break }
                 end = index

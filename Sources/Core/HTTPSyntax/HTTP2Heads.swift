@@ -110,10 +110,7 @@ public struct HTTP2ResponseHead: Sendable {
             !text.equals(name, ignoringCaseOf: "proxy-connection")
         else { return }
         // Whitespace around a value makes the whole response malformed (§8.2.1).
-        var value = colon + 1..<line.upperBound
-        while let first = value.first, ByteClass.isWhitespace(text[first]) { value.removeFirst() }
-        while let last = value.last, ByteClass.isWhitespace(text[last]) { value.removeLast() }
-        self.headers.append((name, value))
+        self.headers.append((name, text.trimmingWhitespace(colon + 1..<line.upperBound)))
     }
 }
 

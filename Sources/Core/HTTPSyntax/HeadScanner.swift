@@ -72,19 +72,16 @@ struct HeadScanner: Sendable {
         guard colon > line.lowerBound, colon < line.upperBound, bytes[colon] == ByteClass.colon
         else { return .malformedHeaderName }
 
-        var start = colon &+ 1
-        var end = line.upperBound
-        while start < end, ByteClass.isWhitespace(bytes[start]) { start &+= 1 }
-        while end > start, ByteClass.isWhitespace(bytes[end &- 1]) { end &-= 1 }
-        guard bytes.isHeaderValue(start..<end) else { return .forbiddenByteInHeader }
+        let value = bytes.trimmingWhitespace(colon + 1..<line.upperBound)
+        guard bytes.isHeaderValue(value) else { return .forbiddenByteInHeader }
 
         if self.lines.isEmpty { self.lines.reserveCapacity(16) }
         self.lines.append(
             HeaderLine(
                 nameStart: UInt16(line.lowerBound - self.start),
                 nameCount: UInt16(colon - line.lowerBound),
-                valueStart: UInt16(start - self.start), valueCount: UInt16(end - start)))
-        return self.framingHeaders.add(name: line.lowerBound..<colon, value: start..<end, in: bytes)
+                valueStart: UInt16(value.lowerBound - self.start), valueCount: UInt16(value.count)))
+        return self.framingHeaders.add(name: line.lowerBound..<colon, value: value, in: bytes)
     }
 
     /// Copies the head out of the buffer, converting names to lower case.

@@ -83,15 +83,13 @@ public struct HeaderBlock: Equatable, Sendable {
     private mutating func append(_ name: String, _ value: UnsafeRawBufferPointer) -> HeaderError? {
         var text = name
         return text.withUTF8 { name in
-            var isToken = !name.isEmpty
-            for byte in name { isToken = isToken && ByteClass.isToken(byte) }
-            guard isToken else { return .malformedName(String(decoding: name, as: UTF8.self)) }
+            guard !name.isEmpty, name.allSatisfy(ByteClass.isToken) else {
+                return .malformedName(String(decoding: name, as: UTF8.self))
+            }
             for reserved in Self.reserved where Self.isSame(reserved, name) {
                 return .reserved(reserved.description)
             }
-            var isValue = true
-            for byte in value { isValue = isValue && ByteClass.isHeaderValue(byte) }
-            guard isValue else {
+            guard value.isHeaderValue(value.indices) else {
                 return .forbiddenByte(in: String(decoding: name, as: UTF8.self))
             }
             self.bytes.append(contentsOf: name)
@@ -105,12 +103,7 @@ public struct HeaderBlock: Equatable, Sendable {
 
     private static func isSame(_ reserved: StaticString, _ name: UnsafeBufferPointer<UInt8>) -> Bool
     {
-        guard reserved.utf8CodeUnitCount == name.count else { return false }
-        for place in 0..<name.count
-        where ByteClass.lowered(name[place]) != reserved.utf8Start[place] {
-            return false
-        }
-        return true
+        UnsafeRawBufferPointer(name).equals(name.indices, ignoringCaseOf: reserved)
     }
 
     private mutating func endLine() {

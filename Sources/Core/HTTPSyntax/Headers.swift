@@ -59,13 +59,7 @@ public struct Headers: Sendable {
     /// absent.
     public func joined(_ name: StaticString) -> [UInt8]? {
         let values = self.all(name)
-        guard let first = values.first else { return nil }
-        var list = Array(first)
-        for value in values.dropFirst() {
-            list.append(contentsOf: [ByteClass.comma, ByteClass.space])
-            list.append(contentsOf: value)
-        }
-        return list
+        return values.isEmpty ? nil : Array(values.joined(separator: ", ".utf8))
     }
 
     /// Returns the values joined by commas without spaces, as in Amazon S3 signatures, or `nil` if

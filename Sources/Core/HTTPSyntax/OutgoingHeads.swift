@@ -114,7 +114,7 @@ extension [UInt8] {
         case .none, .untilClose: break
         case .length(let length):
             self.append(text: "Content-Length: ")
-            self.append(decimal: length)
+            self += String(length).utf8
             self.append(text: "\r\n")
         case .chunked: self.append(text: "Transfer-Encoding: chunked\r\n")
         }
@@ -123,15 +123,6 @@ extension [UInt8] {
         case .close: self.append(text: "Connection: close\r\n\r\n")
         case .keepAlive: self.append(text: "Connection: keep-alive\r\n\r\n")
         case .upgrade: self.append(text: "Connection: Upgrade\r\n\r\n")
-        }
-    }
-
-    private mutating func append(decimal number: UInt64) {
-        var divisor: UInt64 = 1
-        while number / divisor >= 10 { divisor *= 10 }
-        while divisor > 0 {
-            self.append(UInt8(ascii: "0") + UInt8(number / divisor % 10))
-            divisor /= 10
         }
     }
 }
