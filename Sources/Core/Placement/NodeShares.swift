@@ -21,42 +21,29 @@ enum NodeShares {
         let zoneShares = Self.apportion(
             replicaCount * length,
             weights: zones.map { $0.reduce(0) { $0 + Int($1.weight) } },
-            bounds: zones.map {
-                0...min(limit, $0.count) * length
-            })
+            limits: zones.map { min(limit, $0.count) * length })
         return zip(zones, zoneShares).map { zone, share in
             Self.apportion(
-                share, weights: zone.map { Int($0.weight) }, bounds: zone.map { _ in 0...length })
+                share, weights: zone.map { Int($0.weight) }, limits: zone.map { _ in length })
         }
     }
 
-    /// Splits `total` in proportion to the weights and within the bounds, which must allow `total`.
+    /// Splits `total` in proportion to the weights and within the limits, which must allow `total`.
     /// Rounding uses the largest remainder method.
-    static func apportion(_ total: Int, weights: [Int], bounds: [ClosedRange<Int>]) -> [Int] {
+    static func apportion(_ total: Int, weights: [Int], limits: [Int]) -> [Int] {
         var shares = [Int](repeating: 0, count: weights.count)
         var free = Array(weights.indices)
         var remaining = total
-        // Clamp shares that violate their bounds, and divide the rest among the others. The side
-        // with the larger violation is clamped first, because that changes the others (as in CSS
-        // Flexible Box Layout §9.7).
+        // Clamp the shares that exceed their limits, and divide the rest among the others.
         while true {
             let weight = free.reduce(0) { $0 + weights[$1] }
-            let over = free.filter { remaining * weights[$0] > bounds[$0].upperBound * weight }
-            let under = free.filter { remaining * weights[$0] < bounds[$0].lowerBound * weight }
-            if over.isEmpty, under.isEmpty { break }
-            let excess = over.reduce(0) {
-                $0 + remaining * weights[$1] - bounds[$1].upperBound * weight
+            let over = free.filter { remaining * weights[$0] > limits[$0] * weight }
+            if over.isEmpty { break }
+            for index in over {
+                shares[index] = limits[index]
+                remaining -= limits[index]
             }
-            let shortage = under.reduce(0) {
-                $0 + bounds[$1].lowerBound * weight - remaining * weights[$1]
-            }
-            let pinned = Set(excess >= shortage ? over : under)
-            for index in excess >= shortage ? over : under {
-                shares[index] =
-                    excess >= shortage ? bounds[index].upperBound : bounds[index].lowerBound
-                remaining -= shares[index]
-            }
-            free.removeAll { pinned.contains($0) }
+            free.removeAll(where: Set(over).contains)
         }
         let weight = free.reduce(0) { $0 + weights[$1] }
         for index in free { shares[index] = remaining * weights[index] / weight }
@@ -73,10 +60,7 @@ enum NodeShares {
     static func shares(
         of active: [NodeDescriptor], replicaCount: Int, partitionCount: Int
     ) -> [NodeID: Int] {
-        var members: [String: [NodeDescriptor]] = [:]
-        for node in active.sorted(by: { $0.id < $1.id }) {
-            members[node.zone, default: []].append(node)
-        }
+        let members = Dictionary(grouping: active.sorted { $0.id < $1.id }, by: \.zone)
         let zones = members.sorted { $0.key < $1.key }.map(\.value)
         let shares = Self.split(over: zones, replicaCount: replicaCount, length: partitionCount)
         var result: [NodeID: Int] = [:]

@@ -5,9 +5,6 @@ public import Primitives
     /// The initial targets: the live homes, followed by stand-ins for the others. The write is
     /// acknowledged once all of them, or spares in their place, have stored the chunk durably.
     public let nodes: [NodeID]
-    /// Whether too few nodes are live for full replication, as in a three-node cluster with one
-    /// node down. The chunk then survives fewer failures until it is repaired.
-    public let isReduced: Bool
 }
 
 /// The result of `Layout.chooseWriteSet(for:isLive:)`.
@@ -39,7 +36,7 @@ extension Layout {
         guard nodes.count >= self.minCopies else {
             return .refused(liveCount: nodes.count, neededCount: self.minCopies)
         }
-        return .write(WriteSet(nodes: nodes, isReduced: nodes.count < self.replicaCount))
+        return .write(WriteSet(nodes: nodes))
     }
 
     /// Returns the stand-ins for `partition`, best first: the live, active nodes that are not its

@@ -7,13 +7,13 @@ import Testing
     private func nodes(_ ids: UInt32...) -> [NodeID] { ids.map { NodeID($0) } }
 
     private func write(homes: [NodeID], spares: [NodeID]) -> ChunkWrite {
-        var write = ChunkWrite(WriteSet(nodes: homes, isReduced: false), homes: homes)
+        var write = ChunkWrite(WriteSet(nodes: homes), homes: homes)
         write.offer(spares: spares)
         return write
     }
 
     @Test func `a stand-in for a home that is known to be down is used from the start`() {
-        let set = WriteSet(nodes: nodes(1, 2, 4), isReduced: false)
+        let set = WriteSet(nodes: nodes(1, 2, 4))
         var write = ChunkWrite(set, homes: nodes(1, 2, 3))
         #expect(write.start() == nodes(1, 2, 4))
         for node in nodes(1, 2, 4) { _ = write.stored(by: node) }
@@ -159,7 +159,7 @@ import Testing
         let layout = try LayoutBuilder.build(
             version: LayoutVersion(1), nodes: stores, partitionBits: 4)
         var write = ChunkWrite(
-            WriteSet(nodes: nodes(1, 2, 4), isReduced: false),
+            WriteSet(nodes: nodes(1, 2, 4)),
             homes: nodes(1, 2, 4), zones: ZoneRule(layout, down: []))
         write.offer(spares: nodes(4, 3, 5))
         _ = write.start()

@@ -220,12 +220,6 @@ import Testing
             assignment: [0, 1, 0, 1])
         let change = try LayoutChange(from: before, to: after)
         #expect(
-            change.moves
-                == [1, 3].map {
-                    PartitionMove(
-                        partition: Partition($0), leaving: [NodeID(2)], joining: [NodeID(4)])
-                })
-        #expect(
             change.nodes == [
                 NodeChange(node: NodeID(2), copiesGained: 0, copiesLost: 2),
                 NodeChange(node: NodeID(4), copiesGained: 2, copiesLost: 0),

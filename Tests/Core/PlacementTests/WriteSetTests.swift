@@ -46,7 +46,7 @@ import Testing
                 let uses = order[place...].map { node in before.count { zones[$0] == zones[node] } }
                 #expect(uses.first == uses.min())
             }
-            #expect(!set.isReduced)
+            #expect(set.nodes.count == 3)
         }
     }
 
@@ -92,7 +92,7 @@ import Testing
             layout.chooseWriteSet(for: Partition(0)) { $0 != NodeID(2) }
                 == .write(
                     WriteSet(
-                        nodes: [NodeID(1), NodeID(3)], isReduced: true)))
+                        nodes: [NodeID(1), NodeID(3)])))
         #expect(
             layout.chooseWriteSet(for: Partition(0)) { $0 == NodeID(2) }
                 == .refused(liveCount: 1, neededCount: 2))
