@@ -36,9 +36,25 @@ extension ByteReader {
     }
 }
 
-extension ByteWriter {
-    mutating func write(_ position: LogPosition) {
-        self.write(position.term.rawValue)
-        self.write(position.index.rawValue)
+/// The encoding of an append, in which the entries' indexes follow from `previous`.
+extension Append: WireMessage {
+    public func encode(into writer: inout ByteWriter) {
+        self.previous.encode(into: &writer)
+        self.commit.encode(into: &writer)
+        writer.write(self.isFlush)
+        writer.writeArray(self.entries) { $1.encode(into: &$0) }
+    }
+
+    public init(from reader: inout ByteReader) throws(FormatError) {
+        let previous = try LogAnchor(from: &reader)
+        let commit = try reader.readIndex()
+        let isFlush = try reader.readBool(field: "flush")
+        var index = previous.index
+        let entries = try reader.readArray(field: "entries", limit: RaftMessage.maxEntries) {
+            (reader) throws(FormatError) -> Entry in
+            index = index.next
+            return try Entry(at: index, from: &reader)
+        }
+        self.init(previous: previous, entries: entries, commit: commit, isFlush: isFlush)
     }
 }

@@ -2,35 +2,38 @@ import Primitives
 import Wire
 
 /// A message between the replicas of a group. The transport's envelope identifies the group.
-@Memberwise public struct RaftMessage: Hashable, Sendable {
+@Wire public struct RaftMessage: WireMessage, Hashable {
+    /// The maximum number of entries in one append.
+    public static let maxEntries = 65_536
+
     /// The sender's current term.
     public let term: Term
     public let from: NodeID
     public let body: Body
 
     /// The type and payload of a message.
-    public enum Body: Hashable, Sendable {
+    @Wire public enum Body: WireMessage, Hashable {
         /// Asks whether the receiver would vote for the sender in the next term (Raft thesis §9.6).
-        case preVoteRequest(VoteRequest)
-        case preVoteResponse(PreVoteResponse)
+        @Tag(1) case preVoteRequest(VoteRequest)
+        @Tag(2) case preVoteResponse(PreVoteResponse)
         /// Requests a vote in the sender's term (RequestVote, thesis §3.4).
-        case voteRequest(VoteRequest)
-        case voteResponse(VoteResponse)
-        case append(Append)
-        case appendAccepted(AppendAccepted)
-        case appendRejected(AppendRejected)
-        case heartbeat(Heartbeat)
-        case heartbeatResponse(HeartbeatResponse)
+        @Tag(3) case voteRequest(VoteRequest)
+        @Tag(4) case voteResponse(VoteResponse)
+        @Tag(5) case append(Append)
+        @Tag(6) case appendAccepted(AppendAccepted)
+        @Tag(7) case appendRejected(AppendRejected)
+        @Tag(8) case heartbeat(Heartbeat)
+        @Tag(9) case heartbeatResponse(HeartbeatResponse)
         /// Tells the target of a leadership transfer to campaign immediately (thesis §3.10). It
         /// declines by sending a heartbeat response.
-        case timeoutNow
+        @Tag(10) case timeoutNow
         /// Tells the sender of a request from an older term about the current one.
-        case newerTerm
+        @Tag(11) case newerTerm
         /// Offers a snapshot to a follower whose log ends before the leader's begins (thesis §5).
         /// There is no response: once the follower has a snapshot, from any source, it accepts the
         /// next append.
-        case snapshotOffer(SnapshotOffer)
-        case logSummary(LogSummary)
+        @Tag(12) case snapshotOffer(SnapshotOffer)
+        @Tag(13) case logSummary(LogSummary)
     }
 
     /// Whether this is a heartbeat or its response. These are coalesced across all groups that two
@@ -47,14 +50,14 @@ import Wire
 }
 
 /// How far the sender's log reaches. A starting replica exchanges these with the voters.
-@Memberwise public struct LogSummary: Hashable, Sendable {
+@Wire public struct LogSummary: WireMessage, Hashable {
     public let committed: LogPosition
     public let last: LogPosition
     public let wantsReply: Bool
 }
 
 /// A candidate's request for a vote or pre-vote (Raft thesis §3.4, §9.6).
-@Memberwise public struct VoteRequest: Hashable, Sendable {
+@Wire public struct VoteRequest: WireMessage, Hashable {
     /// The position of the candidate's last entry.
     public let last: LogPosition
     /// Whether the election is a leadership transfer, in which voters respond despite having an
@@ -63,17 +66,15 @@ import Wire
 }
 
 /// The response to a pre-vote request (Raft thesis §9.6).
-@Memberwise public struct PreVoteResponse: Hashable, Sendable {
+@Wire public struct PreVoteResponse: WireMessage, Hashable {
     /// The term in which the pre-candidate would campaign.
     public let campaignTerm: Term
     public let granted: Bool
 }
 
 /// The response to a vote request.
-public struct VoteResponse: Hashable, Sendable {
+@Wire public struct VoteResponse: WireMessage, Hashable {
     public let granted: Bool
-
-    public init(granted: Bool) { self.granted = granted }
 }
 
 /// An AppendEntries request (Raft thesis §3.5).
@@ -93,14 +94,12 @@ public struct VoteResponse: Hashable, Sendable {
 }
 
 /// A response stating that the follower's log is durable and matches the leader's through `match`.
-public struct AppendAccepted: Hashable, Sendable {
+@Wire public struct AppendAccepted: WireMessage, Hashable {
     public let match: LogIndex
-
-    public init(match: LogIndex) { self.match = match }
 }
 
 /// A response stating that the follower lacks the entry that precedes an append.
-@Memberwise public struct AppendRejected: Hashable, Sendable {
+@Wire public struct AppendRejected: WireMessage, Hashable {
     /// The index of the entry before the rejected append, which identifies the append.
     public let previous: LogIndex
     /// The follower's highest position at or below `previous` whose term is at most that of the
@@ -112,7 +111,7 @@ public struct AppendAccepted: Hashable, Sendable {
 }
 
 /// A message by which the leader maintains its leadership.
-@Memberwise public struct Heartbeat: Hashable, Sendable {
+@Wire public struct Heartbeat: WireMessage, Hashable {
     /// The commit index, capped at the receiver's match index.
     public let commit: LogIndex
     /// The leader's chain hash at `commit`, or `nil` if that entry is not in memory. If the
@@ -126,7 +125,7 @@ public struct AppendAccepted: Hashable, Sendable {
 }
 
 /// A follower's acknowledgement of a heartbeat.
-@Memberwise public struct HeartbeatResponse: Hashable, Sendable {
+@Wire public struct HeartbeatResponse: WireMessage, Hashable {
     /// The read position of the heartbeat.
     public let readPosition: UInt64
     /// Whether the sender would campaign immediately on `timeoutNow`.

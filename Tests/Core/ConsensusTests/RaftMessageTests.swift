@@ -16,63 +16,58 @@ struct RaftMessageTests {
 
     private static let position = LogPosition(term: Term(2), index: LogIndex(9))
 
-    /// One message of every kind, with its encoding.
+    /// One message of every kind, with the encoding of its body.
     static let golden: [(RaftMessage, String)] = [
         (
             message(.preVoteRequest(VoteRequest(last: position, isTransfer: false))),
-            "0101" + "0300000000000000" + "02000000" + "0200000000000000" + "0900000000000000"
-                + "00"
+            "010102" + "02" + "0200000000000000" + "0900000000000000" + "00"
         ),
         (
             message(.preVoteResponse(PreVoteResponse(campaignTerm: Term(4), granted: true))),
-            "0102" + "0300000000000000" + "02000000" + "0400000000000000" + "01"
+            "020102" + "0400000000000000" + "01"
         ),
         (
             message(.voteRequest(VoteRequest(last: position, isTransfer: true))),
-            "0103" + "0300000000000000" + "02000000" + "0200000000000000" + "0900000000000000"
-                + "01"
+            "030102" + "02" + "0200000000000000" + "0900000000000000" + "01"
         ),
         (
             message(.voteResponse(VoteResponse(granted: true))),
-            "0104" + "0300000000000000" + "02000000" + "01"
+            "040101" + "01"
         ),
         (
             message(
                 .append(
                     Append(previous: .zero, entries: [first, second], commit: LogIndex(1)))),
-            "0105" + "0300000000000000" + "02000000" + "0000000000000000" + "0000000000000000"
-                + "0000000000000000" + "0100000000000000" + "01" + "02000000"
-                + "0300000000000000" + "00" + "ffb17a19aa571bd1" + "00000000"
-                + "0300000000000000" + "01" + "0432a60a9315157e" + "05000000" + "7075742061"
+            "0501" + "0202" + "0000000000000000" + "0000000000000000" + "0000000000000000"
+                + "0100000000000000" + "01" + "02000000" + "0300000000000000" + "00"
+                + "ffb17a19aa571bd1" + "00000000" + "0300000000000000" + "01" + "0432a60a9315157e"
+                + "05000000" + "7075742061"
         ),
         (
             message(.appendAccepted(AppendAccepted(match: LogIndex(7)))),
-            "0106" + "0300000000000000" + "02000000" + "0700000000000000"
+            "060101" + "0700000000000000"
         ),
         (
             message(
                 .appendRejected(
                     AppendRejected(previous: LogIndex(12), hint: position, hasLostEntries: true))),
-            "0107" + "0300000000000000" + "02000000" + "0c00000000000000" + "0200000000000000"
-                + "0900000000000000" + "01"
+            "070103" + "0c00000000000000" + "02" + "0200000000000000" + "0900000000000000" + "01"
         ),
         (
             message(
                 .heartbeat(Heartbeat(commit: LogIndex(7), readPosition: 5, isUrgent: false))),
-            "0108" + "0300000000000000" + "02000000" + "0700000000000000" + "0500000000000000"
-                + "0000"
+            "080104" + "0700000000000000" + "00" + "0500000000000000" + "00"
         ),
         (
             message(.heartbeat(Heartbeat(commit: LogIndex(7), chain: 9, readPosition: 5))),
-            "0108" + "0300000000000000" + "02000000" + "0700000000000000" + "0500000000000000"
-                + "0101" + "0900000000000000"
+            "080103" + "0700000000000000" + "01" + "0900000000000000" + "0500000000000000"
         ),
         (
             message(.heartbeatResponse(HeartbeatResponse(readPosition: 5, mayTakeOver: true))),
-            "0109" + "0300000000000000" + "02000000" + "0500000000000000" + "01"
+            "090102" + "0500000000000000" + "01"
         ),
-        (message(.timeoutNow), "010a" + "0300000000000000" + "02000000"),
-        (message(.newerTerm), "010b" + "0300000000000000" + "02000000"),
+        (message(.timeoutNow), "0a"),
+        (message(.newerTerm), "0b"),
         (
             message(
                 .snapshotOffer(
@@ -81,14 +76,14 @@ struct RaftMessageTests {
                         anchor: LogAnchor(
                             position: LogPosition(term: Term(2), index: LogIndex(7)),
                             chain: 0x1122_3344_5566_7788)))),
-            "010c" + "0300000000000000" + "02000000" + "0900000000000000"
-                + "0200000000000000" + "0700000000000000" + "8877665544332211"
+            "0c0102" + "0900000000000000" + "0202" + "0200000000000000" + "0700000000000000"
+                + "8877665544332211"
         ),
     ]
 
     @Test func `the encoding of every kind of message is stable`() throws {
         for (message, bytes) in Self.golden {
-            #expect(Hex.encode(message.encoded) == bytes)
+            #expect(Hex.encode(message.encoded) == "03030000000000000002000000" + bytes)
             #expect(try RaftMessage(decoding: message.encoded) == message)
         }
     }
@@ -99,14 +94,14 @@ struct RaftMessageTests {
     }
 
     @Test(arguments: [
-        // A newer version, an unknown kind, a truncated snapshot offer, a term that could overflow,
+        // An added field, an unknown kind, a truncated snapshot offer, a term that could overflow,
         // an invalid flag, and trailing bytes.
-        "02010300000000000000020000000200000000000000090000000000000000",
-        "01630300000000000000020000000200000000000000090000000000000000",
-        "010c030000000000000002000000",
-        "010affffffffffffffff02000000",
-        "010403000000000000000200000002",
-        "010a03000000000000000200000000",
+        "040300000000000000020000000a00",
+        "0303000000000000000200000063",
+        "030300000000000000020000000c01",
+        "03ffffffffffffffff020000000a",
+        "0303000000000000000200000004010102",
+        "030300000000000000020000000a00",
     ])
     func `malformed messages are rejected`(hex: String) throws {
         let bytes = try #require(Hex.decode(hex))
