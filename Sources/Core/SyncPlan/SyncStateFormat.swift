@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Which remote folder is synced, and how far the remote tree has followed its change feed.
-public struct FolderPosition: Equatable, Sendable {
+@Wire public struct FolderPosition: Equatable, Sendable {
     /// Identifies the local folder, so that a copy of it is recognized. It is 0 at first.
     public var localIdentity: UInt64 = 0
     /// Whether the folder is a copy that lacks files, until the user says if they were deleted.
@@ -11,34 +11,30 @@ public struct FolderPosition: Equatable, Sendable {
     /// The random number under which the server fences this agent's requests. It is 0 at first.
     public var writer: UInt64 = 0
     /// The suffix of the device's name when this agent last noticed a clone.
-    public var cloneTag = ""
+    @Limit(Int.max) public var cloneTag = ""
     /// The remote folder as the user named it.
-    public var remotePath = ""
+    @Limit(Int.max) public var remotePath = ""
     /// The user whose view of the folder this is.
-    public var user = ""
-    public var drive = ""
+    @Limit(Int.max) public var user = ""
+    @Limit(Int.max) public var drive = ""
     /// The remote folder's item number, or 0 before it has been listed.
     public var number: UInt64 = 0
     /// The token that changes when the drive is restored from a backup.
-    public var restoreGeneration = ""
-    public var cursor = ""
+    @Limit(Int.max) public var restoreGeneration = ""
+    @Limit(Int.max) public var cursor = ""
     /// When the remote tree's digest last matched the server's.
     public var digestChecked = Timestamp(milliseconds: 0)
     /// Whether access was revoked, until it is back and the unsent edits have been dealt with.
     public var wasRevoked = false
     /// The rules from before another user changed the ignore file, until this one accepts that.
     public var acceptedRules: SyncRules?
-
-    public init() {}
 }
 
 /// The sums over the remote tree, without its root.
-public struct TreeTotals: Equatable, Sendable {
+@Wire public struct TreeTotals: Equatable, Sendable {
     public var files: UInt64 = 0
     public var folders: UInt64 = 0
     public var bytes: UInt64 = 0
-
-    public init() {}
 
     /// Adds `node` if `sign` is 1, and subtracts it if `sign` is -1.
     mutating func add(_ node: TreeNode?, sign: Int64) {
@@ -54,11 +50,11 @@ public struct TreeTotals: Equatable, Sendable {
 }
 
 /// The one row that describes a whole state.
-struct StateHeader: Equatable {
+@Wire struct StateHeader: Equatable {
     var position = FolderPosition()
     var totals = TreeTotals()
     var rules = SyncRules()
-    var nextID = EntryID.root.rawValue + 1
+    @Limit(ByteReader.counterLimit) var nextID: UInt64 = EntryID.root.rawValue + 1
 }
 
 /// The keys and values of the agent's state.
@@ -66,7 +62,7 @@ enum SyncStateFormat {
     static let family = Family(index: 0, name: "default")
     /// Bounds a name, a hash or a version ID.
     static let maxFieldBytes = 64 << 10
-    private static let version: UInt8 = 3
+    private static let version: UInt8 = 4
 
     /// The first byte of a key. Raw values are stored, and never change.
     enum Kind: UInt8 {
@@ -116,60 +112,15 @@ enum SyncStateFormat {
 
     static func encode(_ header: StateHeader) -> [UInt8] {
         var writer = ByteWriter()
-        let position = header.position
         writer.write(Self.version)
-        for text in [
-            position.remotePath, position.user, position.drive, position.restoreGeneration,
-            position.cursor,
-        ] {
-            writer.writeString(text)
-        }
-        writer.write(position.number)
-        writer.write(position.localIdentity)
-        writer.write(position.mayBeIncomplete)
-        writer.write(position.digestChecked.milliseconds)
-        writer.write(position.wasRevoked)
-        writer.writeOptional(position.acceptedRules) { $0.writeBytes($1.patterns) }
-        let totals = header.totals
-        for number in [totals.files, totals.folders, totals.bytes, header.nextID] {
-            writer.write(number)
-        }
-        writer.writeBytes(header.rules.patterns)
-        writer.writeArray(header.rules.excludedPaths) { $0.writeString($1) }
-        writer.write(position.writer)
-        writer.writeString(position.cloneTag)
+        header.encode(into: &writer)
         return writer.bytes
     }
 
     static func header(_ bytes: [UInt8]) throws(FormatError) -> StateHeader {
         var reader = ByteReader(bytes)
-        var header = StateHeader()
         try reader.readVersion(Self.version)
-        header.position.remotePath = try reader.readString()
-        header.position.user = try reader.readString()
-        header.position.drive = try reader.readString()
-        header.position.restoreGeneration = try reader.readString()
-        header.position.cursor = try reader.readString()
-        header.position.number = try reader.read()
-        header.position.localIdentity = try reader.read()
-        header.position.mayBeIncomplete = try reader.readBool()
-        header.position.digestChecked = Timestamp(milliseconds: try reader.read())
-        header.position.wasRevoked = try reader.readBool()
-        header.position.acceptedRules = try reader.readOptional { (reader) throws(FormatError) in
-            SyncRules(patterns: Array(try reader.readBytes()))
-        }
-        header.totals.files = try reader.read()
-        header.totals.folders = try reader.read()
-        header.totals.bytes = try reader.read()
-        header.nextID = try reader.readCounter(field: "next ID")
-        header.rules = SyncRules(
-            patterns: Array(try reader.readBytes()),
-            excludedPaths: try reader.readArray(field: "paths", limit: bytes.count) {
-                (reader) throws(FormatError) in try reader.readString()
-            })
-        header.position.writer = try reader.read()
-        header.position.cloneTag = try reader.readString()
-        return header
+        return try StateHeader(from: &reader)
     }
 
     // MARK: Entries
@@ -220,6 +171,21 @@ enum SyncStateFormat {
 
     private static func read<T: WireMessage>(_ reader: inout ByteReader) throws(FormatError) -> T {
         try T(from: &reader)
+    }
+}
+
+extension SyncRules {
+    fileprivate func encode(into writer: inout ByteWriter) {
+        writer.writeBytes(self.patterns)
+        writer.writeArray(self.excludedPaths) { $0.writeString($1) }
+    }
+
+    fileprivate init(from reader: inout ByteReader) throws(FormatError) {
+        self.init(
+            patterns: Array(try reader.readBytes()),
+            excludedPaths: try reader.readArray(field: "paths") { (reader) throws(FormatError) in
+                try reader.readString()
+            })
     }
 }
 
