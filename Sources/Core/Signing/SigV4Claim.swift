@@ -5,22 +5,17 @@
 
 public import Primitives
 
-/// The requirements that a cluster places on signed requests.
-@Memberwise public struct SigV4Rules: Sendable {
-    /// The region that credential scopes must name, or `nil` to accept any.
-    public var region: String?
-    /// The maximum clock skew of a client, in either direction.
-    public var allowedSkew: Duration = .seconds(900)
-}
-
 /// A parsed but unverified Signature Version 4.
 ///
-/// The caller fetches the signing key for `accessKey` and `scope`, then calls `verdict`.
+/// The caller fetches the signing key for `accessKey` and `scope`, then calls `verdict`. The scope
+/// may name any region.
 public struct SigV4Claim: Equatable, Sendable {
     public static let headerLimitBytes = 8_192
     public static let signedHeadersLimit = 1_024
     /// The maximum lifetime of a presigned URL: seven days.
     public static let expiresLimitSeconds: Int64 = 604_800
+    /// The maximum clock skew of a client, in either direction.
+    public static let allowedSkew: Duration = .seconds(900)
 
     public let accessKey: String
     public let scope: SigV4Scope
@@ -41,10 +36,9 @@ public struct SigV4Claim: Equatable, Sendable {
     ///
     /// - Parameter earlier: Returns a claim that may have these `repeatedBytes`. A match saves
     ///   parsing them again. Whichever claim it returns, the result is the same.
-    /// - Throws: `SigV4Refusal` if the signature is malformed, names the wrong region or omits a
-    ///   header that must be signed.
+    /// - Throws: `SigV4Refusal` if the signature is malformed or omits a required header.
     public static func read(
-        _ request: SignableRequest, rules: SigV4Rules,
+        _ request: SignableRequest,
         earlier: (ArraySlice<UInt8>) -> SigV4Claim? = { _ in nil }
     ) throws(SigV4Refusal) -> SigV4Claim? {
         guard let query = QueryParameters(request.rawQuery) else { throw .malformedTarget }
@@ -61,19 +55,16 @@ public struct SigV4Claim: Equatable, Sendable {
         } else {
             return nil
         }
-        if let region = rules.region, claim.scope.region != region {
-            throw .wrongRegion(claim.scope.region, expected: region)
-        }
         try claim.checkSignedHeaders(of: request)
         return claim
     }
 
     /// Verifies the time and the signature. `request` must be the one that the claim was read from.
     public func verdict(
-        on request: SignableRequest, key: SigV4SigningKey, now: Timestamp, rules: SigV4Rules,
+        on request: SignableRequest, key: SigV4SigningKey, now: Timestamp,
         using primitives: any SigningPrimitives
     ) -> SigV4Verdict {
-        if let refusal = self.timeRefusal(now: now, rules: rules) { return .refused(refusal) }
+        if let refusal = self.timeRefusal(now: now) { return .refused(refusal) }
         let canonicalRequest = SigV4Canonical.request(
             request, signedHeaders: self.signedHeaders, payload: self.payloadText)
         guard let canonicalRequest else { return .refused(.malformedTarget) }
@@ -94,14 +85,14 @@ public struct SigV4Claim: Equatable, Sendable {
                 signature: Hex.encode(self.signature)))
     }
 
-    private func timeRefusal(now: Timestamp, rules: SigV4Rules) -> SigV4Refusal? {
+    private func timeRefusal(now: Timestamp) -> SigV4Refusal? {
         guard let expiresSeconds = self.expiresSeconds else {
             let isNear =
-                now - self.time <= rules.allowedSkew
-                && self.time - now <= rules.allowedSkew
+                now - self.time <= Self.allowedSkew
+                && self.time - now <= Self.allowedSkew
             return isNear ? nil : .clockSkewed(requestTime: self.time, serverTime: now)
         }
-        if self.time - now > rules.allowedSkew {
+        if self.time - now > Self.allowedSkew {
             return .notYetValid(from: self.time, serverTime: now)
         }
         let end = self.time + .seconds(expiresSeconds)

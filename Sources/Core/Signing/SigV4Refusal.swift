@@ -30,8 +30,6 @@ public enum SigV4Refusal: Error, Equatable, Sendable {
     /// The presigned URL's date is further in the future than the allowed skew.
     case notYetValid(from: Timestamp, serverTime: Timestamp)
     case malformedHeader(String)
-    /// The scope's region is not this cluster's.
-    case wrongRegion(String, expected: String)
     case malformedQuery(String)
     /// Both the header and the query have a signature.
     case signedTwice
@@ -51,7 +49,7 @@ public enum SigV4Refusal: Error, Equatable, Sendable {
         case .unknownAccessKey, .signatureMismatch, .clockSkewed, .expired, .notYetValid,
             .unsignedHeader, .missingDate:
             403
-        case .malformedHeader, .wrongRegion, .malformedQuery, .signedTwice, .missingPayloadHash,
+        case .malformedHeader, .malformedQuery, .signedTwice, .missingPayloadHash,
             .invalidPayloadHash, .malformedTarget:
             400
         case .notImplemented: 501
@@ -65,7 +63,7 @@ public enum SigV4Refusal: Error, Equatable, Sendable {
         case .signatureMismatch: "SignatureDoesNotMatch"
         case .clockSkewed: "RequestTimeTooSkewed"
         case .expired, .notYetValid, .unsignedHeader, .missingDate: "AccessDenied"
-        case .malformedHeader, .wrongRegion: "AuthorizationHeaderMalformed"
+        case .malformedHeader: "AuthorizationHeaderMalformed"
         case .malformedQuery: "AuthorizationQueryParametersError"
         case .signedTwice, .invalidPayloadHash: "InvalidArgument"
         case .missingPayloadHash: "InvalidRequest"
@@ -87,9 +85,6 @@ public enum SigV4Refusal: Error, Equatable, Sendable {
         case .expired: "Request has expired"
         case .notYetValid: "Request is not valid yet"
         case .malformedHeader(let reason): "The authorization header is malformed; \(reason)"
-        case .wrongRegion(let region, let expected):
-            "The authorization header is malformed; the region '\(region)' is wrong; "
-                + "expecting '\(expected)'"
         case .malformedQuery(let reason): reason
         case .signedTwice:
             "Only one auth mechanism allowed; only the X-Amz-Algorithm query parameter, or the "

@@ -118,7 +118,6 @@ extension SigV4Refusal {
                 .init("ValidFrom", ISOTime.textInSeconds(from)),
                 .init("ServerTime", ISOTime.textInSeconds(server)),
             ]
-        case .wrongRegion(_, let expected): [.init("Region", expected)]
         case .malformedHeader, .malformedQuery, .signedTwice, .unsignedHeader, .missingDate,
             .missingPayloadHash, .invalidPayloadHash, .malformedTarget, .notImplemented:
             []

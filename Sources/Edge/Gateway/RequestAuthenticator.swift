@@ -28,7 +28,6 @@ package final class RequestAuthenticator: Sendable {
     private let environment: any Environment
     private let cluster: ClusterClient
     private let failures: FailedSignIns
-    private let rules = SigV4Rules()
     private let known = TTLCache<KeyName, KnownKey>(
         lifetime: RequestAuthenticator.keyLifetime, maxEntries: RequestAuthenticator.maxKeys,
         maxNegativeEntries: RequestAuthenticator.maxNegativeEntries)
@@ -118,14 +117,14 @@ package final class RequestAuthenticator: Sendable {
         if let old = try SigV2Claim.read(request) {
             return try await self.authenticate(old, exchange)
         }
-        let claim = try SigV4Claim.read(request, rules: self.rules) { bytes in
+        let claim = try SigV4Claim.read(request) { bytes in
             self.recent.withLock { $0[Int(CRC32C.of(bytes)) % $0.count] }
         }
         guard let claim else { throw Refusal(.forbidden) }
         try self.clock.requireSynchronized()
         func verdict(_ key: SigV4SigningKey) -> SigV4Verdict {
             claim.verdict(
-                on: request, key: key, now: self.environment.wallClock, rules: self.rules,
+                on: request, key: key, now: self.environment.wallClock,
                 using: OpenSSLPrimitives())
         }
         // The holder of a known key doesn't queue with unauthenticated clients to reload it.

@@ -17,8 +17,6 @@ extension FuzzTarget {
     private static let signature = String(repeating: "ab", count: 32)
     private static let credential = "KEY/20260101/us-east-1/s3/aws4_request"
 
-    private static let rules = SigV4Rules(region: "us-east-1")
-
     /// The parsers of connections and bodies.
     static let protocols: [FuzzTarget] = [
         Self(
@@ -133,7 +131,7 @@ extension FuzzTarget {
             SignedURLTarget(rawPath: head.path)
         )
         _ = (ForwardedHop.standard(in: headers), ForwardedHop.conventional(in: headers))
-        _ = (try? SigV4Claim.read(request, rules: Self.rules), try? SigV2Claim.read(request))
+        _ = (try? SigV4Claim.read(request), try? SigV2Claim.read(request))
         _ = try? SignedURL.read(rawQuery: query)
         _ = try? CloudFrontClaim.read(rawQuery: query, cookies: headers.all("cookie"))
         return head

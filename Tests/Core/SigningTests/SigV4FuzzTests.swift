@@ -30,7 +30,7 @@ import Testing
                 // A different key ID would select a different signing key.
                 let claim: SigV4Claim?
                 do throws(SigV4Refusal) {
-                    claim = try SigV4Claim.read(changed, rules: SigV4Rules())
+                    claim = try SigV4Claim.read(changed)
                 } catch { continue }
                 guard let claim, claim.accessKey == Example.accessKey, claim.scope == Example.scope
                 else { continue }

@@ -98,15 +98,6 @@ import Testing
         }
     }
 
-    @Test func `if a region is set, other regions are refused`() {
-        var request = Example.request("GET", "/b/k", [("Host", "h")])
-        Example.signer.sign(&request, payload: .unsigned, at: Example.now)
-        let refusal = Example.refusal(of: request, rules: SigV4Rules(region: "edge-1"))
-        #expect(refusal == .wrongRegion("us-east-1", expected: "edge-1"))
-        #expect(refusal?.code == "AuthorizationHeaderMalformed")
-        #expect(Example.refusal(of: request, rules: SigV4Rules(region: "us-east-1")) == nil)
-    }
-
     @Test func `a payload hash is required where there can be a body`() {
         for (method, expected) in [
             ("GET", nil), ("DELETE", nil), ("PUT", SigV4Refusal.missingPayloadHash),

@@ -19,11 +19,10 @@ struct SigV4RepeatedTests {
     }
 
     private static func read(
-        _ request: SignableRequest, after earlier: SigV4Claim? = nil, region: String? = nil
+        _ request: SignableRequest, after earlier: SigV4Claim? = nil
     ) -> Result<SigV4Claim?, SigV4Refusal> {
         do throws(SigV4Refusal) {
-            let rules = SigV4Rules(region: region)
-            return .success(try SigV4Claim.read(request, rules: rules) { _ in earlier })
+            return .success(try SigV4Claim.read(request) { _ in earlier })
         } catch { return .failure(error) }
     }
 
@@ -54,9 +53,6 @@ struct SigV4RepeatedTests {
         for request in requests {
             for earlier in claims {
                 #expect(Self.read(request, after: earlier) == Self.read(request))
-                #expect(
-                    Self.read(request, after: earlier, region: "eu")
-                        == Self.read(request, region: "eu"))
             }
         }
     }

@@ -15,19 +15,19 @@ enum Example {
     static let now = CalendarTime(year: 2013, month: 5, day: 24).timestamp
 
     static func verdict(
-        _ request: SignableRequest, at time: Timestamp = now, rules: SigV4Rules = SigV4Rules()
+        _ request: SignableRequest, at time: Timestamp = now
     ) -> SigV4Verdict? {
         do throws(SigV4Refusal) {
-            guard let claim = try SigV4Claim.read(request, rules: rules) else { return nil }
+            guard let claim = try SigV4Claim.read(request) else { return nil }
             return claim.verdict(
-                on: request, key: key, now: time, rules: rules, using: primitives)
+                on: request, key: key, now: time, using: primitives)
         } catch { return .refused(error) }
     }
 
     static func refusal(
-        of request: SignableRequest, at time: Timestamp = now, rules: SigV4Rules = SigV4Rules()
+        of request: SignableRequest, at time: Timestamp = now
     ) -> SigV4Refusal? {
-        guard case .refused(let refusal) = verdict(request, at: time, rules: rules) else {
+        guard case .refused(let refusal) = verdict(request, at: time) else {
             return nil
         }
         return refusal

@@ -55,9 +55,6 @@ import Testing
             ),
             (.expired(at: at, serverTime: at), 403, "AccessDenied", ["Expires", "ServerTime"]),
             (.malformedHeader("x"), 400, "AuthorizationHeaderMalformed", []),
-            (
-                .wrongRegion("a", expected: "b"), 400, "AuthorizationHeaderMalformed", ["Region"]
-            ),
             (.malformedQuery("x"), 400, "AuthorizationQueryParametersError", []),
             (.signedTwice, 400, "InvalidArgument", []),
             (.missingPayloadHash, 400, "InvalidRequest", []),
