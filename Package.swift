@@ -132,7 +132,7 @@ let all: [Target] = [
     module("Sources/Core/Mail", "HTTPSyntax Primitives Telemetry"),
     module("Sources/Core/OpenID", "Formats Primitives"),
     module("Sources/Core/Placement", "Primitives Wire"),
-    module("Sources/Core/Signing", "Formats Primitives"),
+    module("Sources/Core/Signing", "Formats Primitives Wire"),
     module("Sources/Core/SyncPlan", "OrderedStorage Primitives Wire"),
 
     module("Sources/Runtime/Compression", "CZlib CZstd CZstdShim Primitives"),
@@ -363,7 +363,7 @@ let all: [Target] = [
     tests("Tests/Core/MailTests", "Mail Primitives"),
     tests("Tests/Core/OpenIDTests", "Cryptography Formats OpenID Primitives"),
     tests("Tests/Core/PlacementTests", "Placement Primitives Wire"),
-    tests("Tests/Core/SigningTests", "Cryptography Primitives Signing"),
+    tests("Tests/Core/SigningTests", "Cryptography Primitives Signing Wire"),
     tests("Tests/Core/SyncPlanTests", "OrderedStorage Primitives SyncPlan TestSupport"),
     tests("Tests/Runtime/CompressionTests", "Compression Primitives"),
     tests("Tests/Runtime/CryptographyTests", "Cryptography IORuntime MemoryIO Primitives"),

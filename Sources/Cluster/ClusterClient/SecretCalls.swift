@@ -99,12 +99,3 @@ extension SigV4SigningKey {
         self.init(derived: Array(try reader.readRaw(32)))
     }
 }
-
-extension SignedURLPolicy {
-    fileprivate func encode(into writer: inout ByteWriter) { writer.writeBytes(self.encoded()) }
-
-    fileprivate init(from reader: inout ByteReader) throws(FormatError) {
-        let bytes = try reader.readBytes(field: "policy", limit: Self.sizeLimitBytes)
-        try self.init(decoding: Array(bytes))
-    }
-}

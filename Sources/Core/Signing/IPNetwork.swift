@@ -1,4 +1,5 @@
 public import Primitives
+import Wire
 
 /// An IPv4 or IPv6 address.
 public struct IPAddress: Hashable, Sendable {
@@ -77,7 +78,7 @@ public struct IPAddress: Hashable, Sendable {
 }
 
 /// A CIDR block (RFC 4632).
-public struct IPNetwork: Hashable, Sendable {
+public struct IPNetwork: Hashable, WireMessage {
     public let address: IPAddress
     public let prefixBits: Int
 
@@ -117,13 +118,13 @@ public struct IPNetwork: Hashable, Sendable {
         return UInt8(truncatingIfNeeded: 0xff00 >> bits)
     }
 
-    public func write(to writer: inout ByteWriter) {
+    public func encode(into writer: inout ByteWriter) {
         writer.write(UInt8(self.address.bytes.count == 4 ? 4 : 6))
         writer.write(UInt8(self.prefixBits))
         writer.writeRaw(self.address.bytes)
     }
 
-    public static func read(_ reader: inout ByteReader) throws(FormatError) -> IPNetwork {
+    public init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         let family = try reader.read(UInt8.self)
         guard family == 4 || family == 6 else { throw .invalid(field: "network", offset: at) }
@@ -132,6 +133,6 @@ public struct IPNetwork: Hashable, Sendable {
         guard let address = IPAddress(bytes: bytes), address.bytes.count == bytes.count,
             let network = IPNetwork(address: address, prefixBits: bits)
         else { throw .invalid(field: "network", offset: at) }
-        return network
+        self = network
     }
 }

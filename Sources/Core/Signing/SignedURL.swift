@@ -1,4 +1,5 @@
 public import Primitives
+import Wire
 
 /// The reason why a signed URL does not allow a request.
 public enum SignedURLRefusal: Error, Equatable, Sendable {
@@ -37,11 +38,6 @@ public struct SignedURL: Equatable, Sendable {
 
     public let policy: SignedURLPolicy
     public let signature: [UInt8]
-
-    init(policy: SignedURLPolicy, signature: [UInt8]) {
-        self.policy = policy
-        self.signature = signature
-    }
 
     /// Returns whether a raw query has a signature parameter, valid or not.
     public static func isPresent(in rawQuery: ArraySlice<UInt8>?) -> Bool {
@@ -87,7 +83,7 @@ public struct SignedURL: Equatable, Sendable {
     /// The query parameters. None of them needs percent-encoding.
     public var parameters: [(name: String, value: String)] {
         [
-            (Self.policyParameter, Base64.encodeForURL(self.policy.encoded())),
+            (Self.policyParameter, Base64.encodeForURL(self.policy.encoded)),
             (Self.signatureParameter, Base64.encodeForURL(self.signature)),
         ]
     }
@@ -134,7 +130,7 @@ public struct SignedURL: Equatable, Sendable {
         return isRevoked ? .revoked : nil
     }
 
-    static func message(of policy: SignedURLPolicy) -> [UInt8] { Self.domain + policy.encoded() }
+    static func message(of policy: SignedURLPolicy) -> [UInt8] { Self.domain + policy.encoded }
 
     /// Returns whether S, the second half of the signature, is less than the group order L (RFC
     /// 8032 §5.1.7). Without this check, signatures would be malleable.
@@ -170,12 +166,9 @@ public struct URLSigner: Sendable {
     /// Signs a policy. Returns `nil` if edges would reject it, because it has no method, an
     /// ambiguous path, an empty validity period or a field over its limit.
     public func url(for policy: SignedURLPolicy) -> SignedURL? {
-        let encoded = policy.encoded()
-        let decoded: SignedURLPolicy
-        do throws(FormatError) { decoded = try SignedURLPolicy(decoding: encoded) } catch {
-            return nil
-        }
-        guard decoded == policy, policy.notBeforeSeconds < policy.expirySeconds,
+        let encoded = policy.encoded
+        guard (try? SignedURLPolicy(decoding: encoded)) == policy,
+            policy.notBeforeSeconds < policy.expirySeconds,
             Base64.encodeForURL(encoded).utf8.count <= SignedURLPolicy.sizeLimitBytes
         else { return nil }
         return SignedURL(policy: policy, signature: self.sign(SignedURL.message(of: policy)))

@@ -19,9 +19,6 @@ import Wire
 
 extension FuzzTarget {
     private static let date = "Sun, 06 Nov 1994 08:49:37 GMT"
-    private static let linkSample: [UInt8] =
-        Array(repeating: 1, count: 15) + [5, 0, 0, 0] + Array("abcd/".utf8)
-        + Array(repeating: 0, count: 35)
     private static let statusSample = """
         {"node":1,"copies":3,"toleratedLosses":1,"problems":[],"tenants":[],\
         "backup":{"ageSeconds":1,"maxAgeSeconds":2,"missingChunks":0},\
@@ -122,9 +119,6 @@ extension FuzzTarget {
         },
         Self("document.ignore-rules", "*.tmp\n/a/**/b?/\n![a-c]x\n# c\n") {
             SyncRules(patterns: $0).ignores("a/aaaaaaaaaaaaaaaa/b/c.tmp", isFolder: false)
-        },
-        Self("document.link-policy", bytes: [Self.linkSample]) {
-            try SignedURLPolicy(decoding: $0)
         },
         Self("header.range", "bytes=0-9", "bytes=-5, 7-") {
             RangeRequest($0[...])?.resolve(size: 100)

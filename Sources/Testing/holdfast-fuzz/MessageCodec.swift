@@ -16,6 +16,8 @@ struct MessageCodec {
         "wire.Backup.BackupRecord": "09" + Self.zeros(17) + Self.prefixed(FuzzTarget.ring.text)
             + Self.zeros(25),
         "wire.PeerTransport.Hello": "050001" + Self.zeros(24),
+        "wire.Signing.SignedURLPolicy": "07" + Self.zeros(12) + "010001" + Self.prefixed("a/b")
+            + Self.zeros(16) + "02" + Self.zeros(16),
     ]
 
     private static let formerFailures = [

@@ -2,6 +2,7 @@ import Cryptography
 import Primitives
 import Signing
 import Testing
+import Wire
 
 @Suite struct SignedURLFuzzTests {
     @Test func `changing any character of a signed URL invalidates it`() throws {
@@ -52,7 +53,7 @@ import Testing
         policy.network = IPNetwork("2001:db8::/32")
         policy.bodyLimitBytes = 7
         policy.version = [1]
-        let good = policy.encoded()
+        let good = policy.encoded
         for round in 0..<6_000 {
             var bytes = good
             if round % 3 == 0 {
@@ -63,7 +64,7 @@ import Testing
                 SigV4FuzzTests.mutate(&bytes, using: &random)
             }
             do throws(FormatError) {
-                #expect(try SignedURLPolicy(decoding: bytes).encoded() == bytes)
+                #expect(try SignedURLPolicy(decoding: bytes).encoded == bytes)
             } catch { continue }
         }
     }

@@ -2,6 +2,7 @@ import Cryptography
 import Primitives
 import Signing
 import Testing
+import Wire
 
 /// A URL signer and its public key.
 struct URLCreator {
@@ -48,42 +49,27 @@ struct URLCreator {
     /// Issued signed URLs depend on these bytes, so they must never change.
     @Test func `the encoding of a policy is stable`() throws {
         var policy = URLCreator.policy(.prefix(Array("photos/".utf8)), methods: [.read, .write])
-        #expect(
-            Hex.encode(policy.encoded())
-                == "0108070605040302010900000003010700000070686f746f732f40420f000000000050500f00"
-                + "0000000003000000000000000700000000000000000000")
+        let start =
+            "0807060504030201090000000301010700000070686f746f732f40420f000000000050500f00"
+            + "000000000203000000000000000700000000000000"
+        #expect(Hex.encode(policy.encoded) == "07" + start)
         policy.network = IPNetwork("10.1.0.0/16")
         policy.bodyLimitBytes = 1 << 20
         policy.version = [1, 2]
-        #expect(
-            Hex.encode(policy.encoded())
-                == "0108070605040302010900000003010700000070686f746f732f40420f000000000050500f00"
-                + "00000000030000000000000007000000000000000104100a0100000100001000000000000102"
-                + "0000000102")
-        #expect(try SignedURLPolicy(decoding: policy.encoded()) == policy)
+        let limits = "0104100a010000" + "010000100000000000" + "01020000000102"
+        #expect(Hex.encode(policy.encoded) == "0a" + start + limits)
+        let hashes = [5, 6, 7].map { [UInt8](repeating: $0, count: 32) }
+        policy.user = SignedURLUser(name: "ada", session: hashes[0], link: hashes[1])
+        policy.bodySHA256 = hashes[2]
+        let end = hashes.map { "0120000000" + Hex.encode($0) }.joined()
+        #expect(Hex.encode(policy.encoded) == "0c\(start)\(limits)010303000000616461\(end)")
+        #expect(try SignedURLPolicy(decoding: policy.encoded) == policy)
     }
 
-    @Test func `a policy with a user appends it in version 2`() throws {
+    @Test func `a body hash needs a user`() throws {
         var policy = URLCreator.policy()
-        let start = Hex.encode(policy.encoded().dropFirst())
         policy.bodySHA256 = [UInt8](repeating: 6, count: 32)
         #expect(try URLCreator().signer.url(for: policy) == nil)
-        policy.user = SignedURLUser(name: "ada", session: [UInt8](repeating: 5, count: 32))
-        let (session, body) = (
-            String(repeating: "05", count: 32), String(repeating: "06", count: 32)
-        )
-        #expect(Hex.encode(policy.encoded()) == "02\(start)0300000061646101\(session)01\(body)")
-        #expect(try SignedURLPolicy(decoding: policy.encoded()) == policy)
-    }
-
-    @Test func `a policy with a share link appends it in version 3`() throws {
-        var policy = URLCreator.policy()
-        policy.user = SignedURLUser(name: "ada")
-        let (start, link) = (Array(policy.encoded().dropFirst()), [UInt8](repeating: 7, count: 32))
-        policy.user?.link = link
-        let expected: [UInt8] = [3] + start + link
-        #expect(policy.encoded() == expected)
-        #expect(try SignedURLPolicy(decoding: expected) == policy)
     }
 
     @Test func `the query of a signed URL is stable`() throws {
@@ -91,9 +77,9 @@ struct URLCreator {
         let link = try #require(creator.signer.url(for: URLCreator.policy()))
         #expect(
             link.query
-                == "hf-policy=AQgHBgUEAwIBCQAAAAEADgAAAHBob3Rvcy9hIGIuanBnQEIPAAAAAABQUA8AAAAAAA"
-                + "MAAAAAAAAABwAAAAAAAAAAAAA&hf-signature=3N6JQYhslW9Jy6IFLFMqhMaXrMaQPvxsYgQaw"
-                + "y_DqMgZikugSVGszlIh7Pm-ZlATWqLhUmZRUwfRL24JyLGwCw")
+                == "hf-policy=BwgHBgUEAwIBCQAAAAEAAQ4AAABwaG90b3MvYSBiLmpwZ0BCDwAAAAAAUFAPAAAAAA"
+                + "ACAwAAAAAAAAAHAAAAAAAAAA&hf-signature=e3-oXXogzjKoqMx_tU4tJTUYJcY902_13KWOjn"
+                + "RMlcsyu78fuHlcb6IweD1TIzXNJK8pcaiAJS4dTi_K82yPBA")
     }
 
     @Test func `a signed URL round-trips through its text`() throws {

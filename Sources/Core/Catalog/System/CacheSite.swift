@@ -30,11 +30,3 @@ import Wire
 
     private var isWellFormed: Bool { self.maxStaleness <= .milliseconds(UInt32.max) }
 }
-
-extension IPNetwork: WireMessage {
-    public func encode(into writer: inout ByteWriter) { self.write(to: &writer) }
-
-    public init(from reader: inout ByteReader) throws(FormatError) {
-        self = try Self.read(&reader)
-    }
-}
