@@ -57,7 +57,6 @@ public struct IgnoreRules: Sendable, Equatable {
     public init(_ text: [UInt8]) {
         var rest = text.prefix(Self.maxTextBytes)
         if text.count > Self.maxTextBytes { rest = rest[..<(rest.lastIndex(of: 10) ?? 0)] }
-        if rest.starts(with: [0xEF, 0xBB, 0xBF]) { rest.removeFirst(3) }
         self.rules = rest.split(separator: 10).compactMap(Self.rule)
         self.visibleRules = self.rules.filter {
             guard case .name(let steps) = $0.pattern else { return true }

@@ -45,7 +45,9 @@ public struct SyncRules: Equatable, Sendable {
     public init(patterns: [UInt8] = [], excludedPaths: [String] = []) {
         self.patterns = patterns
         self.excludedPaths = excludedPaths
-        self.ignored = IgnoreRules(Array(Self.defaultPatterns.utf8) + patterns)
+        let hasByteOrderMark = patterns.starts(with: "\u{feff}".utf8)
+        self.ignored = IgnoreRules(
+            Array(Self.defaultPatterns.utf8) + patterns.dropFirst(hasByteOrderMark ? 3 : 0))
         self.excludedKeys = Set(
             excludedPaths.map {
                 FoldedName.of($0.splitBytes(separator: "/").joined(separator: "/"))

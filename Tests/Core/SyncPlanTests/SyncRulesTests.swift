@@ -9,6 +9,11 @@ struct SyncRulesTests {
         #expect(paths.map { negated.ignores($0, isFolder: false) } == [true, false, false])
     }
 
+    @Test func `a byte order mark is not part of the first pattern`() {
+        let rules = SyncRules(patterns: Array("\u{feff}secret\n".utf8))
+        #expect(rules.ignores("secret", isFolder: false))
+    }
+
     @Test(arguments: [
         ".DS_Store", "._a.jpg", "Thumbs.db", "desktop.ini", ".directory", "~WRL0001.tmp",
         "a.7z.part", "A.PDF.part", "a.m4a.part",
