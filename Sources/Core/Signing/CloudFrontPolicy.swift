@@ -148,6 +148,8 @@ extension IPNetwork {
 /// `CloudFrontClaim.coverage` determines how far it is trusted.
 public struct CloudFrontResource: Equatable, Sendable {
     private static let wildcardLimit = 32
+    /// Any user with a key chooses both the pattern and the URL. A costlier match fails.
+    private static let maxSteps = 1 << 17
 
     public let text: String
     private let pattern: [UInt8]
@@ -166,21 +168,20 @@ public struct CloudFrontResource: Equatable, Sendable {
     ///   - url: The URL without its query, not decoded.
     ///   - query: The text after the `?`, or `nil` if there is none.
     func matches(_ url: [UInt8], query: [UInt8]?) -> Bool {
-        if Self.matches(self.pattern[...], url) { return true }
+        var matcher = WildcardMatcher(maxSteps: Self.maxSteps)
+        if matcher.matches(self.pattern[...], url) { return true }
         guard let query else { return false }
         return self.pattern.indices.contains { place in
-            self.pattern[place] == Self.one && Self.matches(self.pattern[..<place], url)
-                && Self.matches(self.pattern[(place + 1)...], query)
+            self.pattern[place] == Self.one && matcher.matches(self.pattern[..<place], url)
+                && matcher.matches(self.pattern[(place + 1)...], query)
         }
     }
 
     /// Returns whether the pattern matches a URL including its query, as CloudFront does.
-    func matches(whole url: [UInt8]) -> Bool { Self.matches(self.pattern[...], url) }
+    func matches(whole url: [UInt8]) -> Bool {
+        var matcher = WildcardMatcher(maxSteps: Self.maxSteps)
+        return matcher.matches(self.pattern[...], url)
+    }
 
     private static let one = UInt8(ascii: "?")
-
-    private static func matches(_ pattern: ArraySlice<UInt8>, _ text: [UInt8]) -> Bool {
-        var matcher = WildcardMatcher(maxSteps: .max)
-        return matcher.matches(pattern, text)
-    }
 }

@@ -49,6 +49,17 @@ import Testing
         }
     }
 
+    @Test(arguments: [10, 1_000])
+    func `a resource that is too costly to match allows nothing`(length: Int) throws {
+        let run = String(repeating: "a", count: length)
+        let text =
+            #"{"Statement":[{"Resource":"*\#(run)z","#
+            + #""Condition":{"DateLessThan":{"AWS:EpochTime":1900000000}}}]}"#
+        let refusal = try Self.claim(query: CloudFrontVectors.customSHA1)
+            .refusal(of: Self.request("/b/\(run)\(run)z"), by: CloudFrontPolicy(Array(text.utf8)))
+        #expect(refusal == (length == 10 ? nil : .wrongPath))
+    }
+
     @Test func `the signature covers the URL's original query`() throws {
         let claim = try Self.claim(
             query: CloudFrontVectors.cannedSHA1.replacing("size=large", with: "size=small"))
