@@ -67,6 +67,8 @@ public enum HeaderText {
         let pieces = Self.split(text)
         guard let value = pieces.first, Self.isASCII(value) else { return nil }
         var written = [String(value)]
+        // A set, because a client chooses how many parameters there are.
+        let names = Set(pieces.map { piece in piece.prefix { $0 != "=" }.filter { $0 != " " } })
         for piece in pieces.dropFirst() {
             if Self.isASCII(piece) {
                 written.append(String(piece))
@@ -82,8 +84,7 @@ public enum HeaderText {
                 continue
             }
             written.append(" \(name)=\(Self.replacingBeyondASCII(content))")
-            let isDeclared = pieces.contains { $0.filter { $0 != " " }.hasPrefix("\(name)*=") }
-            if !isDeclared {
+            if !names.contains("\(name)*") {
                 let plain = PercentCoding.encode(
                     Array(Self.unquoted(content).utf8), keepingSlashes: false)
                 written.append(" \(name)*=UTF-8''\(String(decoding: plain, as: UTF8.self))")

@@ -8,6 +8,11 @@ import Testing
                 == "attachment; filename=\"e _1_.txt\"; filename*=UTF-8''%C3%A9%20%221%22.txt")
     }
 
+    @Test(.timeLimit(.minutes(1))) func `many parameters are encoded in linear time`() {
+        let encoded = HeaderText.ascii("a" + String(repeating: ";n=é", count: 50_000))
+        #expect(encoded == "a" + String(repeating: "; n=_; n*=UTF-8''%C3%A9", count: 50_000))
+    }
+
     @Test(arguments: [
         ("Müller.pdf", "Muller.pdf"), ("Mu\u{308}ller", "Muller"), ("Łódź Straße", "Lodz Strasse"),
         ("写真.jpg", "__.jpg"), ("‥／a＂", "__a_"), ("\u{301}", "_"), ("a\r\nb", "a_b"),
