@@ -64,9 +64,10 @@ public struct SigV2Claim: Equatable, Sendable {
     /// Returns the canonicalized `x-amz-` headers: sorted by name, one per line, with values
     /// joined.
     private static func amazonHeaders(of request: SignableRequest) -> String {
-        let names = Set(request.headers.map(\.name).filter { $0.hasPrefix("x-amz-") })
-        return names.sorted().map { name in
-            let values = request.values(of: name).map { String(decoding: $0, as: UTF8.self) }
+        let headers = request.headers.filter { $0.name.hasPrefix("x-amz-") }
+        let byName = Dictionary(grouping: headers, by: \.name)
+        return byName.sorted { $0.key < $1.key }.map { name, headers in
+            let values = headers.map { String(decoding: $0.value, as: UTF8.self) }
             return "\(name):\(values.joined(separator: ","))\n"
         }.joined()
     }
