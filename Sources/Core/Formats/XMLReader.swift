@@ -170,14 +170,29 @@ struct XMLReader {
     private func name(
         _ text: String, in spaces: [String: String], isAttribute: Bool
     ) throws(XMLElement.Failure) -> XMLName {
-        guard let colon = text.utf8.firstIndex(of: UInt8(ascii: ":")) else {
-            return XMLName(isAttribute ? "" : spaces[""] ?? "", text)
-        }
-        let local = text[text.index(after: colon)...]
-        guard !local.isEmpty, !local.utf8.contains(UInt8(ascii: ":")),
-            let space = spaces[String(text[..<colon])]
-        else { throw self.malformed }
-        return XMLName(space, String(local))
+        let parts = text.splitBytes(separator: ":", omittingEmptySubsequences: false)
+        guard parts.count <= 2, parts.allSatisfy(Self.isName) else { throw self.malformed }
+        guard parts.count == 2 else { return XMLName(isAttribute ? "" : spaces[""] ?? "", text) }
+        guard let space = spaces[String(parts[0])] else { throw self.malformed }
+        return XMLName(space, String(parts[1]))
+    }
+
+    /// The characters that may begin a name, and those that may only follow (XML 1.0 §2.3).
+    private static let nameStarts: [ClosedRange<UInt32>] = [
+        0x61...0x7a, 0x41...0x5a, 0x5f...0x5f, 0xc0...0xd6, 0xd8...0xf6, 0xf8...0x2ff,
+        0x370...0x37d, 0x37f...0x1fff, 0x200c...0x200d, 0x2070...0x218f, 0x2c00...0x2fef,
+        0x3001...0xd7ff, 0xf900...0xfdcf, 0xfdf0...0xfffd, 0x10000...0xeffff,
+    ]
+    private static let nameFollowers: [ClosedRange<UInt32>] = [
+        0x2d...0x2e, 0x30...0x39, 0xb7...0xb7, 0x300...0x36f, 0x203f...0x2040,
+    ]
+
+    private static func isName(_ name: Substring) -> Bool {
+        !name.isEmpty
+            && name.unicodeScalars.enumerated().allSatisfy { index, scalar in
+                Self.nameStarts.contains { $0 ~= scalar.value }
+                    || index > 0 && Self.nameFollowers.contains { $0 ~= scalar.value }
+            }
     }
 
     /// Reads a qualified name.
@@ -187,10 +202,7 @@ struct XMLReader {
         guard self.position - start <= XMLElement.maxNameBytes else {
             throw .nameTooLong(limit: XMLElement.maxNameBytes)
         }
-        guard let first = self.bytes[start..<self.position].first,
-            !(UInt8(ascii: "0")...UInt8(ascii: "9")).contains(first), first != UInt8(ascii: "-"),
-            first != UInt8(ascii: "."), first != UInt8(ascii: ":")
-        else { throw self.malformed }
+        guard self.position > start else { throw self.malformed }
         return String(decoding: self.bytes[start..<self.position], as: UTF8.self)
     }
 

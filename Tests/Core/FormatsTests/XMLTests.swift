@@ -18,6 +18,13 @@ import Testing
         #expect(root.first("B") == root.all("B").first && root.first("C") == nil)
     }
 
+    @Test(arguments: ["p:1a", "p:-a", "p:\u{301}a", "a\u{d7}", "a\u{ffff}"])
+    func `a name that other parsers reject is malformed`(name: String) {
+        for text in ["<\(name) xmlns:p='u'/>", "<a \(name)='' xmlns:p='u'/>"] {
+            #expect(throws: XMLElement.Failure.self) { try XMLElement.read(Array(text.utf8)) }
+        }
+    }
+
     @Test func `an element keeps its namespaces when embedded in another document`() throws {
         let tree = try Self.read(
             "<a xmlns='one:' xmlns:t='two:'><t:b c='1' t:d='&lt;' xml:lang='de'>x<e/><f xmlns=''/>"
