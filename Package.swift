@@ -85,7 +85,7 @@ let all: [Target] = [
     system("CUTF8Proc", apt: "libutf8proc-dev"),
     system("CISAL", apt: "libisal-dev"),
     shim("CLinux", "COpenSSL", links: ["crypto"]),
-    shim("CChecksum"),
+    shim("CChecksum", links: ["isal"]),
     shim("CHooks"),
     shim("CSimulation", "CHooks COpenSSLShim"),
     shim("CFuzzing"),
