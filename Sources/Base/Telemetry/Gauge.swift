@@ -7,6 +7,5 @@ public final class Gauge: Sendable {
     let decimals: Int
     public init(decimals: Int = 0) { self.decimals = decimals }
     public func set(_ value: Int64) { self.level.store(value, ordering: .relaxed) }
-    public func add(_ amount: Int64) { self.level.wrappingAdd(amount, ordering: .relaxed) }
     public var value: Int64 { self.level.load(ordering: .relaxed) }
 }
