@@ -84,11 +84,6 @@ public struct OrderedMap<Value: Sendable>: Sendable {
         return (pair.key, pair.value)
     }
 
-    /// Returns the first pair whose key is greater than or equal to `key`.
-    public func first(atOrAfter key: [UInt8]) -> (key: [UInt8], value: Value)? {
-        self.pair(at: self.position(atOrAfter: key)).map { ($0.key, $0.value) }
-    }
-
     private mutating func splitIfFull(_ leaf: Int) {
         let count = self.leaves[leaf].count
         guard count > Self.leafCapacity else { return }

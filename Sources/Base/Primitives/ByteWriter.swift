@@ -66,12 +66,4 @@ public struct ByteWriter: Sendable {
         self.write(UInt32(elements.count))
         for element in elements { write(&self, element) }
     }
-
-    /// Overwrites an integer that was written earlier as a placeholder.
-    @inlinable
-    public mutating func patch<Number: FixedWidthInteger>(_ number: Number, at offset: Int) {
-        withUnsafeBytes(of: number.littleEndian) { field in
-            for (position, byte) in field.enumerated() { self.storage[offset + position] = byte }
-        }
-    }
 }

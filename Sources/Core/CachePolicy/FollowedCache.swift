@@ -75,8 +75,6 @@ public struct FollowedCache<Name: Hashable & Sendable, Value: Sendable>: Sendabl
         self.entries = SieveCache(capacityBytes: capacityBytes)
     }
 
-    public var sizeBytes: Int { self.entries.sizeBytes }
-
     // MARK: Invalidations
 
     /// Returns the log index through which all of a group's invalidations are known.

@@ -26,11 +26,4 @@ public struct SealedLayout: Equatable, Sendable {
         let start = index * Self.frameBytes
         return start..<min(start + Self.frameBytes, self.plainBytes)
     }
-
-    /// Returns the frames that cover the plaintext `range`, which is clamped to the chunk.
-    public func frames(covering range: Range<Int>) -> Range<Int> {
-        let inside = range.clamped(to: 0..<self.plainBytes)
-        guard !inside.isEmpty else { return 0..<0 }
-        return inside.lowerBound / Self.frameBytes..<(inside.upperBound - 1) / Self.frameBytes + 1
-    }
 }

@@ -67,8 +67,6 @@ public struct IgnoreRules: Sendable, Equatable {
         }
     }
 
-    public var isEmpty: Bool { self.rules.isEmpty }
-
     /// Returns whether an entry is ignored, given that its ancestors are not.
     ///
     /// - Parameter path: The names from the root, joined by slashes.

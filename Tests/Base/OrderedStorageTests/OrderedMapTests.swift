@@ -48,8 +48,6 @@ import Testing
             #expect(map[probe] == oracle.pairs.first { $0.key == probe }?.value)
             let atOrBefore = oracle.pairs.last { !probe.lexicographicallyPrecedes($0.key) }
             #expect(map.last(atOrBefore: probe)?.key == atOrBefore?.key)
-            let atOrAfter = oracle.pairs.first { !$0.key.lexicographicallyPrecedes(probe) }
-            #expect(map.first(atOrAfter: probe)?.key == atOrAfter?.key)
         }
         var cursor = OrderedMap.Cursor(over: map, in: .all)
         for pair in oracle.pairs {

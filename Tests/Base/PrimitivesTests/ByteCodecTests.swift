@@ -49,15 +49,6 @@ import Testing
         try reader.finish()
     }
 
-    @Test func `a patch overwrites the number at its offset`() {
-        var writer = ByteWriter()
-        writer.write(UInt8(1))
-        writer.write(UInt32(0))
-        writer.write(UInt8(2))
-        writer.patch(UInt32(0xdead_beef), at: 1)
-        #expect(Hex.encode(writer.bytes) == "01efbeadde02")
-    }
-
     @Test func `each failure says what is wrong and where`() {
         func failure(
             _ bytes: [UInt8], _ read: (inout ByteReader) throws(FormatError) -> Void

@@ -30,14 +30,6 @@ import Wire
             #expect(plainEnd == plain)
         }
     }
-
-    @Test func `a range touches only its frames`() throws {
-        let layout = try #require(SealedLayout(plainBytes: 200_000))
-        #expect(layout.frames(covering: 0..<1) == 0..<1)
-        #expect(layout.frames(covering: 65_535..<65_537) == 0..<2)
-        #expect(layout.frames(covering: 131_072..<400_000) == 2..<4)
-        #expect(layout.frames(covering: 10..<10).isEmpty)
-    }
 }
 
 @Suite struct SealedFrameTests {
