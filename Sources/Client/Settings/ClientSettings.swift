@@ -38,9 +38,7 @@ package struct ClientSettings: Sendable {
         guard sources.find("key") ?? sources.find("token") != nil else { throw .notSignedIn }
         var checked = FileClientOptions(
             edges: try Self.edges(sources), try Self.credentials(sources, files))
-        if let jobs = try sources.number("jobs", in: FileClientOptions.jobsRange) {
-            checked.jobs = jobs
-        }
+        checked.jobs = try sources.number("jobs", in: FileClientOptions.jobsRange)
         if let bytes = try sources.size("part-mib", mebibytes: Self.partMebibytesRange) {
             checked.partBytes = (bytes >> 20) << 20
         }
@@ -177,9 +175,7 @@ package struct ClientSettings: Sendable {
             let text = String(decoding: try Self.contents(file, files), as: UTF8.self)
             let line = text.split(whereSeparator: \.isNewline).first.map(String.init) ?? ""
             guard !line.isEmpty else {
-                throw .malformed(
-                    file.origin, value: file.value,
-                    expected: "a file with the secret on its first line")
+                throw file.malformed(expected: "a file with the secret on its first line")
             }
             return Redacted(line)
         }

@@ -1,34 +1,24 @@
+import Primitives
+
 /// Generates shell completion scripts from a program's table of commands.
-package struct CompletionScript: Sendable {
+@Memberwise package struct CompletionScript: Sendable {
     package enum Shell: String, CaseIterable, Sendable {
         case bash
         case zsh
         case fish
     }
 
-    package struct Command: Sendable {
-        let name: String
+    @Memberwise package struct Command: Sendable {
+        package let name: String
         /// A short description, at most half a line.
-        let summary: String
-        let parser: OptionParser
+        package let summary: String
+        package let parser: OptionParser
         /// The subcommands that can follow the name, if any.
-        let verbs: [String]
-
-        package init(name: String, summary: String, parser: OptionParser, verbs: [String]) {
-            self.name = name
-            self.summary = summary
-            self.parser = parser
-            self.verbs = verbs
-        }
+        package let verbs: [String]
     }
 
-    private let program: String
-    private let commands: [Command]
-
-    package init(program: String, commands: [Command]) {
-        self.program = program
-        self.commands = commands
-    }
+    package let program: String
+    package let commands: [Command]
 
     package func text(for shell: Shell) -> String {
         switch shell {

@@ -26,14 +26,17 @@ package struct SettingSources: Sendable {
         package let value: String
         package let origin: String
         package let strength: Strength
+
+        func malformed(expected: String) -> SettingsError {
+            .malformed(self.origin, value: self.value, expected: expected)
+        }
     }
 
     /// The precedence of a source. A greater value wins.
-    package enum Strength: Int, Comparable, Sendable {
+    package enum Strength: Comparable, Sendable {
         case file
         case variable
         case option
-        package static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
     }
 
     /// Returns a setting, or `nil` if no source has it. An empty variable counts as unset.
@@ -64,13 +67,14 @@ package struct SettingSources: Sendable {
 
     /// Returns an integer setting, or `nil` if it is unset.
     ///
-    /// - Throws: `SettingsError.notANumber` unless the value is an integer in `range`.
+    /// - Throws: `SettingsError.malformed` unless the value is an integer in `range`.
     package func number(
         _ name: String, in range: ClosedRange<Int>
     ) throws(SettingsError) -> Int? {
         guard let found = self.find(name) else { return nil }
         guard let number = Int(found.value), range.contains(number) else {
-            throw .notANumber(found.origin, value: found.value, range: range)
+            throw found.malformed(
+                expected: "an integer from \(range.lowerBound) to \(range.upperBound)")
         }
         return number
     }
@@ -83,30 +87,29 @@ package struct SettingSources: Sendable {
         switch found.value {
         case "on": return true
         case "off": return false
-        default:
-            throw .malformed(found.origin, value: found.value, expected: "on or off")
+        default: throw found.malformed(expected: "on or off")
         }
     }
 
     /// Returns a duration such as `90s`, `15m`, `1h` or `7d` in seconds, or `nil` if it is unset.
     ///
-    /// - Throws: `SettingsError.invalidDuration` or `.durationOutOfRange`.
+    /// - Throws: `SettingsError.malformed` unless the value is a duration in `range`.
     package func seconds(
         _ name: String, in range: ClosedRange<Int64>
     ) throws(SettingsError) -> Int64? {
         guard let found = self.find(name) else { return nil }
         guard let seconds = DurationText.parse(found.value) else {
-            throw .invalidDuration(found.origin, value: found.value)
+            throw found.malformed(expected: "a duration such as 90s, 15m, 1h or 7d")
         }
         guard range.contains(seconds) else {
-            throw .durationOutOfRange(found.origin, value: found.value, seconds: range)
+            throw found.malformed(expected: DurationText.format(range))
         }
         return seconds
     }
 
     /// Returns a size in bytes, or `nil` if it is unset. A number without a unit is in MiB.
     ///
-    /// - Throws: `SettingsError.notANumber` or `.malformed` unless the size is in `range`.
+    /// - Throws: `SettingsError.malformed` unless the size is in `range`.
     package func size(
         _ name: String, mebibytes range: ClosedRange<Int>
     ) throws(SettingsError) -> UInt64? {
@@ -115,8 +118,7 @@ package struct SettingSources: Sendable {
         }
         let (low, high) = (UInt64(range.lowerBound), UInt64(range.upperBound))
         guard let bytes = SizeText.parse(found.value), (low << 20...high << 20) ~= bytes else {
-            throw .malformed(
-                found.origin, value: found.value, expected: "a size from \(low)MiB to \(high)MiB")
+            throw found.malformed(expected: "a size from \(low)MiB to \(high)MiB")
         }
         return bytes
     }
@@ -128,8 +130,7 @@ package struct SettingSources: Sendable {
     package func rate(_ name: String, atLeast minimum: UInt64) throws(SettingsError) -> UInt64? {
         guard let found = self.find(name), found.value != "off" else { return nil }
         guard let rate = SizeText.parse(found.value), rate >= minimum else {
-            throw .malformed(
-                found.origin, value: found.value,
+            throw found.malformed(
                 expected: "bytes per second, such as 500K or 2M, at least \(minimum >> 10)K; or off"
             )
         }
@@ -138,9 +139,8 @@ package struct SettingSources: Sendable {
 
     /// Splits a comma-separated list and trims the items. The result has at least one item.
     package static func list(_ text: String) -> [String] {
-        text.split(separator: ",", omittingEmptySubsequences: false).map { item in
-            String(
-                item.drop(while: \.isWhitespace).reversed().drop(while: \.isWhitespace).reversed())
+        text.split(separator: ",", omittingEmptySubsequences: false).map {
+            String(SettingsFile.trim($0))
         }
     }
 
@@ -148,7 +148,6 @@ package struct SettingSources: Sendable {
     package static func variable(for name: String) -> String {
         "HOLDFAST_" + String(name.map { $0 == "-" ? "_" : $0 }).uppercased()
     }
-
 }
 
 /// An invalid or missing setting. It never contains a secret.
@@ -156,9 +155,6 @@ package enum SettingsError: Error, Equatable, Sendable {
     case missing(String, option: Bool, variable: String)
     /// A client has neither a session nor an access key.
     case notSignedIn
-    case notANumber(String, value: String, range: ClosedRange<Int>)
-    case invalidDuration(String, value: String)
-    case durationOutOfRange(String, value: String, seconds: ClosedRange<Int64>)
     /// The value doesn't have the expected form.
     case malformed(String, value: String, expected: String)
     /// A file that a setting refers to can't be read.
@@ -175,13 +171,6 @@ extension SettingsError: CustomStringConvertible {
             "\(name) is not set: "
                 + (option ? "pass --\(name) or set \(variable)" : "set \(variable)")
         case .notSignedIn: "not signed in; run holdfast login URL, or set HOLDFAST_KEY"
-        case .notANumber(let origin, let value, let range):
-            "\(origin): invalid value '\(value)': expected an integer from \(range.lowerBound) "
-                + "to \(range.upperBound)"
-        case .invalidDuration(let origin, let value):
-            "\(origin): invalid value '\(value)': expected a duration such as 90s, 15m, 1h or 7d"
-        case .durationOutOfRange(let origin, let value, let range):
-            "\(origin): invalid value '\(value)': expected \(DurationText.format(range))"
         case .malformed(let origin, let value, let expected):
             "\(origin): invalid value '\(value)': expected \(expected)"
         case .unreadable(let origin, let path): "\(origin): cannot read \(path)"

@@ -41,7 +41,7 @@ package struct SettingsFile: Equatable, Sendable {
 
     package subscript(_ name: String) -> String? { self.values[name] }
 
-    private static func trim(_ text: Substring) -> Substring {
+    static func trim(_ text: Substring) -> Substring {
         var text = text
         while text.first?.isWhitespace == true { text.removeFirst() }
         while text.last?.isWhitespace == true { text.removeLast() }

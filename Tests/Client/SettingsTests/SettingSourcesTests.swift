@@ -57,7 +57,8 @@ import Testing
     func `a number outside its bounds is an error`(text: String) throws {
         let parser = OptionParser(values: ["jobs"])
         let sources = SettingSources(options: try parser.parse(["--jobs=\(text)"]))
-        #expect(throws: SettingsError.notANumber("--jobs", value: text, range: 1...64)) {
+        let expected = "an integer from 1 to 64"
+        #expect(throws: SettingsError.malformed("--jobs", value: text, expected: expected)) {
             try sources.number("jobs", in: 1...64)
         }
     }
@@ -91,7 +92,8 @@ import Testing
     func `an invalid duration is an error`(text: String) throws {
         let parser = OptionParser(values: ["expires"])
         let sources = SettingSources(options: try parser.parse(["--expires=\(text)"]))
-        #expect(throws: SettingsError.invalidDuration("--expires", value: text)) {
+        let expected = "a duration such as 90s, 15m, 1h or 7d"
+        #expect(throws: SettingsError.malformed("--expires", value: text, expected: expected)) {
             try sources.seconds("expires", in: 1...604_800)
         }
     }
