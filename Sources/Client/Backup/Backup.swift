@@ -7,6 +7,7 @@
 
 import Catalog
 import Cryptography
+import Formats
 import Primitives
 import Wire
 
@@ -23,6 +24,8 @@ import Wire
         /// The blob that lists the `BackupPage`s of each family, in the order of
         /// `CatalogFamilies.all`.
         @Limit(RepositoryFormat.maxBlobBytes) let pageLists: [BlobID]
+
+        func owns(_ slot: Slot) -> Bool { self.slots.contains { $0.contains(slot) } }
     }
 
     /// When the backup began, by the cluster's clock. It has every write acknowledged before.
@@ -83,14 +86,8 @@ import Wire
 
     /// Returns a name of the form `000000042-20261227T103920.123Z`, which sorts by sequence.
     package static func name(_ sequence: UInt64, at time: Timestamp) -> String {
-        func digits(_ number: Int, _ count: Int = 2) -> String {
-            String(repeating: "0", count: max(0, count - "\(number)".utf8.count)) + "\(number)"
-        }
-        let time = CalendarTime(time)
-        let start = digits(Int(clamping: sequence), Self.sequenceDigits) + "-"
-        return start + digits(time.year, 4) + digits(time.month) + digits(time.day) + "T"
-            + digits(time.hour) + digits(time.minute) + digits(time.second) + "."
-            + digits(time.millisecond, 3) + "Z"
+        let zeros = String(repeating: "0", count: max(0, Self.sequenceDigits - "\(sequence)".count))
+        return "\(zeros)\(sequence)-" + ISOTime.text(time).filter { $0 != "-" && $0 != ":" }
     }
 }
 

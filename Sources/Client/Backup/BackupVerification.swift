@@ -1,8 +1,8 @@
 import Catalog
 import ChunkProtocol
 import Cryptography
+import FileClient
 import IORuntime
-import MetaNode
 import ObjectAccess
 import OrderedStorage
 import Primitives
@@ -103,9 +103,7 @@ package struct BackupVerification: Sendable {
         for row in rows where BackupRows.buckets.contains(row.key) {
             do {
                 let bucket = try Bucket(decoding: row.value)
-                let bytes = try self.reader.backup.masterKeys.unwrap(
-                    bucket.wrappedKey, context: MetaSecrets.Context.bucket(bucket.name))
-                guard let key = SymmetricKey(bytes: bytes) else { throw UnwrapError.damaged }
+                let key = try self.reader.backup.masterKeys.key(of: bucket)
                 self.buckets[bucket.name] = (key, bucket.version)
             } catch { try self.note(.damaged("row \(Hex.encode(row.key)): \(error)")) }
         }
@@ -125,7 +123,7 @@ package struct BackupVerification: Sendable {
         for row in manifests {
             do throws(FormatError) {
                 let (name, id) = try BackupRows.manifest(ofKey: row.key)
-                guard group.slots.contains(where: { $0.contains(name.slot) }) else { continue }
+                guard group.owns(name.slot) else { continue }
                 let key = self.buckets[name].flatMap {
                     id.version > $0.version ? $0.key : nil
                 }
@@ -160,17 +158,8 @@ package struct BackupVerification: Sendable {
                 layout.frameCount == chunk.frames.count
             else { return false }
             let codec = FrameCodec(chunk: name, bucketKey: key)
-            return chunk.frames.indices.allSatisfy { number in
-                let sealed = chunk.bytes[chunk.frames.sealedRange(ofFrames: number..<number + 1)]
-                return withUnsafeTemporaryAllocation(
-                    byteCount: layout.plainRange(ofFrame: number).count, alignment: 16
-                ) { plain in
-                    sealed.withUnsafeBytes {
-                        codec.open(
-                            $0, number: number, isLast: number == layout.frameCount - 1, into: plain
-                        )
-                    }
-                }
+            return chunk.frames.slices(of: chunk.bytes).enumerated().allSatisfy {
+                codec.open($0.offset, $0.element, layout) != nil
             }
         }
         guard isAuthentic else {

@@ -41,8 +41,7 @@ package final class FileClient: Sendable {
         security: (any ChannelSecurity)? = nil, sibling: FileClient? = nil
     ) {
         self.edges = EdgeClient(
-            environment, loop: loop, options: options, signer: RequestSigner(options),
-            security: security, sibling: sibling?.edges)
+            environment, loop: loop, options: options, security: security, sibling: sibling?.edges)
         self.objects = ObjectClient(edges: self.edges)
         self.versions = VersionClient(objects: self.objects)
         self.slots = TransferSlots { [edges = self.edges, jobs = options.jobs] in

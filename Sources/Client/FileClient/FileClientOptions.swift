@@ -8,8 +8,6 @@ package struct FileClientOptions: Sendable {
     /// The edges to use. There must be at least one.
     package var edges: [EdgeAddress]
     package var credentials: Credentials
-    /// The region for SigV4 signatures. Edges accept any.
-    package var region = "holdfast"
     /// The number of files, or parts of large files, to transfer concurrently, or `nil` to follow
     /// the measured `TransferLimits`.
     package var jobs: Int?

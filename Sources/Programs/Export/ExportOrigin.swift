@@ -24,7 +24,8 @@ package enum ExportOrigin: Sendable {
         do throws(ExportError) {
             let source = try await self.open(target, environment, report)
             try await FileExport(
-                source, to: target, masterKeys: self.masterKeys, in: environment, report: report
+                source: source, target: target, environment: environment, report: report,
+                masterKeys: self.masterKeys
             ).run(only: names)
         } catch { failure = error }
         do throws(FileError) {

@@ -9,7 +9,6 @@ import Catalog
 import ChunkProtocol
 import Cryptography
 import IORuntime
-import MetaNode
 import OrderedStorage
 import Primitives
 
@@ -78,23 +77,12 @@ package struct FileExport: Sendable {
     let target: ExportTarget
     let environment: any Environment
     let report: Report
-    private let masterKeys: MasterKeyRing
+    let masterKeys: MasterKeyRing
 
     /// The number of files that are listed, and later synced, together.
     private static let filesPerPage = 4096
     /// The number of files written at once. Each needs twice a chunk's size in memory.
     private static let maxConcurrentFiles = 4
-
-    init(
-        _ source: any ExportSource, to target: ExportTarget, masterKeys: MasterKeyRing,
-        in environment: any Environment, report: @escaping Report
-    ) {
-        self.source = source
-        self.target = target
-        self.masterKeys = masterKeys
-        self.environment = environment
-        self.report = report
-    }
 
     /// Writes the files durably.
     ///
@@ -113,7 +101,11 @@ package struct FileExport: Sendable {
 
     private func export(_ bucket: Bucket, from state: any OrderedReader) async throws(ExportError) {
         var walk = FileWalk(bucket, in: state, report: self.report)
-        guard let key = self.key(of: bucket, at: walk.root) else { return }
+        let key: SymmetricKey
+        do { key = try self.masterKeys.key(of: bucket) } catch {
+            let reason = "cannot decrypt its key: \(error)"
+            return self.report(.unreadable(walk.root.text, reason: reason))
+        }
         let content = FileDecryptor(bucket.name, key: key, in: CatalogView(state), for: self)
         while !walk.isFinished {
             let page: [FileWalk.Entry]
@@ -124,18 +116,6 @@ package struct FileExport: Sendable {
             }
             try await self.export(page, content)
             try await self.onTarget { () throws(FileError) in try self.target.sync() }
-        }
-    }
-
-    private func key(of bucket: Bucket, at path: [UInt8]) -> SymmetricKey? {
-        do throws(UnwrapError) {
-            let bytes = try self.masterKeys.unwrap(
-                bucket.wrappedKey, context: MetaSecrets.Context.bucket(bucket.name))
-            guard let key = SymmetricKey(bytes: bytes) else { throw .damaged }
-            return key
-        } catch {
-            self.report(.unreadable(path.text, reason: "cannot decrypt its key: \(error)"))
-            return nil
         }
     }
 

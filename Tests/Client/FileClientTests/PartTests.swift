@@ -100,7 +100,7 @@ import Testing
 
     private var record: PartialRecord {
         var record = PartialRecord(etag: "\"e\"", plan: PartPlan(sizeBytes: Self.size))
-        record.arrived(1)
+        record.isPresent[1] = true
         return record
     }
 

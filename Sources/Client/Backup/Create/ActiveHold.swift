@@ -1,5 +1,6 @@
 import Catalog
 import ClusterClient
+import FileClient
 import IORuntime
 import Primitives
 

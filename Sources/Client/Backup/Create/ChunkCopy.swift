@@ -1,6 +1,7 @@
 import Catalog
 import ChunkProtocol
 import ClusterClient
+import FileClient
 import IORuntime
 import OrderedStorage
 import Placement
@@ -8,7 +9,7 @@ import Primitives
 import Wire
 
 /// Copies chunks from the stores into a repository, as they are stored.
-struct ChunkCopy {
+@Memberwise struct ChunkCopy {
     typealias Wanted = (key: ChunkKey, sealedBytes: UInt32, checksum: UInt32)
 
     /// The most chunks that are fetched at once. Together they also fit into a pack.
@@ -18,15 +19,10 @@ struct ChunkCopy {
     private static let passes = 4
     private static let passPause = Duration.seconds(5)
 
-    let cluster: ClusterClient
-    let repository: Repository
+    @Label("from") let cluster: ClusterClient
+    @Label("to") let repository: Repository
     /// The stores that have failed to respond in this pass, which are asked last.
     private var silent: Set<NodeID> = []
-
-    init(from cluster: ClusterClient, to repository: Repository) {
-        self.cluster = cluster
-        self.repository = repository
-    }
 
     /// Copies the chunks whose rows are in `IndexStore.work`, and makes them durable.
     ///

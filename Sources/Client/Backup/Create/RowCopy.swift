@@ -4,21 +4,17 @@ import OrderedStorage
 import Primitives
 
 /// Copies every row of every group into a repository, and notes which chunks it lacks for them.
-struct RowCopy {
-    private let cluster: ClusterClient
-    private let blobs: BlobIndex
+@Memberwise struct RowCopy {
+    @Label("from") private let cluster: ClusterClient
+    @Label("to") private let blobs: BlobIndex
     /// The newest backup, unless there is none or it is damaged.
-    private let previous: BackupRecord?
+    @Label("after") private let previous: BackupRecord?
 
     private(set) var groups: [BackupRecord.Group] = []
     /// The size of the chunks to copy, whose rows are in `IndexStore.work`.
     private(set) var missingBytes: UInt64 = 0
     /// The size of the rows and of all their chunks.
     private(set) var sizeBytes: UInt64 = 0
-
-    init(from cluster: ClusterClient, to blobs: BlobIndex, after previous: BackupRecord?) {
-        (self.cluster, self.blobs, self.previous) = (cluster, blobs, previous)
-    }
 
     /// Copies the views and closes them. It discards the results of an earlier attempt.
     mutating func copy(

@@ -1,3 +1,4 @@
+import FileClient
 import OrderedStorage
 import Primitives
 import Wire

@@ -4,19 +4,14 @@ import Primitives
 /// days, weeks and months in UTC that have one.
 ///
 /// Today's date plays no part, so neither a wrong clock nor a long pause expires the history.
-package struct BackupRetention: Sendable {
+@Memberwise package struct BackupRetention: Sendable {
     package var newest: Int
-    package var hourly: Int
-    package var daily: Int
-    package var weekly: Int
-    package var monthly: Int
+    package var hourly = 0
+    package var daily = 0
+    package var weekly = 0
+    package var monthly = 0
     /// The time of a backup that needs space first. It counts as if it existed.
-    var upcoming: Timestamp?
-
-    package init(newest: Int, hourly: Int = 0, daily: Int = 0, weekly: Int = 0, monthly: Int = 0) {
-        (self.newest, self.hourly, self.daily) = (newest, hourly, daily)
-        (self.weekly, self.monthly) = (weekly, monthly)
-    }
+    package var upcoming: Timestamp?
 
     /// Selects from the names of backups, which are in order of their sequence numbers.
     package func kept(of names: [String]) -> Set<String> {

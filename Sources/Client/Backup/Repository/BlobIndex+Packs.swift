@@ -1,3 +1,4 @@
+import FileClient
 import IORuntime
 import OrderedStorage
 import Primitives
@@ -61,15 +62,15 @@ extension BlobIndex {
     /// Forgets the packs that have changed or are gone, and returns those that the index lacks.
     private mutating func newPacks(in directory: String) async throws(BackupError) -> [ListedPack] {
         var listed: [String: ListedPack] = [:]
-        for entry in try await self.repository.entries(in: directory) {
+        let (storage, root) = (self.repository.storage, self.repository.root)
+        for entry in try await storage.entries(in: root + directory) {
             let path = "\(directory)/\(RepositoryFormat.original(of: entry.name))"
             if path.hasByteSuffix(".new") { self.survey.leftovers.append(path) }
             guard Self.headerBytes(of: path) != nil else { continue }
             listed[path, default: ListedPack(path: path)].sizes.append(entry.sizeBytes)
         }
         // Otherwise an attacker's version would be locked, and the real one would expire.
-        for (name, count) in try await self.repository.versionCounts(in: directory) where count > 1
-        {
+        for (name, count) in try await storage.versionCounts(in: root + directory) where count > 1 {
             listed["\(directory)/\(RepositoryFormat.original(of: name))"]?.sizes.append(0)
         }
         self.survey.packCount += listed.count

@@ -1,4 +1,5 @@
 import Cryptography
+import FileClient
 import Primitives
 
 extension Repository {

@@ -247,20 +247,12 @@ package struct Repository: Sendable {
         try await self.storage.list(self.root + directory)
     }
 
-    func entries(in directory: String) async throws(BackupError) -> [RepositoryEntry] {
-        try await self.storage.entries(in: self.root + directory)
-    }
-
     /// Throws unless a read has failed because of its file, as with a bad sector.
     func tolerate(_ error: BackupError) async throws(BackupError) {
         guard !error.isDamage else { return }
         guard case .storage = error,
             try await Self.key(in: self.storage, at: self.root, self.masterKeys) != nil
         else { throw error }
-    }
-
-    func versionCounts(in directory: String) async throws(BackupError) -> [String: Int] {
-        try await self.storage.versionCounts(in: self.root + directory)
     }
 
     func read(_ path: String, _ range: Range<Int>) async throws(BackupError) -> [UInt8] {

@@ -1,4 +1,5 @@
 import Catalog
+import FileClient
 import OrderedStorage
 import Primitives
 
@@ -117,8 +118,7 @@ package struct RepositoryPrune {
         }
         try await self.blobs.store.write { $0.put(IndexStore.work, key, []) }
         var chunks = try await self.blobs.rows(of: page).referencedChunks()
-        let owned = chunks.partition { chunk in group.slots.contains { $0.contains(chunk.key.slot) }
-        }
+        let owned = chunks.partition { group.owns($0.key.slot) }
         let ids = chunks.map { BlobID($0.key.name, checksum: $0.checksum) }
         // Another backup may have the same page, and own the other slots.
         _ = try await self.mark(Array(ids[..<owned]))

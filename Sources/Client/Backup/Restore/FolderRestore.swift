@@ -3,6 +3,7 @@ import ChunkProtocol
 import ClusterClient
 import Cryptography
 import DriveAccess
+import FileClient
 import IORuntime
 import MetaNode
 import ObjectAccess
@@ -51,17 +52,14 @@ package struct FolderRestore: Sendable {
             guard let folder = top?.number else { break }
             top = try await saved.all(FileRows.child(name, of: folder, in: drive)).first
         }
-        guard let top, let bucket = try await saved.all(FileRows.bucket(drive)).first,
-            let key = SymmetricKey(
-                bytes: try reader.backup.masterKeys.unwrap(
-                    bucket.wrappedKey, context: MetaSecrets.Context.bucket(drive)))
-        else {
+        guard let top, let bucket = try await saved.all(FileRows.bucket(drive)).first else {
             throw Self.refusal(
                 source,
                 "backup \(reader.backup.name) has no such drive or path. "
                     + "For a bucket, use `holdfast export --only`")
         }
-        (self.saved, self.source, self.key, self.top) = (saved, source, key, top)
+        (self.saved, self.source, self.top) = (saved, source, top)
+        self.key = try reader.backup.masterKeys.key(of: bucket)
         self.target = RestoreTarget(cluster, from: reader.backup, environment)
     }
 
@@ -121,7 +119,7 @@ package struct FolderRestore: Sendable {
         let children = FileRows.children(of: folder.number, in: self.source.drive)
         try await self.saved.forPages(of: children) { page throws(BackupError) in
             for items in page.batches(of: Self.concurrentFiles) {
-                let results = await DriveAccess.concurrently(Array(items)) {
+                let results = await DriveAccess.concurrently(items) {
                     try await self.create($0, in: copy, bucket)
                 }
                 for (item, result) in zip(items, results) {
@@ -202,6 +200,16 @@ private final class SavedBody: BodySource {
         }
         defer { self.plain = self.plain.dropFirst(limit) }
         return Array(self.plain.prefix(limit))
+    }
+}
+
+extension MasterKeyRing {
+    /// Unwraps the key with which a bucket's content is encrypted.
+    package func key(of bucket: Bucket) throws(UnwrapError) -> SymmetricKey {
+        let context = MetaSecrets.Context.bucket(bucket.name)
+        let bytes = try self.unwrap(bucket.wrappedKey, context: context)
+        guard let key = SymmetricKey(bytes: bytes) else { throw .damaged }
+        return key
     }
 }
 

@@ -23,7 +23,6 @@ package struct RestoreRun: Sendable {
         package var omittedFiles = 0
     }
 
-    private static let callTimeout: Duration = .seconds(30)
     /// Rows are assumed to take at least this fraction of their size on disk.
     private static let maxCompressionRatio: UInt64 = 4
 
@@ -54,7 +53,7 @@ package struct RestoreRun: Sendable {
         self.source = "\(reader.backup.name) \(digest) \(build)"
     }
 
-    var deadline: Instant { self.environment.now + Self.callTimeout }
+    var deadline: Instant { self.target.deadline }
 
     /// Runs the restore.
     ///
@@ -184,7 +183,7 @@ package struct RestoreRun: Sendable {
             while let rows = try await cursor.next() {
                 do throws(FormatError) {
                     for row in rows {
-                        try survey.note(row, applied: group.applied.index, isOwned: group.hasSlot)
+                        try survey.note(row, applied: group.applied.index, isOwned: group.owns)
                     }
                 } catch { throw .restoreRefused(.unknownRow("\(error)")) }
             }
@@ -201,7 +200,7 @@ package struct RestoreRun: Sendable {
                 while let rows = try await cursor.next() {
                     for row in rows {
                         guard let name = SlotRowName(key: row.key, in: family),
-                            let slot = name.slot, group.hasSlot(slot)
+                            let slot = name.slot, group.owns(slot)
                         else { continue }
                         let restored: [RestoredRow]
                         do { restored = try plan.rows(for: name, row.value) } catch {
@@ -278,8 +277,4 @@ package struct RestoreRun: Sendable {
             ).found
         } catch { throw .cluster(error) }
     }
-}
-
-extension BackupRecord.Group {
-    fileprivate func hasSlot(_ slot: Slot) -> Bool { self.slots.contains { $0.contains(slot) } }
 }

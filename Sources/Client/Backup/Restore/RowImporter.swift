@@ -2,6 +2,7 @@ import Catalog
 import ChunkProtocol
 import ClusterClient
 import Cryptography
+import FileClient
 import IORuntime
 import MetaNode
 import ObjectAccess

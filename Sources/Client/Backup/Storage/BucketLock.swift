@@ -1,18 +1,14 @@
 import Primitives
 
 /// The default retention of a bucket with Object Lock.
-package struct BucketLock: Sendable, Equatable {
+@Memberwise package struct BucketLock: Sendable, Equatable {
     /// How often locks are extended in one default retention.
     private static let steps: Int64 = 4
     static let unlocked = BucketLock(days: 0, isCompliance: false)
 
     /// Zero if the bucket has no default retention.
-    let days: UInt32
-    let isCompliance: Bool
-
-    package init(days: UInt32, isCompliance: Bool) {
-        (self.days, self.isCompliance) = (days, isCompliance)
-    }
+    package let days: UInt32
+    package let isCompliance: Bool
 
     var mode: String { self.isCompliance ? "COMPLIANCE" : "GOVERNANCE" }
 

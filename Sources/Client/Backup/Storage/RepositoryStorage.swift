@@ -45,13 +45,9 @@ package protocol RepositoryStorage: Sendable {
 }
 
 /// A file or directory in a listing.
-package struct RepositoryEntry: Sendable {
-    let name: String
-    let sizeBytes: UInt64
-
-    package init(name: String, sizeBytes: UInt64) {
-        (self.name, self.sizeBytes) = (name, sizeBytes)
-    }
+@Memberwise package struct RepositoryEntry: Sendable {
+    package let name: String
+    package let sizeBytes: UInt64
 }
 
 extension RepositoryStorage {

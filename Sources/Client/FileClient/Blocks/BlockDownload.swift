@@ -40,10 +40,7 @@ struct BlockDownload: Sendable {
     private func fill(_ hashes: BlockHashes, _ url: RenewedURL) async throws(FileClientError) {
         let missing = try await self.missingBlocks(of: hashes)
         let copies = try await self.copies(for: missing, of: hashes)
-        let count = self.client.blocksPerRequest(of: missing.count)
-        let groups = stride(from: 0, to: missing.count, by: count).map {
-            Array(missing[$0...].prefix(count))
-        }
+        let groups = missing.batches(of: self.client.blocksPerRequest(of: missing.count))
         _ = try await self.client.inSlots(groups) { (blocks) async throws(FileClientError) in
             var rest: [Int] = []
             for block in blocks {

@@ -31,33 +31,14 @@ import Primitives
             min(try file.sizeBytes(), maxBytes)
         }
         let plan = PartPlan(sizeBytes: size, partBytes: Self.blockBytes)
-        var blocks = [[UInt8]](repeating: [], count: plan.partCount)
-        let failure = await withTaskGroup(of: (Int, Result<[UInt8], FileError>).self) {
-            group -> FileClientError? in
-            var unread = blocks.indices
-            func startNext() {
-                guard let index = unread.popFirst() else { return }
-                group.addTask {
-                    await environment.blocking(.disk) {
-                        (
-                            index,
-                            Result { () throws(FileError) in try file.sha256(plan.range(index)) }
-                        )
-                    }
-                }
+        var blocks: [[UInt8]] = []
+        for ranges in (0..<plan.partCount).map(plan.range).batches(of: Self.concurrentBlocks) {
+            let hashes = await ranges.concurrentResults { range throws(FileClientError) in
+                try await environment.onDisk { () throws(FileError) in try file.sha256(range) }
             }
-            for _ in 0..<Self.concurrentBlocks { startNext() }
-            while let (index, result) = await group.next() {
-                switch result {
-                case .success(let hash): blocks[index] = hash
-                case .failure(let error): return .file(error)
-                }
-                if Task.isCancelled { return .cancelled }
-                startNext()
-            }
-            return nil
+            for hash in hashes { blocks.append(try hash.get()) }
+            if Task.isCancelled { throw .cancelled }
         }
-        if let failure { throw failure }
         return BlockHashes(sizeBytes: size, blocks: blocks)
     }
 

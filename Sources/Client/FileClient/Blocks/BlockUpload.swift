@@ -258,8 +258,6 @@ struct BlockUpload: Sendable {
             return try response.decode(StoredChunkDocument.self)
         } catch .retriesExhausted where isTooLarge {
             return nil
-        } catch .refused(let refusal, _) where refusal.status == Status.unauthorized.rawValue {
-            throw .sessionExpired
         }
     }
 }

@@ -31,7 +31,7 @@ struct DriveVersion: Sendable {
                 let bytes = Base64.decode(page.blocks),
                 bytes.count.isMultiple(of: 32)
             else { throw .malformedResponse(subject: self.subject) }
-            blocks += stride(from: 0, to: bytes.count, by: 32).map { Array(bytes[$0..<$0 + 32]) }
+            blocks += bytes.batches(of: 32)
             let missing = BlockHashes.blocks(in: 0..<size).count - blocks.count
             if missing == 0 { return BlockHashes(sizeBytes: size, blocks: blocks) }
             guard missing > 0, !bytes.isEmpty else {

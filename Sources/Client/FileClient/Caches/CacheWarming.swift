@@ -31,7 +31,7 @@ package struct CacheWarming: Sendable {
         options.http = self.client.options.http
         let node = EdgeClient(
             self.client.environment, loop: self.client.edges.loop, options: options,
-            signer: RequestSigner(options), security: self.client.edges.security)
+            security: self.client.edges.security)
         defer { node.close() }
         let transfer = Transfer(progress: progress, report: report)
         try await self.client.forEachObject(at: path, transfer) {

@@ -1,7 +1,6 @@
 import APIDocuments
 import Formats
 import HTTPSyntax
-import HTTPTransport
 import Primitives
 
 /// A request to `/v1/batch`, which may carry the content of small files.
@@ -41,14 +40,7 @@ struct BatchRequest: Sendable {
             var body = document.line
             body.reserveCapacity(changes.reduce(body.count) { $0 + $1.content.count })
             for change in changes { body += change.content }
-            let response: EdgeResponse
-            do throws(FileClientError) {
-                response = try await edges.fetch(request, bodyBytes: UInt64(body.count)) {
-                    .bytes(body)
-                }
-            } catch .refused(let refusal, _) where refusal.status == Status.unauthorized.rawValue {
-                throw .sessionExpired
-            }
+            let response = try await edges.fetch(request, body: body)
             let results = try response.decode(BatchDocument.self).results
             guard results.count == changes.count else {
                 throw .malformedResponse(subject: subject)

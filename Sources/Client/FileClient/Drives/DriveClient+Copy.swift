@@ -19,16 +19,10 @@ extension DriveClient {
 
     /// Copies a file, or a folder recursively. A file at the target path is replaced.
     package func copy(_ file: FileDocument, to path: String) async throws(FileClientError) {
-        if file.isFolder || DrivePath(path).drive != DrivePath(file.id).drive {
-            try await self.createFolder(DrivePath(path).parent)
-            do throws(FileClientError) {
-                let response = try await self.send(
-                    .post, ["files", file.id, "copy"], ["path": .text(path)], about: file.path,
-                    headers: [Self.respondAsync])
-                return try await self.finish(response, about: file.path)
-            } catch .refused(let refusal, _) where refusal.code == "name-taken" && !file.isFolder {
-                // Only a synchronous request can replace a file.
-            }
+        if file.isFolder || DrivePath(path).drive != DrivePath(file.id).drive,
+            try await self.runJob(.post, ["files", file.id, "copy"], on: file, to: path)
+        {
+            return
         }
         _ = try await self.send(
             .post, ["files", file.id, "copy"],
@@ -40,16 +34,10 @@ extension DriveClient {
     /// Within a drive the item keeps its ID, versions and shares. A move to another drive copies
     /// the item and then moves the original to the trash.
     package func move(_ file: FileDocument, to path: String) async throws(FileClientError) {
-        if DrivePath(path).drive != DrivePath(file.id).drive {
-            try await self.createFolder(DrivePath(path).parent)
-            do throws(FileClientError) {
-                let response = try await self.send(
-                    .patch, ["files", file.id], ["path": .text(path)], about: file.path,
-                    headers: [Self.respondAsync])
-                return try await self.finish(response, about: file.path)
-            } catch .refused(let refusal, _) where refusal.code == "name-taken" && !file.isFolder {
-                // Only a synchronous request can replace a file.
-            }
+        if DrivePath(path).drive != DrivePath(file.id).drive,
+            try await self.runJob(.patch, ["files", file.id], on: file, to: path)
+        {
+            return
         }
         _ = try await self.send(
             .patch, ["files", file.id],
@@ -57,8 +45,22 @@ extension DriveClient {
             about: file.path)
     }
 
-    /// The header that requests asynchronous processing (RFC 7240).
-    private static let respondAsync = (name: "prefer", value: "respond-async")
+    /// Copies or moves an item asynchronously (RFC 7240), and waits for that. Returns `false` if a
+    /// file would be replaced, which only a synchronous request can do.
+    private func runJob(
+        _ method: HTTPSyntax.Method, _ endpoint: [String], on file: FileDocument, to path: String
+    ) async throws(FileClientError) -> Bool {
+        try await self.createFolder(DrivePath(path).parent)
+        do throws(FileClientError) {
+            let response = try await self.send(
+                method, endpoint, ["path": .text(path)], about: file.path,
+                headers: [("prefer", "respond-async")])
+            try await self.finish(response, about: file.path)
+            return true
+        } catch .refused(let refusal, _) where refusal.code == "name-taken" && !file.isFolder {
+            return false
+        }
+    }
 
     /// Polls until the job has finished, if the response started one.
     func finish(

@@ -35,12 +35,10 @@ package struct DriveClient: Sendable {
     ) async throws(FileClientError) -> EdgeResponse {
         do throws(FileClientError) {
             return try await self.edges.fetch(request, body: body)
-        } catch .refused(let refusal, _) where refusal.status == Status.unauthorized.rawValue {
-            throw .sessionExpired
         } catch {
             guard case .refused(let refusal, _) = error,
                 refusal.code == "reauthentication-required",
-                let password = await self.edges.askForSecret("confirm your password: ")
+                let password = await self.edges.options.askForSecret("confirm your password: ")
             else { throw error }
             try await self.reauthenticate(password: password, code: nil)
             return try await self.edges.fetch(request, body: body)
@@ -52,12 +50,13 @@ package struct DriveClient: Sendable {
         var request = EdgeRequest(
             .post, filesAPI: ["me", "reauthenticate"], subject: "confirming your password")
         request.headers = [("content-type", "application/json")]
+        request.hasPassword = true
         let document: JSONValue = ["password": .text(password), "code": code.json]
         do throws(FileClientError) {
             _ = try await self.edges.fetch(request, body: document.bytes)
         } catch {
             guard code == nil, SignIn.asksForCode(error),
-                let typed = await self.edges.askForSecret("code: ")
+                let typed = await self.edges.options.askForSecret("code: ")
             else { throw error }
             try await self.reauthenticate(password: password, code: typed)
         }

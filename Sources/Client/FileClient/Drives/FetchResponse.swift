@@ -30,12 +30,8 @@ final class FetchResponse {
             "restore_generation": restoreGeneration.json, "files": .array(files),
         ]
         let body = document.bytes
-        do throws(FileClientError) {
-            self.response = try await edges.send(
-                request, &attempts, bodyBytes: UInt64(body.count)
-            ) { .bytes(body) }
-        } catch .refused(let refusal, _) where refusal.status == Status.unauthorized.rawValue {
-            throw .sessionExpired
+        self.response = try await edges.send(request, &attempts, bodyBytes: UInt64(body.count)) {
+            .bytes(body)
         }
         self.edges = edges
         self.request = request
@@ -86,7 +82,7 @@ final class FetchResponse {
             return try await self.edges.prepareNext(
                 &attempts, after: .overloaded(retryAfter: nil), outage, of: self.request)
         }
-        await EdgeClient.drain(self.response)
+        await self.response.drain()
         guard let outage else { return }
         try await self.edges.prepareNext(
             &attempts, after: .failed(status: outage.status), outage, of: self.request)

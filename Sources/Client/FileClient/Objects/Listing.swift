@@ -3,14 +3,14 @@ import Formats
 import Primitives
 
 /// An object in a listing.
-package struct RemoteObject: Equatable, Sendable {
+@Memberwise package struct RemoteObject: Equatable, Sendable {
     package let key: String
     package let sizeBytes: UInt64
     /// The time as formatted by the edge: `2026-01-31T12:00:00.000Z`.
     package let lastModified: String
     package let etag: String
     /// The item in a drive, or `nil` in S3 listings.
-    private(set) var file: FileDocument?
+    package private(set) var file: FileDocument?
 
     /// The check of the content hash, or `nil` if the listing has none.
     var check: ContentCheck? {
@@ -23,18 +23,10 @@ package struct RemoteObject: Equatable, Sendable {
             stored: FileDocument.time(self.lastModified))
     }
 
-    package init(key: String, sizeBytes: UInt64, lastModified: String, etag: String) {
-        self.key = key
-        self.sizeBytes = sizeBytes
-        self.lastModified = lastModified
-        self.etag = etag
-    }
-
     package init(_ file: FileDocument, key: String) {
         self.init(
             key: key, sizeBytes: file.isFolder ? 0 : file.sizeBytes, lastModified: file.updated,
-            etag: file.version ?? "")
-        self.file = file
+            etag: file.version ?? "", file: file)
     }
 }
 

@@ -1,3 +1,4 @@
+import Cryptography
 import Formats
 import HTTPSyntax
 import HTTPTransport
@@ -71,7 +72,7 @@ struct MultipartUpload: Sendable {
         }
     }
 
-    /// Uploads one part and returns its ETag.
+    /// Uploads one part.
     ///
     /// - Parameters:
     ///   - hash: The SHA-256 of the body.
@@ -79,7 +80,7 @@ struct MultipartUpload: Sendable {
     func put(
         part number: Int, _ hash: [UInt8], sizeBytes: UInt64, subject: String,
         body: () -> RequestBody
-    ) async throws(FileClientError) -> String {
+    ) async throws(FileClientError) -> UploadedPart {
         var request = self.request(forPart: number)
         request.subject = subject
         request.payload = .hash(hash)
@@ -88,14 +89,13 @@ struct MultipartUpload: Sendable {
         let response = try await self.edges.send(
             request, &attempts, bodyBytes: sizeBytes, body: body)
         let etag = response.head.headers.text("etag") ?? ""
-        await EdgeClient.drain(response)
-        return etag
+        await response.drain()
+        return UploadedPart(
+            number: number, etag: etag, sizeBytes: sizeBytes, sha256: Base64.encode(hash))
     }
 
     /// Completes the upload from the given parts, which must be in order.
-    ///
-    /// - Parameter checksum: The expected composite SHA-256, or `nil` if the parts have none.
-    func complete(_ parts: [UploadedPart], checksum: String?) async throws(FileClientError) {
+    func complete(_ parts: [UploadedPart]) async throws(FileClientError) {
         var document = XMLWriter(hasDeclaration: false)
         document.element("CompleteMultipartUpload") { xml in
             for part in parts {
@@ -109,11 +109,13 @@ struct MultipartUpload: Sendable {
         var request = EdgeRequest(.post, self.object, query: [("uploadId", self.id)])
         let sizeBytes = parts.reduce(0) { $0 + $1.sizeBytes }
         request.headers = [("x-amz-mp-object-size", "\(sizeBytes)")]
-        if let checksum { request.headers.append(("x-amz-checksum-sha256", checksum)) }
-        let response = try await self.edges.fetch(request, body: document.bytes)
-        guard response.document?.name == "CompleteMultipartUploadResult" else {
-            throw .malformedResponse(subject: self.object.description)
+        let hashes = parts.filter { !$0.sha256.isEmpty }.compactMap { Base64.decode($0.sha256) }
+        if !hashes.isEmpty {
+            let checksum = PartsDigest<SHA256>.joined(hashes, Base64.encode)
+            request.headers.append(("x-amz-checksum-sha256", checksum))
         }
+        let response = try await self.edges.fetch(request, body: document.bytes)
+        _ = try response.document(named: "CompleteMultipartUploadResult")
     }
 
     /// Aborts the upload if it exists.

@@ -56,23 +56,16 @@ extension ObjectClient {
                 let range = plan.range(index)
                 var request = upload.request(forPart: index + 1)
                 request.subject = source.description
-                request.headers =
-                    Self.copyHeaders(source, etag: etag) + [
-                        (
-                            "x-amz-copy-source-range",
-                            "bytes=\(range.lowerBound)-\(range.upperBound - 1)"
-                        )
-                    ]
+                let bytes = "bytes=\(range.lowerBound)-\(range.upperBound - 1)"
+                request.headers = Self.copyHeaders(source, etag: etag)
+                request.headers.append(("x-amz-copy-source-range", bytes))
                 let response = try await self.expectingSameVersion(of: source, request)
-                guard let tag = response.document?.first("ETag")?.text else {
-                    throw .malformedResponse(subject: source.description)
-                }
                 parts.append(
                     UploadedPart(
-                        number: index + 1, etag: tag,
-                        sizeBytes: range.upperBound - range.lowerBound, sha256: ""))
+                        number: index + 1, etag: try response.parse { $0.first("ETag")?.text },
+                        sizeBytes: UInt64(range.count), sha256: ""))
             }
-            try await upload.complete(parts, checksum: nil)
+            try await upload.complete(parts)
         } catch {
             await upload.abandon()
             throw error

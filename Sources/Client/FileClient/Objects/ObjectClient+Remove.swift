@@ -40,26 +40,24 @@ extension ObjectClient {
     /// The batch size, chosen so that one listing page keeps every job busy. S3 allows 1,000.
     static let keysPerRequest = 250
 
-    /// Splits objects into batches of one request each.
-    static func removals(_ objects: [ObjectToRemove]) -> [ArraySlice<ObjectToRemove>] {
-        stride(from: 0, to: objects.count, by: Self.keysPerRequest).map {
-            objects[$0..<min($0 + Self.keysPerRequest, objects.count)]
-        }
-    }
-
-    /// Removes objects, and returns an error for each that could not be removed.
+    /// Removes objects and counts them. Reports each that could not be removed.
     func remove(
-        _ objects: ArraySlice<ObjectToRemove>, in bucket: String
-    ) async throws(FileClientError) -> [FileClientError] {
+        _ objects: [ObjectToRemove], in bucket: String, progress: TransferProgress,
+        report: (TransferEvent) -> Void
+    ) async throws(FileClientError) {
         let path = RemotePath(bucket: bucket)
         let request = EdgeRequest(.post, path, query: [("delete", "")])
-        let results = try await self.edges.inBatches(Array(objects), of: request) {
+        let results = try await self.edges.inBatches(objects, of: request) {
             (objects, request) async throws(FileClientError) in
             try await self.remove(objects, with: request)
         }
-        return zip(objects, results).compactMap { object, result in
-            guard case .failure(let refusal) = result else { return nil }
-            return .refused(refusal, subject: path.with(key: object.key).description)
+        for (object, result) in zip(objects, results) {
+            switch result {
+            case .success: progress.finished()
+            case .failure(let refusal):
+                progress.failed(bytes: 0)
+                report(.failed(.refused(refusal, subject: path.with(key: object.key).description)))
+            }
         }
     }
 
@@ -80,8 +78,7 @@ extension ObjectClient {
         var request = request
         request.headers = [("content-md5", Base64.encode(MD5.hash(body)))]
         let response = try await self.edges.fetch(request, body: body)
-        guard let document = response.document, document.name == "DeleteResult"
-        else { throw .malformedResponse(subject: request.subject) }
+        let document = try response.document(named: "DeleteResult")
         var results = [Result<Void, EdgeRefusal>](repeating: .success(()), count: objects.count)
         for error in document.all("Error") {
             let (key, version) = (error.first("Key")?.text ?? "", error.first("VersionId")?.text)

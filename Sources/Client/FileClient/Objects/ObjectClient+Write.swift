@@ -2,7 +2,6 @@ import Cryptography
 import Formats
 import HTTPSyntax
 import HTTPTransport
-import IORuntime
 import Primitives
 import Signing
 
@@ -36,9 +35,7 @@ extension ObjectClient {
             request.payload = .unsigned
             request.headers.append(("x-holdfast-want-sha256", "true"))
         } else {
-            do throws(FileError) { request.payload = .hash(try await source.hash()) } catch {
-                throw .file(error)
-            }
+            request.payload = .hash(try await source.hash())
         }
         var attempts = self.edges.attempts()
         let response: StreamedResponse
@@ -49,7 +46,8 @@ extension ObjectClient {
         } catch .refused(let refusal, _) where refusal.code == "XAmzContentSHA256Mismatch" {
             throw .changedWhileSent(path: path)
         }
-        try await Self.confirm(response, hash: source.sentHash, md5: source.sentMD5, object)
+        let (hash, md5) = source.sent
+        try await Self.confirm(response, hash: hash, md5: md5, object)
     }
 
     /// Compares the stored object's checksum with the file's: the SHA-256 if the edge returns one,
@@ -65,7 +63,7 @@ extension ObjectClient {
             throw .uploadChecksumMismatch(
                 subject: object.description, sent: Hex.encode(sent), stored: stored)
         }
-        await EdgeClient.drain(response)
+        await response.drain()
     }
 
     /// Starts a multipart upload with SHA-256 checksums for its parts.

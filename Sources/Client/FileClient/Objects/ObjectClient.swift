@@ -25,9 +25,9 @@ package struct ObjectClient: Sendable {
 
     /// Returns all buckets that the caller can see.
     package func buckets() async throws(FileClientError) -> [ListedBucket] {
-        let response = try await self.edges.fetch(.buckets)
-        guard let document = response.document, document.name == "ListAllMyBucketsResult"
-        else { throw .malformedResponse(subject: EdgeRequest.buckets.subject) }
+        var request = EdgeRequest(.get, RemotePath(bucket: ""))
+        request.subject = "list of buckets"
+        let document = try await self.edges.fetch(request).document(named: "ListAllMyBucketsResult")
         return (document.first("Buckets")?.all("Bucket") ?? []).map {
             ListedBucket(
                 name: $0.first("Name")?.text ?? "", created: $0.first("CreationDate")?.text ?? "")
@@ -69,10 +69,8 @@ package struct ObjectClient: Sendable {
         if let token { query.append(("continuation-token", token)) }
         var request = EdgeRequest(.get, path.with(key: ""), query: query)
         request.subject = path.description
-        let response = try await self.edges.fetch(request)
-        guard let document = response.document, let page = ListingPage(document),
-            page.next == nil || page.next != token
-        else { throw .malformedResponse(subject: path.description) }
+        let page = try await self.edges.fetch(request).parse { ListingPage($0) }
+        if let token, page.next == token { throw .malformedResponse(subject: path.description) }
         return page
     }
 

@@ -1,3 +1,4 @@
+import Formats
 import HTTPSyntax
 import Primitives
 
@@ -35,7 +36,7 @@ package struct ObjectMetadata: Sendable {
         self.version = version
         self.sizeBytes = size
         let stored = headers.first("last-modified").flatMap(HTTPDate.parse)
-        self.lastModified = stored.map(Self.text) ?? headers.text("last-modified") ?? ""
+        self.lastModified = stored.map(ISOTime.textInSeconds) ?? headers.text("last-modified") ?? ""
         self.modified =
             headers.first(named: Self.mtimeHeader)
             .map { String(decoding: $0, as: UTF8.self) }
@@ -77,12 +78,5 @@ package struct ObjectMetadata: Sendable {
     /// Returns the header that stores a file's modification time with its object.
     static func header(modified time: Timestamp) -> (name: String, value: String) {
         (Self.mtimeHeader, time.decimalSeconds)
-    }
-
-    static func text(_ time: Timestamp) -> String {
-        let calendar = CalendarTime(time)
-        func two(_ number: Int) -> String { number < 10 ? "0\(number)" : "\(number)" }
-        return "\(calendar.year)-\(two(calendar.month))-\(two(calendar.day))"
-            + "T\(two(calendar.hour)):\(two(calendar.minute)):\(two(calendar.second))Z"
     }
 }

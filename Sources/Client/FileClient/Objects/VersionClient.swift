@@ -41,16 +41,10 @@ package struct VersionClient: Sendable {
     }
 
     private func rules(of bucket: RemotePath) async throws(FileClientError) -> [XMLElement] {
-        do throws(FileClientError) {
-            let response = try await self.edges.fetch(
-                EdgeRequest(.get, bucket, query: [("lifecycle", "")]))
-            if let document = response.document { return document.all("Rule") }
-        } catch {
-            guard case .refused(let refusal, _) = error, refusal.status == Status.notFound.rawValue
-            else { throw error }
-            return []
-        }
-        throw .malformedResponse(subject: bucket.description)
+        var request = EdgeRequest(.get, bucket, query: [("lifecycle", "")])
+        request.acceptedRefusals = [.notFound]
+        let response = try await self.edges.fetch(request)
+        return response.head.status == .notFound ? [] : try response.parse { $0.all("Rule") }
     }
 
     /// Suspends versioning. Existing versions are kept.
@@ -86,10 +80,8 @@ package struct VersionClient: Sendable {
         }
         var request = EdgeRequest(.get, path.with(key: ""), query: query)
         request.subject = path.description
-        let response = try await self.edges.fetch(request)
-        guard let document = response.document, let page = VersionListingPage(document),
-            page.next == nil || page.next != cursor
-        else { throw .malformedResponse(subject: path.description) }
+        let page = try await self.edges.fetch(request).parse(VersionListingPage.init)
+        if let cursor, page.next == cursor { throw .malformedResponse(subject: path.description) }
         return page
     }
 
@@ -168,24 +160,13 @@ package struct VersionClient: Sendable {
             progress.found(files: older.count + whole.count, bytes: 0)
             if cursor == nil { progress.foundAll() }
             for objects in [older, whole] {
-                try await self.remove(objects, in: path.bucket, progress: progress, report: report)
+                for batch in objects.batches(of: ObjectClient.keysPerRequest) {
+                    try await self.objects.remove(
+                        batch, in: path.bucket, progress: progress, report: report)
+                }
                 guard progress.counts.filesFailed == failedBefore else { return }
             }
         } while cursor != nil
         if path.isBucket { try await self.objects.remove(path) }
-    }
-
-    private func remove(
-        _ objects: [ObjectToRemove], in bucket: String, progress: TransferProgress,
-        report: (TransferEvent) -> Void
-    ) async throws(FileClientError) {
-        for some in ObjectClient.removals(objects) {
-            let left = try await self.objects.remove(some, in: bucket)
-            for _ in 0..<(some.count - left.count) { progress.finished() }
-            for error in left {
-                progress.failed(bytes: 0)
-                report(.failed(error))
-            }
-        }
     }
 }

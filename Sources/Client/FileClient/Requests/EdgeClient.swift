@@ -27,6 +27,16 @@ struct EdgeResponse {
         return document
     }
 
+    /// Parses a response of the S3 API, which is malformed if `read` returns `nil`.
+    func parse<Value>(_ read: (XMLElement) -> Value?) throws(FileClientError) -> Value {
+        if let value = self.document.flatMap(read) { return value }
+        throw .malformedResponse(subject: self.subject)
+    }
+
+    func document(named name: String) throws(FileClientError) -> XMLElement {
+        try self.parse { $0.name == name ? $0 : nil }
+    }
+
     /// The body parsed as XML, or `nil` if it isn't XML.
     var document: XMLElement? { Self.document(self.body) }
 
@@ -39,9 +49,7 @@ struct EdgeResponse {
 /// or the retries are exhausted. It must be used from a single event loop.
 final class EdgeClient: Sendable {
     private let edges: [EdgeAddress]
-    private let limits: EdgeAttempts.Limits
-    private let onRetry: @Sendable (FailedAttempt) -> Void
-    let askForSecret: @Sendable (_ prompt: String) async -> String?
+    let options: FileClientOptions
     let network: MeteredNetwork
     let cache: CacheNodeClient
     let fence = WriteFence()
@@ -50,7 +58,6 @@ final class EdgeClient: Sendable {
     let loop: any EventLoop
     let security: (any ChannelSecurity)?
     private let http: HTTPClient
-    private let httpSettings: HTTPClientSettings
     private let monitor: EdgeMonitor
     private let turns: Mutex<EdgeRotation>
     /// The source of retry jitter. It is not cryptographically secure.
@@ -72,21 +79,18 @@ final class EdgeClient: Sendable {
     /// Creates a client. `security` is required for `https://` edges.
     init(
         _ environment: any Environment, loop: any EventLoop, options: FileClientOptions,
-        signer: RequestSigner, security: (any ChannelSecurity)?, sibling: EdgeClient? = nil
+        security: (any ChannelSecurity)?, sibling: EdgeClient? = nil
     ) {
         invariant(!options.edges.isEmpty, "a client has at least one edge")
         self.edges = options.edges
-        self.limits = options.attempts
-        self.onRetry = options.onRetry
-        self.askForSecret = options.askForSecret
-        self.signer = signer
+        self.options = options
+        self.signer = RequestSigner(options.credentials)
         self.environment = environment
         self.loop = loop
         self.security = security
         self.network = sibling?.network ?? MeteredNetwork(environment, loop: loop, options: options)
         self.cache = CacheNodeClient(
             environment, network: self.network, options: options, security: security)
-        self.httpSettings = options.http
         var settings = options.http
         settings.minBytesPerSecond = TransferBounds.minBytesPerSecond
         if options.edges.count > 1 {
@@ -125,7 +129,7 @@ final class EdgeClient: Sendable {
     func attempts(maxRounds: Int? = nil) -> EdgeAttempts {
         let now = self.loop.now
         let first = self.turns.withLock { $0.next(at: now) }
-        var limits = self.limits
+        var limits = self.options.attempts
         limits.maxRounds = maxRounds ?? limits.maxRounds
         return EdgeAttempts(edgeCount: self.edges.count, first: first, limits: limits)
     }
@@ -282,7 +286,7 @@ final class EdgeClient: Sendable {
                 if response.head.status.isSuccess, request.rawPath.starts(with: "/v1/".utf8) {
                     self.cache.edgeAnswered(response.head)
                 }
-                return try await Self.checkStatus(response, request)
+                return try await self.checkStatus(response, request)
             case .failed(let failure, let reason):
                 if failure.isInterruption, bodyBytes > TransferBounds.minBodyBytes {
                     let half = max(Int(bodyBytes / 2), TransferBounds.minBodyBytes)
@@ -336,12 +340,11 @@ final class EdgeClient: Sendable {
             if failure.isOverload {
                 self.concurrency.withLock { $0.failed(at: now) }
                 self.pausedUntil.withLock {
-                    $0 = max($0, now + min(pause, self.limits.maxRetryAfter))
+                    $0 = max($0, now + min(pause, self.options.attempts.maxRetryAfter))
                 }
             }
-            if pause > .zero || failure == .timedOut { self.onRetry(shown) }
-            guard pause > .zero else { return }
-            do { try await self.loop.sleep(for: pause) } catch { throw .cancelled }
+            if pause > .zero || failure == .timedOut { self.options.onRetry(shown) }
+            if pause > .zero { try await self.pause(pause) }
         case .giveUp:
             throw .retriesExhausted(
                 subject: request.subject, edge: shown.edge, last: shown.failure,
@@ -359,7 +362,7 @@ final class EdgeClient: Sendable {
     ) async throws {
         let outgoing = try self.signer.sign(request, for: edge, at: self.environment.wallClock)
         let http = HTTPClient(
-            self.environment, loop: self.loop, security: self.security, settings: self.httpSettings
+            self.environment, loop: self.loop, security: self.security, settings: self.options.http
         ) { stream, _ in
             self.monitor.watch(stream, to: nil)
         }
@@ -367,7 +370,7 @@ final class EdgeClient: Sendable {
         try await work(http, outgoing)
     }
 
-    /// Sleeps between polls.
+    /// Sleeps between polls or attempts.
     func pause(_ duration: Duration) async throws(FileClientError) {
         do { try await self.loop.sleep(for: duration) } catch { throw .cancelled }
     }
@@ -410,26 +413,16 @@ final class EdgeClient: Sendable {
     }
 
     /// Returns the response if it is a success or an accepted refusal, and throws otherwise.
-    private static func checkStatus(
+    private func checkStatus(
         _ response: StreamedResponse, _ request: EdgeRequest
     ) async throws(FileClientError) -> StreamedResponse {
         let status = response.head.status
         if status.isSuccess || request.acceptedRefusals.contains(status) { return response }
-        var body: [UInt8] = []
-        do throws(HTTPClientError) {
-            body = try await response.collect(limit: TransferBounds.maxResponseBytes)
-        } catch {
-            // The error body was lost, but the status is enough.
+        // If the error body is lost, the status is enough.
+        let body = await response.drain()
+        if status == .unauthorized, !request.hasPassword, case .session = self.options.credentials {
+            throw .sessionExpired
         }
         throw .refused(EdgeRefusal(status: status, body: body), subject: request.subject)
-    }
-
-    /// Discards the rest of a response, so that the connection can be reused.
-    static func drain(_ response: StreamedResponse) async {
-        do throws(HTTPClientError) {
-            _ = try await response.collect(limit: TransferBounds.maxResponseBytes)
-        } catch {
-            response.close()
-        }
     }
 }

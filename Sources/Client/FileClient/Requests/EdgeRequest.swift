@@ -27,6 +27,8 @@ struct EdgeRequest: Sendable {
     var isBatch = false
     /// Whether retries end once the body exceeds `EdgeClient.maxBodyBytes`, so that it is divided.
     var isDivisible = false
+    /// Whether a 401 concerns the password or code in the body, and not the session.
+    var hasPassword = false
 
     /// The position of the page size in `query`. The preview of a rewind has no further pages.
     var pageSizeIndex: Int? {
@@ -71,11 +73,4 @@ struct EdgeRequest: Sendable {
         self.query = query.map { (name: $0, value: $1) }
         self.subject = subject
     }
-
-    /// The request that lists buckets.
-    static let buckets = {
-        var request = EdgeRequest(.get, RemotePath(bucket: ""))
-        request.subject = "list of buckets"
-        return request
-    }()
 }

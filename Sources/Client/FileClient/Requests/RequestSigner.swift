@@ -7,22 +7,20 @@ import Telemetry
 /// Authenticates requests with a SigV4 signature or a session token. No other type in this module
 /// uses the client's secrets.
 struct RequestSigner: Sendable {
-    private let signer: SigV4Signer?
-    private let token: Redacted<String>?
+    /// Edges accept any region.
+    private static let region = "holdfast"
 
-    init(_ options: FileClientOptions) {
-        switch options.credentials {
+    private var signer: SigV4Signer?
+    private var token: Redacted<String>?
+
+    init(_ credentials: FileClientOptions.Credentials) {
+        switch credentials {
         case .accessKey(let key, let secret):
             self.signer = SigV4Signer(
-                accessKey: key, secret: secret.secret, region: options.region,
+                accessKey: key, secret: secret.secret, region: Self.region,
                 primitives: OpenSSLPrimitives())
-            self.token = nil
-        case .session(let token):
-            self.signer = nil
-            self.token = token
-        case .none:
-            self.signer = nil
-            self.token = nil
+        case .session(let token): self.token = token
+        case .none: break
         }
     }
 

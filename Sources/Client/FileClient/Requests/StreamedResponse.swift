@@ -69,6 +69,15 @@ final class StreamedResponse {
         }
     }
 
+    /// Reads the rest of the body, so that the connection can be reused. It is empty if that fails.
+    @discardableResult
+    func drain() async -> [UInt8] {
+        do { return try await self.collect(limit: TransferBounds.maxResponseBytes) } catch {
+            self.close()
+            return []
+        }
+    }
+
     /// Abandons the rest of the response.
     func close() {
         self.endMeasurement()

@@ -38,33 +38,15 @@ package struct SignedURLClient: Sendable {
         _ wanted: SignedURLOptions, count: Int
     ) async throws(FileClientError) -> [IssuedURL] {
         var urls: [IssuedURL] = []
-        for start in stride(from: 0, to: count, by: self.jobs) {
-            let numbers = start..<min(count, start + self.jobs)
-            let made = await withTaskGroup(
-                of: (Int, Result<IssuedURL, FileClientError>).self
-            ) { group in
-                for number in numbers {
-                    var numbered = wanted
-                    numbered.path = wanted.path.with(
-                        key: wanted.path.key + Self.eightDigits(number))
-                    let request = numbered
-                    group.addTask { (number, await self.urlResult(request)) }
-                }
-                var made: [(Int, Result<IssuedURL, FileClientError>)] = []
-                for await signedURL in group { made.append(signedURL) }
-                return made.sorted { $0.0 < $1.0 }
+        for numbers in Array(0..<count).batches(of: self.jobs) {
+            let results = await numbers.concurrentResults { number throws(FileClientError) in
+                var numbered = wanted
+                numbered.path = wanted.path.with(key: wanted.path.key + Self.eightDigits(number))
+                return try await self.create(numbered)
             }
-            for (_, result) in made { urls.append(try result.get()) }
+            for result in results { urls.append(try result.get()) }
         }
         return urls
-    }
-
-    private func urlResult(_ request: SignedURLOptions) async -> Result<
-        IssuedURL, FileClientError
-    > {
-        do throws(FileClientError) { return .success(try await self.create(request)) } catch {
-            return .failure(error)
-        }
     }
 
     private static func eightDigits(_ number: Int) -> String {
@@ -75,14 +57,14 @@ package struct SignedURLClient: Sendable {
     /// Revokes a signed URL, which every edge rejects within a second. Only the bucket's owner may
     /// do this.
     package func revoke(_ url: ParsedSignedURL) async throws(FileClientError) {
-        _ = try await self.edges.fetch(Self.request(about: url, ("revoke", "link")))
+        _ = try await self.edges.fetch(Self.request(.post, url, [("revoke", "link")]))
     }
 
     /// Asks an edge whether a signed URL is valid for this machine.
     package func validity(of url: ParsedSignedURL) async throws(FileClientError)
         -> SignedURLValidity
     {
-        var request = Self.request(about: url, ("check", "link"))
+        var request = Self.request(.post, url, [("check", "link")])
         request.acceptedRefusals = [.forbidden]
         let response = try await self.edges.fetch(request)
         guard response.head.status == .forbidden else { return .valid }
@@ -96,18 +78,17 @@ package struct SignedURLClient: Sendable {
         do throws(ParsedSignedURL.Failure) { url = try ParsedSignedURL(signedURL.target) } catch {
             throw .malformedResponse(subject: signedURL.target)
         }
-        var request = EdgeRequest(.head, RemotePath(bucket: url.target))
-        request.rawPath = Array("/f/".utf8) + url.rawPath
-        request.query = url.signedURL.parameters
+        var request = Self.request(.head, url, [])
         request.acceptedRefusals = [.notFound, .forbidden]
         return try await self.edges.fetch(request).head.status != .notFound
     }
 
-    private static func request(about url: ParsedSignedURL, _ call: (String, String)) -> EdgeRequest
-    {
-        var request = EdgeRequest(.post, prefix: "/f/", RemotePath(bucket: url.target))
+    private static func request(
+        _ method: HTTPSyntax.Method, _ url: ParsedSignedURL, _ query: [(String, String)]
+    ) -> EdgeRequest {
+        var request = EdgeRequest(method, RemotePath(bucket: url.target))
         request.rawPath = Array("/f/".utf8) + url.rawPath
-        request.query = [call] + url.signedURL.parameters
+        request.query = query + url.signedURL.parameters
         return request
     }
 

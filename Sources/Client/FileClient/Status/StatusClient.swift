@@ -81,19 +81,10 @@ package struct StatusClient: Sendable {
     private func get<Value: Decodable & Sendable>(
         _ path: String, at addresses: [SocketAddress]
     ) async -> [Result<Value, NodeStatusError>] {
-        await withTaskGroup(of: (Int, Result<Value, NodeStatusError>).self) { group in
-            for (index, address) in addresses.enumerated() {
-                group.addTask {
-                    do throws(NodeStatusError) {
-                        let body = try await self.send(.get, path, to: address)
-                        let value = JSONValue(body)?.decode(as: Value.self)
-                        return (index, value.map { .success($0) } ?? .failure(.malformed))
-                    } catch { return (index, .failure(error)) }
-                }
-            }
-            var answers: [(Int, Result<Value, NodeStatusError>)] = []
-            for await answer in group { answers.append(answer) }
-            return answers.sorted { $0.0 < $1.0 }.map(\.1)
+        await addresses.concurrentResults { address throws(NodeStatusError) -> Value in
+            let body = try await self.send(.get, path, to: address)
+            guard let value = JSONValue(body)?.decode(as: Value.self) else { throw .malformed }
+            return value
         }
     }
 

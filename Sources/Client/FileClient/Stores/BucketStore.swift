@@ -72,10 +72,12 @@ struct BucketStore: RemoteStore {
     ) async throws(FileClientError) {
         let source = try await UploadSource(path, self.client.environment, progress)
         let attributes = UploadAttributes(source.status, keepsTime: keepsTime)
-        if case .file(let file) = source.content, source.sizeBytes > self.maxWholeBytes {
-            let upload = await PartUpload(
-                self.client, object, path: path, file, source.status, headers: attributes.headers,
-                progress)
+        if case .file(let slice) = source.content, source.sizeBytes > self.maxWholeBytes {
+            let record = await UploadRecordFile(for: object, of: self.client)
+            let upload = PartUpload(
+                client: self.client, object: object, path: path, file: slice.file,
+                status: source.status, headers: attributes.headers, recordFile: record,
+                tally: PartTally(progress, isResumable: record != nil))
             return try await upload.run()
         }
         try await source.send(in: self.client.slots) { () async throws(FileClientError) in

@@ -7,7 +7,7 @@ import Primitives
 /// conditional.
 ///
 /// All methods fail over between edges and can be cancelled.
-package struct RemoteFolder: Sendable {
+@Memberwise package struct RemoteFolder: Sendable {
     /// How many versions without a stored hash the server is asked to read.
     private static let maxHashedVersions = 3
 
@@ -23,13 +23,6 @@ package struct RemoteFolder: Sendable {
     package var pageItems = 5_000
     /// If set, listings and changes are only as fresh as the first request that used it.
     package var snapshot: PassSnapshot?
-
-    package init(client: FileClient, drive: String, number: UInt64, restoreGeneration: String) {
-        self.client = client
-        self.drive = drive
-        self.number = number
-        self.restoreGeneration = restoreGeneration
-    }
 
     /// Looks up a folder.
     ///
@@ -174,14 +167,8 @@ package struct RemoteFolder: Sendable {
     func get<Document: JSONConvertible>(
         _ path: [String], _ query: [(String, String)] = []
     ) async throws(FileClientError) -> Document {
-        var request = EdgeRequest(
-            .get, filesAPI: path, query: query + [("restore_generation", self.restoreGeneration)],
-            subject: self.id(self.number))
-        request.acceptsCompression = true
-        request.acceptedRefusals = [.unauthorized]
-        let response = try await self.client.edges.fetch(request)
-        guard response.head.status != .unauthorized else { throw .sessionExpired }
-        return try response.decode()
+        let query = query + [("restore_generation", self.restoreGeneration)]
+        return try await self.api.get(path, query, about: self.id(self.number))
     }
 
     var malformedResponse: FileClientError { .malformedResponse(subject: self.id(self.number)) }

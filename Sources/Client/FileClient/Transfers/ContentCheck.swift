@@ -106,20 +106,11 @@ extension ContentCheck {
     ) async throws(FileClientError) -> (expected: String, received: String)? {
         guard !self.isNone else { return nil }
         var check = self
-        var position: UInt64 = 0
-        while position < sizeBytes {
-            let (offset, before) = (position, check)
-            let count = Int(min(UInt64(TransferBounds.pieceBytes), sizeBytes - position))
-            do throws(FileError) {
-                let (read, after) = try await environment.blocking(.disk) {
-                    () throws(FileError) -> (Int, ContentCheck) in
-                    let piece = try file.read(count, at: offset)
-                    return (piece.count, before.updated(with: piece))
-                }
-                check = after
-                guard read > 0 else { break }
-                position += UInt64(read)
-            } catch { throw .file(error) }
+        for offset in stride(from: 0, to: sizeBytes, by: TransferBounds.pieceBytes) {
+            let count = Int(min(UInt64(TransferBounds.pieceBytes), sizeBytes - offset))
+            check = try await environment.onDisk { [check] () throws(FileError) in
+                check.updated(with: try file.read(count, at: offset))
+            }
         }
         return check.mismatch
     }
@@ -140,17 +131,12 @@ extension ContentCheck {
         ofFile path: String, sizeBytes: UInt64, _ environment: any Environment
     ) async throws(FileClientError) -> Bool {
         guard !self.isNone else { return false }
-        let files = environment.files
-        let file: (any File)?
-        do throws(FileError) {
-            file = try await environment.blocking(.disk) {
-                () throws(FileError) -> (any File)? in
-                guard let status = try files.status(path), !status.isDirectory,
-                    status.sizeBytes == sizeBytes
-                else { return nil }
-                return try files.open(path, .read)
-            }
-        } catch { throw .file(error) }
+        let file = try await environment.onDisk { () throws(FileError) -> (any File)? in
+            guard let status = try environment.files.status(path), !status.isDirectory,
+                status.sizeBytes == sizeBytes
+            else { return nil }
+            return try environment.files.open(path, .read)
+        }
         guard let file else { return false }
         defer { file.close() }
         return try await self.mismatch(in: file, sizeBytes: sizeBytes, environment) == nil

@@ -31,7 +31,7 @@ import Primitives
             guard self.destination.isBucket || self.destination.isFolder else {
                 return self.destination
             }
-            let name = key.utf8.split(separator: .slash).last.map { String(Substring($0)) } ?? ""
+            let name = UploadPlan.lastComponent(of: key)
             return self.destination.with(key: self.destination.folderPrefix + name)
         }
         let folder = self.source.folderPrefix.utf8

@@ -17,8 +17,7 @@ extension Environment {
 
     /// Returns the status of a local file, or `nil` if it doesn't exist.
     func status(of path: String) async throws(FileClientError) -> FileStatus? {
-        let files = self.files
-        return try await self.onDisk { () throws(FileError) in try files.status(path) }
+        try await self.onDisk { () throws(FileError) in try self.files.status(path) }
     }
 
     /// Creates a file that disappears when it is closed, even by a crash.
@@ -35,8 +34,7 @@ extension Environment {
     /// Gives a local file a modification time, unless that is `nil`.
     func setModified(_ path: String, to time: Timestamp?) async throws(FileClientError) {
         guard let time, try await self.status(of: path)?.modified != time else { return }
-        let files = self.files
-        try await self.onDisk { () throws(FileError) in try files.setModified(path, to: time) }
+        try await self.onDisk { () throws(FileError) in try self.files.setModified(path, to: time) }
     }
 
     /// Throws `.changedWhileSent` if the file's size or modification time differs from `before`.

@@ -24,14 +24,10 @@ extension FileClient {
         }
         let stop = TransferStop()
         let failedBefore = progress.counts.filesFailed
-        let remove: @Sendable (ArraySlice<ObjectToRemove>) async -> Void = { keys in
+        let remove: @Sendable ([ObjectToRemove]) async -> Void = { keys in
             do throws(FileClientError) {
-                let left = try await self.objects.remove(keys, in: path.bucket)
-                for failure in left {
-                    progress.failed(bytes: 0)
-                    report(.failed(failure))
-                }
-                for _ in 0..<(keys.count - left.count) { progress.finished() }
+                try await self.objects.remove(
+                    keys, in: path.bucket, progress: progress, report: report)
             } catch {
                 for _ in keys { progress.failed(bytes: 0) }
                 if error.isFatal { stop.end(with: error) } else { report(.failed(error)) }
@@ -52,7 +48,8 @@ extension FileClient {
                 if token == nil, pass == 0 { progress.foundAll() }
                 let keys = page.objects.map { ObjectToRemove(key: $0.key) }
                 hasFolders = hasFolders || keys.contains { $0.key.utf8.last == .slash }
-                await self.inParallel(ObjectClient.removals(keys), until: stop, remove)
+                await self.inParallel(
+                    keys.batches(of: ObjectClient.keysPerRequest), until: stop, remove)
                 if let failure = stop.error { throw failure }
             } while token != nil
             // In a drive, removing an empty folder may leave its parent empty, which then has a key

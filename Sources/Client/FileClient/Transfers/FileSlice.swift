@@ -6,7 +6,7 @@ import Primitives
 /// A byte range of a file as a replayable request body, with one buffer in memory at a time. It
 /// must be used by a single task.
 final class FileSlice {
-    private let file: any File
+    let file: any File
     private let range: Range<UInt64>
     private let environment: any Environment
     private let progress: TransferProgress
@@ -18,6 +18,8 @@ final class FileSlice {
 
     /// The read error that ended the last attempt, if any.
     private(set) var error: FileError?
+    /// The running hash of the current attempt. It is computed only if the caller sets one.
+    var digest: SHA256Digest?
 
     /// - Parameter check: If the bytes fail it, the body fails before its last piece.
     init(
@@ -36,26 +38,10 @@ final class FileSlice {
     /// The bytes of the current attempt that the progress includes.
     var countedBytes: UInt64 { self.offset - self.range.lowerBound }
 
-    /// Reads the whole range and returns its SHA-256.
-    func hash() async throws(FileError) -> [UInt8] {
-        var digest = SHA256Digest()
-        var position = self.range.lowerBound
-        while position < self.range.upperBound {
-            let count = self.pieceBytes(at: position)
-            let (file, offset, before) = (self.file, position, digest)
-            let (read, after) = try await self.environment.blocking(.disk) {
-                () throws(FileError) -> (Int, SHA256Digest) in
-                let piece = try file.read(count, at: offset)
-                var digest = before
-                digest.update(piece)
-                return (piece.count, digest)
-            }
-            // The file has shrunk since it was opened. Sending it will report that.
-            guard read > 0 else { break }
-            position += UInt64(read)
-            digest = after
-        }
-        return digest.finish()
+    /// Reads the whole range and returns its SHA-256. If the file has shrunk, sending reports that.
+    func hash() async throws(FileClientError) -> [UInt8] {
+        let (file, range) = (self.file, self.range)
+        return try await self.environment.onDisk { () throws(FileError) in try file.sha256(range) }
     }
 
     /// Returns the body for a new attempt.
@@ -74,14 +60,16 @@ final class FileSlice {
 
     private func next() async throws -> ArraySlice<UInt8>? {
         guard self.offset < self.range.upperBound else { return nil }
-        let (file, offset, count) = (self.file, self.offset, self.pieceBytes(at: self.offset))
-        let before = self.check
+        let (file, offset, check, digest) = (self.file, self.offset, self.check, self.digest)
+        let count = Int(min(UInt64(TransferBounds.pieceBytes), self.range.upperBound - offset))
         let piece: [UInt8]
         do throws(FileError) {
-            (piece, self.check) = try await self.environment.blocking(.disk) {
-                () throws(FileError) -> ([UInt8], ContentCheck) in
+            (piece, self.check, self.digest) = try await self.environment.blocking(.disk) {
+                () throws(FileError) -> ([UInt8], ContentCheck, SHA256Digest?) in
                 let piece = try file.read(count, at: offset)
-                return (piece, before.updated(with: piece))
+                var digest = digest
+                digest?.update(piece)
+                return (piece, check.updated(with: piece), digest)
             }
         } catch {
             self.error = error
@@ -91,9 +79,5 @@ final class FileSlice {
         self.progress.moved(piece.count)
         if self.offset == self.range.upperBound, self.check.mismatch != nil { throw Mismatch() }
         return piece.isEmpty ? nil : piece[...]
-    }
-
-    private func pieceBytes(at position: UInt64) -> Int {
-        Int(min(UInt64(TransferBounds.pieceBytes), self.range.upperBound - position))
     }
 }

@@ -25,27 +25,25 @@ struct FolderWalk {
     func plan(
         _ sources: [String], to destination: RemotePath
     ) async throws(FileClientError) -> UploadPlan {
-        var kinds: [FileKind] = []
+        var entries: [Entry] = []
         for source in sources {
-            guard let kind = try await self.kind(of: source) else {
-                throw .noSuchFile(path: source)
+            let entry = try await self.environment.onDisk { () throws(FileError) in
+                try Self.entry(source, named: source, in: self.environment.files)
             }
+            guard let entry, let kind = entry.kind else { throw .noSuchFile(path: source) }
             guard kind == .file || kind == .directory else {
                 throw .notUploadable(path: source, kind)
             }
-            kinds.append(kind)
+            entries.append(entry)
         }
-        var plan = UploadPlan(to: destination, isSingleFile: kinds == [.file])
-        for (source, kind) in zip(sources, kinds) {
-            if kind == .directory {
+        var plan = UploadPlan(to: destination, isSingleFile: entries.map(\.kind) == [.file])
+        for (source, entry) in zip(sources, entries) {
+            if entry.kind == .directory {
                 try await self.walk(source, into: &plan)
-            } else if let entry = try await self.entry(at: source) {
-                guard self.filter.wants(UploadPlan.lastComponent(of: source)) else { continue }
+            } else if self.filter.wants(UploadPlan.lastComponent(of: source)) {
                 try Self.planned { () throws(UploadPlan.Refusal) in
                     try plan.add(file: source, sizeBytes: entry.sizeBytes, modified: entry.modified)
                 }
-            } else {
-                throw .noSuchFile(path: source)
             }
         }
         self.progress.found(files: plan.uploads.count, bytes: plan.totalBytes)
@@ -93,18 +91,6 @@ struct FolderWalk {
         _ add: () throws(UploadPlan.Refusal) -> Void
     ) throws(FileClientError) {
         do throws(UploadPlan.Refusal) { try add() } catch { throw .invalidUploadKey(error) }
-    }
-
-    private func kind(of path: String) async throws(FileClientError) -> FileKind? {
-        let files = self.environment.files
-        return try await self.environment.onDisk { () throws(FileError) in try files.kind(path) }
-    }
-
-    private func entry(at path: String) async throws(FileClientError) -> Entry? {
-        let files = self.environment.files
-        return try await self.environment.onDisk { () throws(FileError) in
-            try Self.entry(path, named: path, in: files)
-        }
     }
 
     private func entries(of folder: String) async throws(FileClientError) -> [Entry] {

@@ -3,11 +3,15 @@ import Synchronization
 /// The contribution of one file's finished parts to the progress of a transfer.
 final class PartTally: Sendable {
     let progress: TransferProgress
-    private let counts = Mutex(PartCounts())
+    /// Whether a later run can reuse the parts at all.
+    private let isResumable: Bool
+    private let counts = Mutex<(movedBytes: UInt64, keptBytes: UInt64)>((0, 0))
 
-    init(_ progress: TransferProgress) { self.progress = progress }
+    init(_ progress: TransferProgress, isResumable: Bool = true) {
+        (self.progress, self.isResumable) = (progress, isResumable)
+    }
 
-    /// Records a part that a later run could reuse.
+    /// Records a finished part.
     ///
     /// - Parameters:
     ///   - countedBytes: How many of `movedBytes` the progress already includes.
@@ -16,19 +20,27 @@ final class PartTally: Sendable {
         self.counts.withLock {
             $0.movedBytes += movedBytes
             $0.keptBytes += keptBytes
-            $0.resumableBytes += movedBytes + keptBytes
         }
-        self.progress.moved(Int(movedBytes - countedBytes))
-        self.progress.kept(keptBytes)
-        self.progress.addResumable(movedBytes + keptBytes)
+        self.progress.update {
+            $0.bytesDone &+= movedBytes - countedBytes
+            $0.bytesKept += keptBytes
+            if self.isResumable { $0.bytesResumable += movedBytes + keptBytes }
+        }
     }
 
-    /// Ends an attempt to transfer the file. See `TransferProgress.ended`.
+    /// Ends an attempt to transfer the file.
+    ///
+    /// - Parameters:
+    ///   - isWhole: Whether the file is complete. If not, its parts no longer count as done.
+    ///   - isResumable: Whether the next run can reuse the parts.
     func end(isWhole: Bool, isResumable: Bool) {
-        let counts = self.counts.withLock { counts in
-            defer { counts = PartCounts() }
-            return counts
+        let (movedBytes, keptBytes) = self.counts.withLock { exchange(&$0, with: (0, 0)) }
+        self.progress.update {
+            if !isWhole {
+                $0.bytesDone &-= movedBytes
+                $0.bytesKept -= keptBytes
+            }
+            if self.isResumable, !isResumable { $0.bytesResumable -= movedBytes + keptBytes }
         }
-        self.progress.ended(counts, isWhole: isWhole, isResumable: isResumable)
     }
 }

@@ -17,7 +17,7 @@ import Primitives
 package struct PartialRecord: Equatable, Sendable {
     package let etag: String
     package let plan: PartPlan
-    package private(set) var isPresent: [Bool]
+    package var isPresent: [Bool]
 
     private static let version: UInt8 = 1
     static let headBytes = 53
@@ -66,8 +66,6 @@ package struct PartialRecord: Equatable, Sendable {
     package func markOffset(_ part: Int) -> UInt64 {
         self.plan.sizeBytes + UInt64(Self.headBytes + part)
     }
-
-    package mutating func arrived(_ part: Int) { self.isPresent[part] = true }
 
     package var missing: [Int] { self.isPresent.indices.filter { !self.isPresent[$0] } }
 }

@@ -42,14 +42,12 @@ package struct PathPattern: Sendable {
         var isFolderOnly = false
     }
 
-    package let text: String
     private let alternatives: [Alternative]
 
     /// Compiles a pattern.
     ///
     /// - Throws: `Failure` if it is empty, incomplete or exceeds a limit.
     package init(_ text: String) throws(Failure) {
-        self.text = text
         let scalars = Array(text.unicodeScalars)
         guard !scalars.isEmpty else { throw .empty }
         guard scalars.count <= Self.limitCharacters else {

@@ -24,7 +24,8 @@ extension FileClient {
             try await self.store(of: object).put(bytes: first, as: object)
             progress.moved(first.count)
         } else if let object = object.overS3 {
-            try await StreamUpload(self, object, progress).run(first, Int(partBytes), read)
+            try await StreamUpload(client: self, object: object, progress: progress).run(
+                first, Int(partBytes), read)
         } else if let directory = self.options.stateDirectory {
             // The files API needs the size in advance.
             let file = try await self.environment.unnamedFile(in: directory)
@@ -55,17 +56,10 @@ extension FileClient {
 }
 
 /// A multipart upload whose parts are read as they are sent.
-private final class StreamUpload: Sendable {
-    private let client: FileClient
-    private let object: RemotePath
-    private let progress: TransferProgress
-    private let parts = Mutex<[(part: UploadedPart, hash: [UInt8])]>([])
-
-    init(_ client: FileClient, _ object: RemotePath, _ progress: TransferProgress) {
-        self.client = client
-        self.object = object
-        self.progress = progress
-    }
+private struct StreamUpload: Sendable {
+    let client: FileClient
+    let object: RemotePath
+    let progress: TransferProgress
 
     func run(
         _ first: [UInt8], _ partBytes: Int,
@@ -76,11 +70,7 @@ private final class StreamUpload: Sendable {
         self.client.streamedUploads.withLock { $0[upload.id] = upload }
         defer { self.client.streamedUploads.withLock { $0[upload.id] = nil } }
         do throws(FileClientError) {
-            try await self.sendParts(of: upload, first, partBytes, read)
-            let done = self.parts.withLock { $0 }.sorted { $0.part.number < $1.part.number }
-            try await upload.complete(
-                done.map(\.part),
-                checksum: PartsDigest<SHA256>.joined(done.map(\.hash), Base64.encode))
+            try await upload.complete(self.sendParts(of: upload, first, partBytes, read))
         } catch {
             await upload.abandon()
             throw error
@@ -90,8 +80,10 @@ private final class StreamUpload: Sendable {
     private func sendParts(
         of upload: MultipartUpload, _ first: [UInt8], _ partBytes: Int,
         _ read: @Sendable (Int) async throws(FileClientError) -> [UInt8]
-    ) async throws(FileClientError) {
+    ) async throws(FileClientError) -> [UploadedPart] {
         let stop = TransferStop()
+        let parts = Mutex<[UploadedPart]>([])
+        let keep: @Sendable (UploadedPart) -> Void = { part in parts.withLock { $0.append(part) } }
         let jobs = self.client.slots.count
         await withTaskGroup(of: Void.self) { group in
             var piece = first
@@ -103,10 +95,14 @@ private final class StreamUpload: Sendable {
                     return stop.end(with: .streamTooLong(self.object, limitBytes: limit))
                 }
                 if number > jobs { await group.next() }
-                let (bytes, part) = (piece, number)
-                group.addTask {
+                group.addTask { [piece, number] in
                     do throws(FileClientError) {
-                        try await self.send(bytes, as: part, of: upload)
+                        let part = try await upload.put(
+                            part: number, SHA256.hash(piece), sizeBytes: UInt64(piece.count),
+                            subject: self.object.description
+                        ) { .bytes(piece) }
+                        self.progress.moved(piece.count)
+                        keep(part)
                     } catch {
                         stop.end(with: error)
                     }
@@ -120,19 +116,6 @@ private final class StreamUpload: Sendable {
             self.progress.foundAll()
         }
         if let failure = stop.error { throw failure }
-    }
-
-    private func send(
-        _ bytes: [UInt8], as number: Int, of upload: MultipartUpload
-    ) async throws(FileClientError) {
-        let hash = SHA256.hash(bytes)
-        let sha256 = Base64.encode(hash)
-        let etag = try await upload.put(
-            part: number, hash, sizeBytes: UInt64(bytes.count), subject: self.object.description
-        ) { .bytes(bytes) }
-        self.progress.moved(bytes.count)
-        let part = UploadedPart(
-            number: number, etag: etag, sizeBytes: UInt64(bytes.count), sha256: sha256)
-        self.parts.withLock { $0.append((part, hash)) }
+        return parts.withLock { $0 }.sorted { $0.number < $1.number }
     }
 }

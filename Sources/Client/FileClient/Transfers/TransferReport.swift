@@ -59,7 +59,7 @@ package final class TransferProgress: Sendable {
     func moved(_ bytes: Int) { self.state.withLock { $0.bytesDone &+= UInt64(bytes) } }
     func rolledBack(_ bytes: UInt64) { self.state.withLock { $0.bytesDone &-= bytes } }
 
-    /// Removes an object from the totals, for example a folder marker or one deleted after listing.
+    /// Removes a folder marker from the totals.
     func excluded(bytes: UInt64) {
         self.state.withLock {
             $0.files -= 1
@@ -70,7 +70,7 @@ package final class TransferProgress: Sendable {
     func skipped() { self.state.withLock { $0.filesSkipped += 1 } }
     func finished(files: Int = 1) { self.state.withLock { $0.filesDone += files } }
 
-    func kept(_ bytes: UInt64) { self.state.withLock { $0.bytesKept += bytes } }
+    func update(_ change: (inout Counts) -> Void) { self.state.withLock { change(&$0) } }
 
     /// Records a file that was skipped as unchanged.
     func foundUnchanged(bytes: UInt64) {
@@ -81,36 +81,12 @@ package final class TransferProgress: Sendable {
         }
     }
 
-    /// Records the end of a multipart transfer.
-    ///
-    /// - Parameters:
-    ///   - isWhole: Whether the file is complete. If not, its parts no longer count as done.
-    ///   - isResumable: Whether the next run can reuse the parts.
-    func ended(_ parts: PartCounts, isWhole: Bool, isResumable: Bool) {
-        self.state.withLock {
-            if !isWhole {
-                $0.bytesDone &-= parts.movedBytes
-                $0.bytesKept -= parts.keptBytes
-            }
-            if !isResumable { $0.bytesResumable -= parts.resumableBytes }
-        }
-    }
-
-    func addResumable(_ bytes: UInt64) { self.state.withLock { $0.bytesResumable += bytes } }
-
     func failed(bytes: UInt64) {
         self.state.withLock {
             $0.filesFailed += 1
             $0.bytesFailed &+= bytes
         }
     }
-}
-
-/// The contribution of one file's parts to the progress.
-struct PartCounts: Sendable {
-    var movedBytes: UInt64 = 0
-    var keptBytes: UInt64 = 0
-    var resumableBytes: UInt64 = 0
 }
 
 /// A per-file event that doesn't stop the transfer.

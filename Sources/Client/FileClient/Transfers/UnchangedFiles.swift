@@ -62,16 +62,12 @@ struct UnchangedFiles {
                 verdict.new.append(upload)
                 continue
             }
-            let stamp = SizeAndTime(
-                sizeBytes: file.sizeBytes, modified: file.modified,
-                stored: FileDocument.time(file.updated))
-            if self.trustsTimes, stamp?.matches(upload) == true {
+            let object = RemoteObject(file, key: upload.key)
+            if self.trustsTimes, object.stamp?.matches(upload) == true {
                 progress.foundUnchanged(bytes: file.sizeBytes)
                 continue
             }
-            guard let hash = file.contentHash,
-                let check = ContentCheck(hash, sizeBytes: file.sizeBytes)
-            else {
+            guard let check = object.check else {
                 verdict.unknown.append(upload)
                 continue
             }

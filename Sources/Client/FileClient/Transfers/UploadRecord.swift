@@ -77,16 +77,15 @@ final class UploadRecordFile: Sendable {
     private let path: String
     private let environment: any Environment
 
-    /// Opens and locks the file. Returns `nil` if it is locked or not writable, and the upload then
-    /// can't be resumed.
-    static func open(
-        for object: RemotePath, in directory: String, _ environment: any Environment
-    ) async -> UploadRecordFile? {
+    /// Opens and locks the file. Returns `nil` if it is locked, or the client has no writable state
+    /// directory. The upload then can't be resumed.
+    init?(for object: RemotePath, of client: FileClient) async {
+        guard let directory = client.options.stateDirectory else { return nil }
         let name = Hex.encode(SHA256.hash(Array("\(object.bucket)/\(object.key)".utf8))).prefix(32)
         let folder = "\(directory)/uploads"
         let path = "\(folder)/\(name)"
-        let files = environment.files
-        let file = await environment.blocking(.disk) { () -> (any File)? in
+        let files = client.environment.files
+        let file = await client.environment.blocking(.disk) { () -> (any File)? in
             do throws(FileError) {
                 try files.makeDirectory(folder)
                 let file = try files.open(path, .openOrCreate)
@@ -95,13 +94,8 @@ final class UploadRecordFile: Sendable {
                 return nil
             } catch { return nil }
         }
-        return file.map { UploadRecordFile($0, path, environment) }
-    }
-
-    private init(_ file: any File, _ path: String, _ environment: any Environment) {
-        self.file = file
-        self.path = path
-        self.environment = environment
+        guard let file else { return nil }
+        (self.file, self.path, self.environment) = (file, path, client.environment)
     }
 
     deinit { self.file.close() }

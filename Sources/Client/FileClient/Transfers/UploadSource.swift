@@ -5,96 +5,75 @@ import Primitives
 
 /// A file as a replayable request body. It must be used by a single task.
 final class UploadSource {
+    enum Content {
+        /// The content of a file that fits in one buffer, and its SHA-256. The file is closed.
+        case whole([UInt8], hash: [UInt8])
+        /// A larger file, which closes when its last reference is released.
+        case file(FileSlice)
+    }
+
     let sizeBytes: UInt64
     let content: Content
     /// The file's status when it was opened.
     let status: FileStatus
-    private let environment: any Environment
     private let progress: TransferProgress
-    private var offset: UInt64 = 0
-    /// The running hash of the current attempt, if the hash wasn't known in advance.
-    private var digest: SHA256Digest?
-
-    /// The read error that ended the last attempt, if any.
-    private var error: FileError?
-    /// The SHA-256 of the content, or `nil` for a large file until `hash` is called.
+    /// The bytes of `whole` content that the progress includes.
+    private var countedBytes: UInt64 = 0
+    /// The result of `hash`, once that has been called.
     private var knownHash: [UInt8]?
-
-    enum Content: Sendable {
-        /// The content of a file that fits in one buffer. The file is already closed.
-        case whole([UInt8])
-        /// A larger file, which closes when its last reference is released.
-        case file(any File)
-    }
-
-    private struct Opened: Sendable {
-        let content: Content
-        let status: FileStatus
-        let sizeBytes: UInt64
-        let sha256: [UInt8]?
-    }
 
     /// Opens the file, and reads it if it is small.
     init(
         _ path: String, _ environment: any Environment, _ progress: TransferProgress
     ) async throws(FileClientError) {
-        let files = environment.files
-        let opened = try await environment.onDisk { () throws(FileError) -> Opened in
-            let file = try files.open(path, .read)
+        let (file, size, status, whole) = try await environment.onDisk {
+            () throws(FileError) -> (any File, UInt64, FileStatus, ([UInt8], [UInt8])?) in
+            let file = try environment.files.open(path, .read)
             let size = try file.sizeBytes()
-            guard let status = try files.status(path) else { throw .notFound(path: path) }
-            guard size <= UInt64(TransferBounds.pieceBytes) else {
-                return Opened(
-                    content: .file(file), status: status, sizeBytes: size, sha256: nil)
+            guard let status = try environment.files.status(path) else {
+                throw .notFound(path: path)
             }
+            guard size <= TransferBounds.pieceBytes else { return (file, size, status, nil) }
             let bytes = try file.read(Int(size), at: 0)
             file.close()
-            return Opened(
-                content: .whole(bytes), status: status, sizeBytes: UInt64(bytes.count),
-                sha256: SHA256.hash(bytes))
+            return (file, UInt64(bytes.count), status, (bytes, SHA256.hash(bytes)))
         }
-        self.content = opened.content
-        self.status = opened.status
-        self.sizeBytes = opened.sizeBytes
-        self.knownHash = opened.sha256
-        self.environment = environment
-        self.progress = progress
+        (self.sizeBytes, self.status, self.progress) = (size, status, progress)
+        self.content =
+            whole.map { .whole($0, hash: $1) }
+            ?? .file(FileSlice(file, 0..<size, environment, progress))
     }
 
     /// Returns the SHA-256 of the content, reading the whole file if necessary.
-    func hash() async throws(FileError) -> [UInt8] {
-        if let hash = self.knownHash { return hash }
-        let file: any File
+    func hash() async throws(FileClientError) -> [UInt8] {
         switch self.content {
-        case .whole(let bytes): return SHA256.hash(bytes)
-        case .file(let open): file = open
+        case .whole(_, let hash): return hash
+        case .file(let slice):
+            let hash = try await slice.hash()
+            self.knownHash = hash
+            return hash
         }
-        let hash = try await FileSlice(file, 0..<self.sizeBytes, self.environment, self.progress)
-            .hash()
-        self.knownHash = hash
-        return hash
     }
 
     /// Returns the body for a new attempt.
     func body() -> RequestBody {
-        self.progress.rolledBack(self.offset)
-        self.offset = 0
-        self.error = nil
-        if case .whole(let whole) = self.content {
-            self.offset = self.sizeBytes
-            self.progress.moved(whole.count)
-            return .bytes(whole)
+        switch self.content {
+        case .whole(let bytes, _):
+            self.progress.moved(Int(self.sizeBytes - self.countedBytes))
+            self.countedBytes = self.sizeBytes
+            return .bytes(bytes)
+        case .file(let slice):
+            if self.knownHash == nil { slice.digest = SHA256Digest() }
+            return slice.body()
         }
-        self.digest = self.knownHash == nil ? SHA256Digest() : nil
-        return .stream(length: self.sizeBytes) { try await self.next() }
     }
 
-    /// The SHA-256 of the bytes that the last attempt sent.
-    var sentHash: [UInt8]? { self.knownHash ?? self.digest?.finish() }
-
-    /// The MD5 of the content, for small files only.
-    var sentMD5: [UInt8]? {
-        if case .whole(let whole) = self.content { MD5.hash(whole) } else { nil }
+    /// The checksums of the bytes that the last attempt sent. Only small files have an MD5.
+    var sent: (sha256: [UInt8]?, md5: [UInt8]?) {
+        switch self.content {
+        case .whole(let bytes, let hash): (hash, MD5.hash(bytes))
+        case .file(let slice): (self.knownHash ?? slice.digest?.finish(), nil)
+        }
     }
 
     /// Runs the request that sends the file. If it fails, its bytes no longer count as progress.
@@ -102,30 +81,10 @@ final class UploadSource {
         async throws(FileClientError)
     {
         do throws(FileClientError) { try await slots.holding(request) } catch {
-            self.progress.rolledBack(self.offset)
-            throw self.error.map { .file($0) } ?? error
-        }
-    }
-
-    private func next() async throws(FileError) -> ArraySlice<UInt8>? {
-        guard case .file(let file) = self.content, self.offset < self.sizeBytes else { return nil }
-        let count = Int(min(UInt64(TransferBounds.pieceBytes), self.sizeBytes - self.offset))
-        let (offset, before) = (self.offset, self.digest)
-        do throws(FileError) {
-            let (piece, after) = try await self.environment.blocking(.disk) {
-                () throws(FileError) -> ([UInt8], SHA256Digest?) in
-                let piece = try file.read(count, at: offset)
-                var digest = before
-                digest?.update(piece)
-                return (piece, digest)
-            }
-            self.digest = after
-            self.offset += UInt64(piece.count)
-            self.progress.moved(piece.count)
-            return piece.isEmpty ? nil : piece[...]
-        } catch {
-            self.error = error
-            throw error
+            self.progress.rolledBack(self.countedBytes)
+            guard case .file(let slice) = self.content else { throw error }
+            slice.rollBack()
+            throw slice.error.map { .file($0) } ?? error
         }
     }
 }

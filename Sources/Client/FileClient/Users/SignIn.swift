@@ -34,6 +34,7 @@ package struct SignIn {
     ) async throws(FileClientError) -> Session {
         var request = EdgeRequest(.post, filesAPI: ["sessions"], subject: self.subject)
         request.headers = [("content-type", "application/json")]
+        request.hasPassword = true
         let body: JSONValue = [
             "username": .text(username), "password": .text(password), "label": .text(label),
             "code": code.json,
