@@ -32,8 +32,6 @@ import Wire
     package let time: Timestamp
     /// Orders the backups of a repository, from 1. Their times may be wrong.
     package let sequence: UInt64
-    /// The name of the newest backup before this one, which may have been pruned since.
-    @Limit(BackupHead.maxNameBytes) package let predecessor: String?
     /// The keys that wrap the secrets in the rows.
     package let masterKeys: MasterKeyRing
     /// All groups in ascending order, starting with group 0. Each slot is in exactly one.

@@ -13,7 +13,7 @@ struct MessageCodec {
 
     /// Valid inputs that `SampleSearch` cannot guess.
     private static let validSamples = [
-        "wire.Backup.BackupRecord": "09" + Self.zeros(17) + Self.prefixed(FuzzTarget.ring.text)
+        "wire.Backup.BackupRecord": "08" + Self.zeros(16) + Self.prefixed(FuzzTarget.ring.text)
             + Self.zeros(25),
         "wire.PeerTransport.Hello": "050001" + Self.zeros(24),
         "wire.Signing.SignedURLPolicy": "07" + Self.zeros(12) + "010001" + Self.prefixed("a/b")

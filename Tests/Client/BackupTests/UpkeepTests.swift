@@ -123,7 +123,7 @@ import Testing
             await #expect(throws: BackupError.self) { try await world.prune(keeping: 1) }
             let created = try await world.create()
             #expect(created.damage == [problem])
-            #expect(created.backup.sequence == 3 && created.backup.predecessor == name)
+            #expect(created.backup.sequence == 3)
         }
     }
 

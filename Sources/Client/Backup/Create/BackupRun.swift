@@ -165,7 +165,7 @@ package struct BackupRun: Sendable {
         try await hold.confirm()
         let backup = BackupRecord(
             time: time, sequence: BackupRecord.sequence(of: history.newest) + 1,
-            predecessor: history.newest, masterKeys: self.masterKeys, groups: rows.groups,
+            masterKeys: self.masterKeys, groups: rows.groups,
             sizeBytes: rows.sizeBytes, missingCount: missingCount, scrubPosition: scrub.position,
             lockedUntil: lockedUntil)
         let damage = scrub.damage + [history.loss].compactMap { $0 }

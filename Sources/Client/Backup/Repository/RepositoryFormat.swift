@@ -2,7 +2,7 @@ import Cryptography
 import Primitives
 import Wire
 
-/// The files of a repository, format 4. Integers are little-endian.
+/// The files of a repository, format 1. Integers are little-endian.
 ///
 ///     keys/<master key ID>             the version, then the repository's key in an envelope
 ///     packs/<xx>/<random>-<head size>  a sealed header that lists the blobs, then the sealed blobs
@@ -11,7 +11,7 @@ import Wire
 ///
 /// Keys, backups and packs of rows are *mirrored*: `<name>.copy` has the same bytes.
 ///
-/// *Sealed* bytes are the version (4), a random nonce, the ciphertext and the tag of AES-256-GCM.
+/// *Sealed* bytes are the version (1), a random nonce, the ciphertext and the tag of AES-256-GCM.
 /// Their key is derived from the repository's key and their path or `BlobID`, so they don't open
 /// under another name.
 package enum RepositoryFormat {
@@ -24,7 +24,7 @@ package enum RepositoryFormat {
     /// The maximum size of a blob or of a backup's file, before compression.
     static let maxBlobBytes = 256 << 20
 
-    static let version: UInt8 = 4
+    static let version: UInt8 = 1
     private static let headBytes = 1 + AES256GCM.nonceSizeBytes
     static let overheadBytes = Self.headBytes + AES256GCM.tagSizeBytes
 
