@@ -62,7 +62,7 @@ enum SyncStateFormat {
     static let family = Family(index: 0, name: "default")
     /// Bounds a name, a hash or a version ID.
     static let maxFieldBytes = 64 << 10
-    private static let version: UInt8 = 4
+    private static let version: UInt8 = 1
 
     /// The first byte of a key. Raw values are stored, and never change.
     enum Kind: UInt8 {
