@@ -9,7 +9,7 @@ struct FormerRulesFile {
         let prefix: String
         let formerPrefix: String
         let hexPatterns: String?
-        let mayHide: Bool?
+        let mayHide: Bool
     }
 
     var rules: FormerRules
@@ -24,7 +24,7 @@ struct FormerRulesFile {
                 FormerRules.Record(
                     line.hexPatterns.map { SyncRules(patterns: Hex.decode($0) ?? []) },
                     at: Array(line.prefix.utf8), formerly: Array(line.formerPrefix.utf8),
-                    mayHide: line.mayHide == true)
+                    mayHide: line.mayHide)
             })
         self.saved = self.rules
         if !self.rules.records.isEmpty { try tree.sync([self.file.path]) }
