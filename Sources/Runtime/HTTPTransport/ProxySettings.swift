@@ -24,20 +24,27 @@ public struct ProxySettings: Equatable, Sendable {
     func proxy(for endpoint: HTTPEndpoint) throws(HTTPClientError) -> ForwardProxy? {
         let names = endpoint.role == nil ? Self.httpNames : Self.httpsNames
         guard let name = names.first(where: self.variables.keys.contains),
-            !self.isBypassed(endpoint.address.host)
+            !self.isBypassed(endpoint.address)
         else { return nil }
         if let proxy = self.variables[name].flatMap(ForwardProxy.init) { return proxy }
         throw .proxy("invalid \(name): expected http://[USER:PASSWORD@]HOST:PORT", isFinal: true)
     }
 
     /// Returns whether `no_proxy` is `*`, or lists the host, its network or a parent domain.
-    private func isBypassed(_ host: String) -> Bool {
+    /// An entry with a port, such as `example.com:8443` or `[::1]:80`, applies only to that port.
+    private func isBypassed(_ server: SocketAddress) -> Bool {
         let list = Self.bypassNames.compactMap { self.variables[$0] }.first ?? ""
-        let labels = host.lowercased().splitBytes(separator: ".")
+        let labels = server.host.lowercased().splitBytes(separator: ".")
         return list.lowercased().split { $0 == "," || $0.isWhitespace }.contains { entry in
             if entry == "*" { return true }
-            if let address = IPAddress(host) {
-                return IPNetwork(String(entry))?.contains(address) == true
+            var entry = String(entry)
+            // The last group of a bare IPv6 address is not a port.
+            if IPNetwork(entry) == nil, let listed = SocketAddress(entry) {
+                guard listed.port == server.port else { return false }
+                entry = listed.host
+            }
+            if let address = IPAddress(server.host) {
+                return IPNetwork(entry)?.contains(address) == true
             }
             let domain = entry.splitBytes(separator: ".")
             return !domain.isEmpty && labels.suffix(domain.count).elementsEqual(domain)

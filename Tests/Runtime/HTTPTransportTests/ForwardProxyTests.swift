@@ -57,6 +57,8 @@ import Testing
         ("files.example.com", "example.com", false), (".,", "example.com", false),
         ("10.0.0.0/8", "10.1.2.3", true), ("10.0.0.0/16", "10.1.2.3", false),
         ("2.3", "10.1.2.3", false), ("a,::1", "::1", true), ("localhost", "127.0.0.1", false),
+        ("example.com:80", "files.example.com", true), ("example.com:81", "example.com", false),
+        ("10.1.2.3:80", "10.1.2.3", true), ("[::1]:80", "::1", true), ("::1:80", "::1", false),
     ])
     func `no_proxy lists domains and networks`(list: String, host: String, isDirect: Bool) throws {
         try self.expect(
