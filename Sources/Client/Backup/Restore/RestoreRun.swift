@@ -14,7 +14,6 @@ import Wire
 package struct RestoreRun: Sendable {
     /// What a run has imported so far, not counting earlier runs.
     package struct Totals: Equatable, Sendable {
-        package var rows = 0
         package var chunks = 0
         package var sizeBytes: UInt64 = 0
         /// The chunks that were skipped because the backup has no intact copy.

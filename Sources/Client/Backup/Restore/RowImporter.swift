@@ -118,7 +118,6 @@ struct RowImporter {
             if found.isDamaged { self.totals.damagedChunks += 1 } else { self.totals.chunks += 1 }
         }
         _ = try await self.submit(rows, as: target.number, to: target.range)
-        self.totals.rows += rows.count
         self.totals.sizeBytes += UInt64(target.size.rowBytes + target.size.chunkBytes)
     }
 

@@ -81,6 +81,6 @@ extension BackupCommand {
     }
 
     private static func summary(_ totals: RestoreRun.Totals) -> String {
-        "\(totals.rows) rows, \(totals.chunks) chunks, \(TransferText.size(totals.sizeBytes))"
+        "\(totals.chunks) chunks, \(TransferText.size(totals.sizeBytes))"
     }
 }
