@@ -110,6 +110,20 @@ struct SplitBackupTests {
         }
     }
 
+    @Test func `a restore waits until the groups of a new cluster have their slots`() throws {
+        let saved = Saved()
+        try BackupWorld.run { world in
+            try await world.put("file", 50_000)
+            try await world.create()
+            saved.world.withLock { $0 = world }
+        }
+        let old = try #require(saved.world.withLock { $0 })
+        for seed: UInt64 in 2...5 {
+            try Self.restore(
+                0, of: old, seed: seed, dataGroups: 8, expecting: [key("file"): bytes(50_000)])
+        }
+    }
+
     private static func replaceFounders(of testbed: Testbed) async throws {
         let (cluster, admin) = (testbed.cluster, testbed.cluster.makeOperator())
         for (founder, zone) in zip(cluster.machines, ["a", "b", "c"]) {
@@ -121,11 +135,13 @@ struct SplitBackupTests {
     }
 
     private static func restore(
-        _ number: Int, of old: BackupWorld, expecting objects: [ObjectKey: [UInt8]]
+        _ number: Int, of old: BackupWorld, seed: UInt64 = 2, dataGroups: Int? = nil,
+        expecting objects: [ObjectKey: [UInt8]]
     ) throws {
         var settings = SimulatedClusterSettings()
         settings.nodeCount = 1
-        try Testbed(seed: 2, settings).run(createsBucket: false) { testbed in
+        settings.dataGroups = dataGroups ?? settings.dataGroups
+        try Testbed(seed: seed, settings).run(createsBucket: false) { testbed in
             let world = BackupWorld(
                 testbed: testbed, storage: old.storage, id: old.id, keys: old.keys)
             try await world.operate {

@@ -22,6 +22,7 @@ package struct RestoreRun: Sendable {
         package var omittedFiles = 0
     }
 
+    private static let bootstrapPause: Duration = .milliseconds(250)
     /// Rows are assumed to take at least this fraction of their size on disk.
     private static let maxCompressionRatio: UInt64 = 4
 
@@ -65,10 +66,7 @@ package struct RestoreRun: Sendable {
             .flatMap { $0.source == self.source ? $0 : nil }
         if earlier?.isFinished == true { return nil }
         // Check everything before the first change, so that a refusal leaves the cluster as it was.
-        for range in try await self.ranges() {
-            let command = VacateSlots(slots: range.slots, epoch: earlier?.epoch ?? Epoch(.max))
-            _ = try Self.isVacant(try await self.query(VacancyQuery(command), in: range.group))
-        }
+        try await self.requireVacancy(for: earlier?.epoch ?? Epoch(.max))
         let survey = try await self.survey()
         try await self.require(survey.clusterVersion)
         let space = try await self.rehearse(survey, resumes: earlier != nil)
@@ -229,6 +227,21 @@ package struct RestoreRun: Sendable {
             throw .cluster(error)
         }
         return self.cluster.groupTable?.slots ?? []
+    }
+
+    /// Throws unless the cluster is empty. A new one can be ready before all groups have adopted
+    /// their first slots, so this waits for them.
+    private func requireVacancy(for epoch: Epoch) async throws(BackupError) {
+        let end = self.deadline
+        for range in try await self.ranges() {
+            let query = VacancyQuery(VacateSlots(slots: range.slots, epoch: epoch))
+            var vacancy = try await self.query(query, in: range.group)
+            while vacancy == .slotsBusy, self.environment.now < end {
+                try await self.cluster.loop.pause(for: Self.bootstrapPause)
+                vacancy = try await self.query(query, in: range.group)
+            }
+            _ = try Self.isVacant(vacancy)
+        }
     }
 
     /// Returns `false` for slots that this restore has completed.
