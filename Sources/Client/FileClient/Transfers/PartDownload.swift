@@ -79,6 +79,7 @@ struct PartDownload: Sendable {
                 return true
             }
             try await self.client.environment.onDisk { () throws(FileError) in
+                if self.object.check.isNone { try file.sync() }
                 try file.write([1], at: record.markOffset(part))
             }
         } catch {

@@ -13,7 +13,8 @@ import Primitives
 /// | 1 …   | one flag per part: 1 if it is complete |
 ///
 /// A part's flag is written after its data, but a power failure can persist only the flag. The
-/// checksum of the whole file detects that, and the download starts over.
+/// checksum of the whole file detects that, and the download starts over. If the object has no
+/// checksum, the data is synced first.
 package struct PartialRecord: Equatable, Sendable {
     package let etag: String
     package let plan: PartPlan
