@@ -24,6 +24,9 @@ extension FakeEdge {
         case (.post, nil):
             let id = self.store.state.withLock { state in
                 state.uploadCount += 1
+                state.uploadType = head.headers.combined("content-type").map {
+                    String(decoding: $0, as: UTF8.self)
+                }
                 state.uploads["\(state.uploadCount)"] = FakeUpload(
                     name: name,
                     partBytes: head.headers.text("x-amz-meta-holdfast-part-bytes") ?? "")

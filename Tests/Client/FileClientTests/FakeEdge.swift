@@ -17,6 +17,8 @@ final class FakeStore: Sendable {
         var payloads: [String] = []
         var uploads: [String: FakeUpload] = [:]
         var uploadCount = 0
+        /// The content type of the last multipart upload.
+        var uploadType: String?
         /// The part size and checksum of each multipart object.
         var partsOf: [String: (partBytes: String, checksum: String?)] = [:]
         /// The number of further parts to accept, or `nil` for no limit.
@@ -204,6 +206,7 @@ final class FakeEdge: HTTPResponder {
         if let etag = ETag("0123-2") { headers.add(etag: etag) }
         do throws(HeaderError) {
             try headers.add("x-amz-meta-holdfast-part-bytes", parts.partBytes)
+            try headers.add("content-type", "text/x-parts")
             if let checksum = parts.checksum {
                 try headers.add("x-amz-checksum-sha256", checksum)
             }

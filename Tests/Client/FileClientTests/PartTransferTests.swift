@@ -356,6 +356,19 @@ import Testing
         }
     }
 
+    @Test func `a copy in parts keeps the content type`() {
+        let world = EdgeWorld()
+        world.store.set("box", "large", noise((64 << 20) + 1))
+        world.store.state.withLock { $0.partsOf["box/large"] = ("0", nil) }
+        world.run { client, _ in
+            let plan = CopyPlan(from: Self.object, to: RemotePath(bucket: "new", key: "a.txt"))
+            try await client.copy(plan, removing: false, progress: TransferProgress()) {
+                Issue.record("\($0)")
+            }
+        }
+        #expect(world.store.state.withLock { $0.uploadType } == "text/x-parts")
+    }
+
     @Test func `streaming an object resumes after a lost connection`() {
         let world = EdgeWorld(troubles: [[.cutAfter(1000)], []])
         world.store.set("box", "large", Self.content)

@@ -73,8 +73,9 @@ extension ObjectClient {
         of object: RemotePath, partBytes: UInt64, headers: [(name: String, value: String)] = []
     ) async throws(FileClientError) -> MultipartUpload {
         var request = EdgeRequest(.post, object, query: [("uploads", "")])
+        let hasType = headers.contains { $0.name == "content-type" }
         request.headers =
-            ContentType.headers(for: object) + headers + [
+            (hasType ? [] : ContentType.headers(for: object)) + headers + [
                 ("x-amz-checksum-algorithm", "SHA256"),
                 ("\(PartPlan.partSizeHeader)", "\(partBytes)"),
             ]
