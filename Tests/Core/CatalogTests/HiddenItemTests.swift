@@ -155,4 +155,16 @@ import Testing
         let notices = try world.group.view.shareNotices(limit: 9)
         #expect(notices.map(\.recipient) == [self.bob] && notices.allSatisfy { $0.role == nil })
     }
+
+    @Test func `an editor can't take a file out of a folder deleted before they got access`() throws
+    {
+        let world = try DriveWorld()
+        let file = try world.change(world.put(path("open/old/a"), createsParents: true)).item
+        try world.change(world.delete(path("open/old")))
+        try self.share("open", world, as: .editor)
+        let source = ItemPath(from: file.number)
+        let restore = MoveItem(source, to: path("open/a"), in: world.drive, by: self.bob)
+        #expect(try world.send(restore) == .driveRefused(.noSuchItem))
+        try world.change(world.move(source, to: path("open/a")))
+    }
 }

@@ -69,10 +69,10 @@ extension DriveTree {
             try self.view.require(.viewer, of: subject, on: [item])
             throw DriveRefusal.forbidden
         }
-        guard access.role >= .editor else { throw DriveRefusal.forbidden }
-        if case .deleted = item.state, !access.seesHistory(at: item.placedChange) {
+        guard FoundPath(folders: folders, item: item, missing: []).isVisible(with: access) else {
             throw DriveRefusal.noSuchItem
         }
+        guard access.role >= .editor else { throw DriveRefusal.forbidden }
     }
 
     /// Moves an item to the trash.
