@@ -200,4 +200,16 @@ import Wire
             #expect(parts.contains(unwrap(PartNumber(number))) == all.contains(number))
         }
     }
+
+    @Test func `a repeated completion shows nothing to a user who has lost access`() throws {
+        let (world, bob) = (try DriveWorld(), user("bob"))
+        try world.change(world.makeFolder(path("open")))
+        try world.change(SetGrant(.editor, to: bob, on: path("open"), in: world.drive, by: ada))
+        let plan = FileUpload.Plan(sizeBytes: 9, chunkBytes: 4)
+        let upload = try self.open(plan, path("open/a"), world, by: bob)
+        for chunk in 1...3 { try self.send(chunk, of: upload, world) }
+        for _ in 0..<2 { try world.change(self.complete(upload, by: bob)) }
+        try world.change(SetGrant(nil, to: bob, on: path("open"), in: world.drive, by: ada))
+        #expect(try world.send(self.complete(upload, by: bob)) == .driveRefused(.noSuchItem))
+    }
 }

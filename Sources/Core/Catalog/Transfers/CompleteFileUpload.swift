@@ -42,7 +42,9 @@ import Wire
         else { throw DriveRefusal.noSuchUpload }
         if let finish = upload.finished {
             let found = try tree.view.find(ItemPath(from: finish.item))
-            guard let item = found.item else { throw DriveRefusal.noSuchItem }
+            guard let item = found.item,
+                try tree.view.rights(of: self.subject, to: found.items) != nil
+            else { throw DriveRefusal.noSuchItem }
             return try tree.report(item, in: found.folders, for: self.subject, as: nil)
         }
         guard upload.isComplete, self.parts.sizeBytes == upload.plan.sizeBytes,
