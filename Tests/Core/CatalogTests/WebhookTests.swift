@@ -307,4 +307,13 @@ import Wire
         try self.world.send(ChangeWebhook(.delete, Self.id, of: ada))
         #expect(try self.cost(of: "top/other/new") == plain)
     }
+
+    @Test func `one command reads a bounded number of changes, even if they add nothing`() throws {
+        try self.watch()
+        for _ in 0..<300 {
+            try self.move("top/watched/old", "top/watched/new")
+            try self.move("top/watched/new", "top/watched/old")
+        }
+        #expect(try self.drain() == ["+old", "+old"])
+    }
 }

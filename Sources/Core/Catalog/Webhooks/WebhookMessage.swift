@@ -7,7 +7,8 @@ import Wire
 @Wire public struct WebhookMessage: WireMessage, Equatable {
     /// A message ends once it has this size. Its last change may have a path of 96 KiB.
     private static let targetBytes = 24 << 10
-    private static let maxRowsRead = 1_024
+    /// It also ends after this many steps of a `ChangeWalk`, which may report nothing.
+    private static let maxSteps = 512
 
     /// The version of the command that created it, which has its entry's random history ID.
     public let id: VersionID
@@ -52,8 +53,7 @@ import Wire
             sizeBytes += change.bytes.count + 1
         }
         if wasTrashed { add(Self.change(of: top.item, at: [], in: drive), of: top.item.number) }
-        let lastRow = drive.view.rowsRead + Self.maxRowsRead
-        while !walk.positions.isEmpty, sizeBytes < Self.targetBytes, drive.view.rowsRead < lastRow {
+        for _ in 0..<Self.maxSteps where !walk.positions.isEmpty && sizeBytes < Self.targetBytes {
             switch try walk.step() {
             case .item(let item):
                 let path = try Self.path(to: item.number, below: top, in: drive).map(\.name)
