@@ -65,4 +65,16 @@ import Testing
         try world.expireRows()
         #expect(try world.query(LoginApprovalQuery(Self.login)).found == nil)
     }
+
+    @Test func `a sign-in can't replace the session of another user in the slot`() throws {
+        let world = try DriveWorld()
+        let other = unwrap((0...).lazy.map { user("user\($0)") }.first { $0.slot == ada.slot })
+        _ = try DriveWorld(world.group, owner: other)
+        try world.send(Self.pendingSignIn)
+        let signIn = CreateUserSession(
+            user: other, token: Self.login, label: "", lifetimeSeconds: 60,
+            password: UsersTests.password.sha256)
+        #expect(try world.send(signIn) == .signInRefused)
+        #expect(try world.send(Self.claim(1)) == .sessionClaimed)
+    }
 }

@@ -32,8 +32,12 @@ import Wire
         let existing = sessions.first { $0.token == self.token }
         let isReauthentication = self.options.purpose == .reauthentication
         if existing != nil, !isReauthentication { return .signedIn }
-        // Reauthentication must not revive a revoked session.
-        if existing == nil, isReauthentication { return .signInRefused }
+        // Reauthentication must not revive a revoked session. And a browser chooses the ID of an
+        // app's sign-in, so it could name another user's session.
+        let key = Tables.userSessions[self.user.slot, self.token.sha256]
+        if existing == nil {
+            guard !isReauthentication, try !entry.view.contains(key) else { return .signInRefused }
+        }
         if let factor = try entry.view.users.twoFactor(of: self.user) {
             guard let used = factor.after(self.options.proof, at: entry.now) else {
                 return .signInRefused
@@ -46,7 +50,7 @@ import Wire
             lifetimeSeconds: self.lifetimeSeconds)
         if let existing { session = existing }
         session.authenticated = entry.now
-        try entry.set(Tables.userSessions[self.user.slot, self.token.sha256], to: session)
+        try entry.set(key, to: session)
         if !isReauthentication {
             if user.lastSignIn != nil, let origin = self.options.origin {
                 try entry.outbox.report(
