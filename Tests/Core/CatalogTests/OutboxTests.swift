@@ -196,4 +196,19 @@ import Testing
         #expect(
             commands.indices.filter { commands[$0].isAllowed(to: .confirmation(token)) } == [0, 1])
     }
+
+    @Test func `a full outbox drops reminders first, beginning with the user who has the most`() {
+        let (bob, reminder) = (user("bob"), MailContent.notification(.shared, Self.root))
+        let mails: [(UserName, MailContent)] = [
+            (bob, .token(.reset)), (ada, .token(.reset)), (bob, reminder), (ada, reminder),
+            (ada, reminder),
+        ]
+        let queued = mails.enumerated().map { index, mail in
+            QueuedMail(
+                id: UInt64(index), user: mail.0, recipient: Self.address, epoch: 0,
+                queued: Timestamp(milliseconds: Int64(index)), content: mail.1)
+        }
+        #expect(MailOutbox.excess(of: queued, over: 1).map(\.id) == [3, 4, 2, 1])
+        #expect(MailOutbox.excess(of: queued, over: 5).isEmpty)
+    }
 }

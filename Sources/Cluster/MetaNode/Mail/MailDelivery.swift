@@ -96,12 +96,8 @@ struct MailDelivery: LeaderDuty {
         }
     }
 
-    /// Drops the oldest mails of the users who have the most.
     private func trim(_ queued: [QueuedMail]) async {
-        let counts = Dictionary(queued.map { ($0.user, 1) }, uniquingKeysWith: +)
-        let excess = queued.sorted {
-            (counts[$1.user] ?? 0, $0.queued) < (counts[$0.user] ?? 0, $1.queued)
-        }.prefix(queued.count - MailOutbox.maxPerGroup)
+        let excess = MailOutbox.excess(of: queued, over: MailOutbox.maxPerGroup)
         guard await self.remove(excess) else { return }
         self.attempts.dropped(excess.count, "The outbox is full", at: self.lead.now)
         self.lead.logger.warning("the outbox is full; dropped mail", ["count": excess.count])

@@ -50,6 +50,16 @@ public struct MailOutbox {
         return true
     }
 
+    /// Returns the mails to drop so that `limit` remain: reminders of what is in an inbox anyway,
+    /// and only then others. Of each, the oldest of the users who have the most go first.
+    public static func excess(of queued: [QueuedMail], over limit: Int) -> [QueuedMail] {
+        let counts = Dictionary(queued.map { ($0.user, 1) }, uniquingKeysWith: +)
+        func rank(_ mail: QueuedMail) -> (Int, Int, Timestamp) {
+            (mail.content.isDelayed ? 0 : 1, -counts[mail.user, default: 0], mail.queued)
+        }
+        return queued.sorted { rank($0) < rank($1) }.dropLast(limit)
+    }
+
     /// Tells a user about a change to their credentials.
     func report(_ event: SecurityEvent, _ detail: String = "", to user: User) throws(StoreError) {
         try self.queue(
