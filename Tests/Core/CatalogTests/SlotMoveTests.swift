@@ -289,6 +289,20 @@ extension SlotOwnership {
                 == CommandResult(MoveSlots.Outcome.slotMoves([])))
     }
 
+    @Test func `owners are the same only if no move was in progress or has begun since`() throws {
+        let group = try self.system()
+        let before = unwrap(try group.view.groupTable())
+        _ = try self.requestMove(group, Self.range(100, 200), to: 2)
+        let during = unwrap(try group.view.groupTable())
+        for step in [AdvanceSlotMove.Step.assign, .end] {
+            try group.apply(operation: AnyCommand(AdvanceSlotMove(id: Epoch(2), step: step)))
+        }
+        let after = unwrap(try group.view.groupTable())
+        #expect(!during.hasSameOwners(since: before))
+        #expect(
+            [nil, before, during, after].map(after.hasSameOwners) == [false, false, false, true])
+    }
+
     @Test func `each attempt gets two unique epochs, and the table changes last`()
         throws
     {
