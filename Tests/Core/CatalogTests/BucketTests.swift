@@ -4,27 +4,25 @@ import Primitives
 import Testing
 
 @Suite struct BucketTests {
-    @Test func `a bucket setting has its own row and is deleted with the bucket`() throws {
+    @Test func `a bucket's tags have their own row and are deleted with the bucket`() throws {
         let group = try CatalogGroup.withBucket()
         let bucket = try group.view.bucket(photos)
         func set(_ value: [UInt8]?) throws -> CommandResult? {
-            try group.send(SetBucketSetting(bucket: photos, setting: .tags, value: value))
+            try group.send(SetBucketTags(bucket: photos, value: value))
         }
-        let done = CommandResult(SetBucketSetting.Outcome.bucketSettingSet)
+        let done = CommandResult(SetBucketTags.Outcome.bucketTagsSet)
         #expect(try set([1, 2]) == done)
         #expect(try set([3]) == done)
-        #expect(try group.view.setting(.tags, of: photos) == [3])
-        let query = BucketSettingQuery(.tags, of: photos)
+        let query = BucketTagsQuery(of: photos)
         let answer = try group.view.answer(AnyQuery(query))
-        #expect(answer.result(of: BucketSettingQuery.self) == .found([3]))
+        #expect(answer.result(of: BucketTagsQuery.self) == .found([3]))
         #expect(try set(nil) == done)
         #expect(try group.view.answer(AnyQuery(query)) == .absent)
-        #expect(try group.view.setting(.tags, of: photos) == nil)
         #expect(try set([4]) == done)
         #expect(try group.view.bucket(photos) == bucket)
         #expect(try group.send(DeleteBucket(photos)) == .bucketDeleted)
-        #expect(try group.view.setting(.tags, of: photos) == nil)
-        #expect(try set([5]) == CommandResult(SetBucketSetting.Outcome.noSuchBucket))
+        #expect(try group.view.answer(AnyQuery(query)) == .noSuchBucket)
+        #expect(try set([5]) == CommandResult(SetBucketTags.Outcome.noSuchBucket))
     }
 
     @Test func `a bucket belongs to whoever created it first`() throws {

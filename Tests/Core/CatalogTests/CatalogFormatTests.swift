@@ -13,8 +13,8 @@ import Wire
             work.advance, work.report,
             OpenCommandStream(client),
             create(photos), DeleteBucket(photos), RaiseURLEpoch(of: photos),
-            SetBucketSetting(bucket: photos, setting: .tags, value: [1, 2]),
-            SetBucketSetting(bucket: photos, setting: .tags, value: nil),
+            SetBucketTags(bucket: photos, value: [1, 2]),
+            SetBucketTags(bucket: photos, value: nil),
             RevokeSignedURL(bucket: photos, url: RevokedURL(expirySeconds: 5, number: 4)),
             put("a", if: .matches(tag("x"))),
             put("b", chunks: [chunk(1), chunk(2, holders: [NodeID(3)])]),
@@ -167,7 +167,7 @@ import Wire
         UploadPartsQuery(UploadTests.upload, after: .max, limit: 7),
         UploadPartsQuery(UploadTests.upload, after: nil, limit: 1_000),
         DeduplicatedChunksQuery(RandomOperations.fingerprints.suffix(2), in: photos),
-        BucketSettingQuery(.tags, of: photos),
+        BucketTagsQuery(of: photos),
         BucketUsageQuery(photos), MasterKeysQuery(), ConfigurationQuery(),
         ClusterQuery(),
         TablesQuery(known: TableVersions(layout: LayoutVersion(3), groupTable: 4, nodes: 5)),
@@ -275,7 +275,7 @@ import Wire
             .found(AnyAnswer(ACMEState(revision: 1), to: ACMEStateQuery.self)),
             .found(AnyAnswer([bootstrap.urlKey], to: URLKeysQuery.self)),
             .found(AnyAnswer([1, 2, 3], to: ConfigurationQuery.self)),
-            .found(AnyAnswer([1, 2], to: BucketSettingQuery.self)),
+            .found(AnyAnswer([1, 2], to: BucketTagsQuery.self)),
             .found(
                 AnyAnswer(
                     MasterKeys(generation: 2, wrapping: MasterKeyTests.masterKey(1)),

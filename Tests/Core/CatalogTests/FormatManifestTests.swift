@@ -7,9 +7,9 @@ import Wire
 
 /// Every command and query must have a sample, so none can be added or changed unnoticed.
 @Suite struct FormatManifestTests {
-    /// The formats that each version after the first introduced.
+    /// How the formats that each version after the first introduced begin.
     private static let added: [UInt16: [String]] = [
-        ClusterVersion.bucketTags.rawValue: ["bucket-setting 2"]
+        ClusterVersion.bucketTags.rawValue: ["command 116 ", "query 115 ", "row 72"]
     ]
 
     private static func format(_ kind: String, _ sample: [UInt8]) -> String {
@@ -23,9 +23,11 @@ import Wire
         formats += CatalogFormatTests.queries.map { Self.format("query", $0.encoded) }
         formats += try CatalogFormatTests.answers().map { Self.format("answer", $0.encoded) }
         formats += RowSchema.firstBytes.map { "row \($0)" }
-        formats += BucketSetting.allCases.map { "bucket-setting \($0.rawValue)" }
+        let added = Self.added.mapValues { starts in
+            formats.filter { format in starts.contains { format.hasPrefix($0) } }
+        }
         try FormatManifest.check(
-            "catalog", formats: formats, added: Self.added,
+            "catalog", formats: formats, added: added,
             newest: (ClusterVersion.supported.upperBound.rawValue, ClusterVersion.newestRelease))
     }
 }

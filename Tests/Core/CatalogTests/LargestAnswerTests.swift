@@ -182,7 +182,7 @@ private final class LargestAnswers {
 @Suite struct LargestAnswerTests {
     /// The queries that list nothing. They look up a fixed number of rows.
     private static let lookups = """
-        AccessKey AccountPolicy Applied Branding Bucket BucketSetting Cluster Configuration
+        AccessKey AccountPolicy Applied Branding Bucket BucketTags Cluster Configuration
         BucketUsage DriveRules Retention
         DeduplicatedChunks Drive ShareLink EmailClaim Enrollment Favorites FileUpload GroupTable
         Inbox Item LoginApproval Manifest MasterKeys Mounts Object RepairLedger Restore

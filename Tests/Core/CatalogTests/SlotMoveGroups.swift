@@ -166,7 +166,7 @@ struct SlotMoveGroups {
             AuthorizeDeletions(grace: .zero, chunks: [PlacedChunk(key: lost, homes: homes)]),
         ] { #expect(try self.source.verdicts(of: operation) == [.done]) }
         for name in Self.names {
-            let set = SetBucketSetting(bucket: name, setting: .tags, value: [1])
+            let set = SetBucketTags(bucket: name, value: [1])
             try self.source.send(set)
             try self.source.send(EventQueueTests.watch(name))
             // This queues a scan, and each later write queues its key.

@@ -109,7 +109,7 @@ extension Testbed {
             await $0.withAccess(on: machine) { access, _, deadline in
                 do {
                     try await BucketHandle(bucket, of: access, deadline: deadline)
-                        .setSetting(.tags, to: [1])
+                        .setTags([1])
                     return true
                 } catch AccessError.upgradeRequired { return false }
             }

@@ -3,12 +3,6 @@ import Primitives
 
 /// Per-bucket state that has its own rows.
 extension CatalogView {
-    /// Returns a setting's value, or `nil` if it isn't set.
-    public func setting(
-        _ setting: BucketSetting, of bucket: BucketName
-    ) throws(StoreError) -> [UInt8]? {
-        try self.get(Tables.settings[bucket, setting])?.bytes
-    }
 
     /// Returns a bucket's individually revoked URLs, in order of expiry.
     public func revokedURLs(
@@ -39,5 +33,4 @@ extension CatalogView {
     public func bucketCharges(of drive: BucketName) throws(StoreError) -> BucketCharges {
         try self.get(Tables.charges[drive]) ?? BucketCharges()
     }
-
 }

@@ -30,8 +30,7 @@ import Wire
         // The scan removes what is left of the bucket in the expiry queue.
         if bucket.settings.lifecycle != nil { try LifecycleScan.start(in: self.name, entry) }
         try EventQueue.close(of: bucket, in: entry)
-        let settings = entry.view.scan(Tables.settings.prefix(self.name))
-        while let row = try settings.next() { entry.delete(row.key) }
+        entry.delete(Tables.bucketTags[self.name])
         try entry.quotas.releaseUsage(of: bucket)
         try entry.set(Tables.buckets[self.name], to: nil)
         entry.invalidate(.bucket(self.name))

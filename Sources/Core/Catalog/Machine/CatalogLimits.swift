@@ -88,8 +88,8 @@ public enum CatalogLimits {
     public static let crossOriginRules = 100
     /// The total encoded size of a bucket's CORS rules (Amazon S3, PutBucketCors: 64 KB).
     public static let crossOriginBytes = 64 << 10
-    /// The maximum size of a `BucketSetting`.
-    public static let bucketSettingBytes = 64 << 10
+    /// The maximum size of `BucketTags`.
+    public static let bucketTagsBytes = 64 << 10
     /// The maximum size of an encoded Raft configuration.
     public static let configurationBytes = 4 << 10
 

@@ -13,7 +13,7 @@ public enum CommandTable {
         DeleteBucket.self,
         TransferBucket.self,
         ConfigureBucket.self,
-        SetBucketSetting.self,
+        SetBucketTags.self,
         SetBucketLimit.self,
         ChargeBucket.self,
         RevokeSignedURL.self,

@@ -62,7 +62,7 @@ extension Query where Answer == [UInt8] {
     }
 
     public static func readAnswer(from reader: inout ByteReader) throws(FormatError) -> Answer {
-        Array(try reader.readBytes(field: "answer", limit: CatalogLimits.bucketSettingBytes))
+        Array(try reader.readBytes(field: "answer", limit: CatalogLimits.bucketTagsBytes))
     }
 }
 

@@ -6,7 +6,7 @@ public enum QueryTable {
         // Buckets and signed URLs.
         BucketQuery.self,
         BucketsQuery.self,
-        BucketSettingQuery.self,
+        BucketTagsQuery.self,
         BucketUsageQuery.self,
         RevokedURLsQuery.self,
 

@@ -9,7 +9,7 @@ import Wire
 @Wire public struct ClusterVersion: WireMessage, Hashable, Comparable, CustomStringConvertible {
     /// The base formats.
     public static let first = Self(1)
-    /// Adds `BucketSetting.tags`. It is a separate version for the upgrade test.
+    /// Adds `BucketTags`. It is a separate version for the upgrade test.
     public static let bucketTags = Self(2)
 
     /// The versions of a cluster in which this release can run.

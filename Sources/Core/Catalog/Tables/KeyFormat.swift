@@ -90,7 +90,6 @@ extension UInt16: KeyNumber {}
 extension UInt64: KeyNumber {}
 extension UInt128: KeyNumber {}
 extension Int64: KeyNumber {}
-extension BucketSetting: KeyNumber {}
 extension ChunkQueue: KeyNumber {}
 extension ItemNumber: KeyNumber {}
 extension ManifestID: KeyNumber {}

@@ -16,7 +16,7 @@ public enum RowSchema {
         Tables.nodes.kind, Tables.enrollments.kind, Tables.urlKeys.kind, Tables.backupStatus.kind,
         Tables.restore.kind, Tables.formerLayout.kind, Tables.acme.kind,
         // Objects.
-        Tables.buckets.kind, Tables.bucketsByOwner.kind, Tables.settings.kind, Tables.usages.kind,
+        Tables.buckets.kind, Tables.bucketsByOwner.kind, Tables.bucketTags.kind, Tables.usages.kind,
         Tables.charges.kind, Tables.revokedURLs.kind, Tables.lifecycleScans.kind,
         Tables.objectExpiries.kind, Tables.eventQueues.kind, Tables.events.kind, Tables.heads.kind,
         Tables.versions.kind, Tables.nullVersions.kind, Tables.manifests.kind, Tables.parts.kind,

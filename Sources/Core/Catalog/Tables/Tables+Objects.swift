@@ -9,8 +9,7 @@ extension Tables {
         indexes: { IndexEntries(keys: [Self.bucketsByOwner[$1.owner, $0]]) },
         secret: { StoredSecret(place: .bucket($0), envelope: $1.wrappedKey) })
     static let bucketsByOwner = IndexTable<Key2<Escaped<OwnerID>, Trailing<BucketName>>>(0x41)
-    static let settings = Table<Key2<InBucket, BucketSetting>, BucketSettingValue>(
-        0x48, section: 16)
+    static let bucketTags = Table<InBucket, BucketTags>(0x48, section: 16)
     static let usages = Table<Key2<InBucket, Trailing<OwnerID>>, BucketUsage>(0x7b, section: 36)
     // A charge may be for a bucket that a backup lacks. The leaders charge the others again.
     static let charges = Table<InBucket, BucketCharges>(0x7c, section: 37, isRestored: false)

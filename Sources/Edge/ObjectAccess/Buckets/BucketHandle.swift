@@ -32,17 +32,16 @@ package struct BucketHandle {
         }
     }
 
-    // MARK: Generic settings
+    // MARK: Tags
 
-    /// Returns the encoded value of a setting, or `nil` if it isn't set. The API that offers the
-    /// setting defines its encoding.
+    /// Returns the bucket's tags as the S3 API has encoded them, or `nil` if it has none.
     ///
     /// - Throws: `.noSuchBucket` if the bucket doesn't exist.
-    package func setting(_ setting: BucketSetting) async throws -> [UInt8]? {
-        guard try await self.metadata.hasReached(setting.since, deadline: self.deadline) else {
+    package func tags() async throws -> [UInt8]? {
+        guard try await self.metadata.hasReached(.bucketTags, deadline: self.deadline) else {
             return nil
         }
-        let query = BucketSettingQuery(setting, of: self.name)
+        let query = BucketTagsQuery(of: self.name)
         switch try await self.metadata.query(query, deadline: self.deadline) {
         case .found(let value): return value
         case .absent: return nil
@@ -50,20 +49,18 @@ package struct BucketHandle {
         }
     }
 
-    /// Sets or removes a setting.
+    /// Sets or removes the tags.
     ///
-    /// - Parameter value: At most `CatalogLimits.bucketSettingBytes`, or `nil` to remove the
-    ///   setting.
+    /// - Parameter value: At most `CatalogLimits.bucketTagsBytes`, or `nil` to remove them.
     /// - Throws: `.noSuchBucket` if the bucket doesn't exist, or `.upgradeRequired`.
-    package func setSetting(_ setting: BucketSetting, to value: [UInt8]?) async throws {
-        if value == nil, try await !self.metadata.hasReached(setting.since, deadline: self.deadline)
-        {
+    package func setTags(_ value: [UInt8]?) async throws {
+        if value == nil, try await !self.metadata.hasReached(.bucketTags, deadline: self.deadline) {
             return
         }
-        try await self.metadata.require(setting.since, deadline: self.deadline)
-        let set = SetBucketSetting(bucket: self.name, setting: setting, value: value)
+        try await self.metadata.require(.bucketTags, deadline: self.deadline)
+        let set = SetBucketTags(bucket: self.name, value: value)
         switch try await self.metadata.submit(set, deadline: self.deadline) {
-        case .bucketSettingSet: return
+        case .bucketTagsSet: return
         case .noSuchBucket: throw AccessError.noSuchBucket(self.name)
         }
     }

@@ -44,7 +44,7 @@ package enum BucketOperations {
         guard creation == .created || settings == BucketSettings() && tags.isEmpty else {
             throw S3Refusal(.bucketAlreadyOwnedByYou)
         }
-        if !tags.isEmpty { try await request.bucket(name).setSetting(.tags, to: tags.encoded) }
+        if !tags.isEmpty { try await request.bucket(name).setTags(tags.encoded) }
         for change in changes {
             try await request.changes.audit(change.summary, in: request.bucket(name).read())
         }

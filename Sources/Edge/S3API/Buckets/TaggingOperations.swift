@@ -27,7 +27,7 @@ enum TaggingOperations {
     }
 
     static func get(_ name: BucketName, _ request: S3Request) async throws {
-        let stored = try await request.bucket(name).setting(.tags)
+        let stored = try await request.bucket(name).tags()
         guard let stored else { throw S3Refusal(.noSuchTagSet) }
         do throws(FormatError) {
             await request.respond(try TagSet(decoding: stored).document)
@@ -49,7 +49,7 @@ enum TaggingOperations {
     private static func set(
         _ value: [UInt8]?, of name: BucketName, _ request: S3Request
     ) async throws {
-        try await request.bucket(name).setSetting(.tags, to: value)
+        try await request.bucket(name).setTags(value)
         await request.respond(.noContent)
     }
 }
