@@ -9,7 +9,7 @@ extension ClusterClient {
         of owner: OwnerID, deadline: Instant
     ) async throws(ClusterError) -> [Bucket] {
         let buckets = try await self.gather(deadline: deadline) {
-            BucketsQuery(ListBuckets(owner: owner, after: $0))
+            BucketsQuery(owner: owner, after: $0)
         }
         return buckets.sorted { $0.name < $1.name }
     }
@@ -25,7 +25,7 @@ extension ClusterClient {
     /// Returns all access keys without their secrets, sorted by owner and ID.
     package func accessKeys(deadline: Instant) async throws(ClusterError) -> [AccessKey] {
         let keys = try await self.gather(deadline: deadline) {
-            AccessKeysQuery(ListAccessKeys(after: $0))
+            AccessKeysQuery(after: $0)
         }
         return keys.sorted { ($0.owner, $0.id) < ($1.owner, $1.id) }
     }

@@ -8,7 +8,7 @@ import Wire
     package static let kind = MetaCallKind.storeWork
 
     package let group: GroupID
-    /// See `ListDeletions.isDiskFull`.
+    /// See `DeletionsQuery.isDiskFull`.
     package let isDiskFull: Bool
 }
 

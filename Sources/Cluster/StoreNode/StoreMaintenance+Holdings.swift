@@ -66,9 +66,9 @@ extension StoreMaintenance {
                 do throws(MaintenanceError) {
                     repeat {
                         if Task.isCancelled { return }
-                        let list = ListHoldings(
+                        let list = HoldingsQuery(
                             node: self.node, after: after, limit: CatalogLimits.chunksPerSweep)
-                        let page = try await self.query(HoldingsQuery(list), in: group)
+                        let page = try await self.query(list, in: group)
                         let lost = try await self.missing(among: page.items)
                         try await self.report(lost: lost, in: group)
                         (count, after) = (count + lost.count, page.next)

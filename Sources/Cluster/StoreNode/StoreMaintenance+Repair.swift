@@ -76,10 +76,10 @@ extension StoreMaintenance {
     private func list(_ group: GroupID, after: PendingCopyCursor?, _ pass: inout RepairPass) async {
         // A stale list is harmless: existing copies are only verified, and the group ignores
         // confirmations of unwanted ones.
-        let list = ListPendingCopies(
+        let list = PendingCopiesQuery(
             node: self.node, after: after, limit: self.settings.copiesPerPage)
         do throws(MaintenanceError) {
-            let page = try await self.query(PendingCopiesQuery(list), in: group, .leaderLocal)
+            let page = try await self.query(list, in: group, .leaderLocal)
             pass.listed(page, of: group, isLive: self.cluster.isLive)
         } catch {
             pass.passed(group, through: nil)

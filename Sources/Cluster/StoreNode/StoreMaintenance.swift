@@ -181,21 +181,15 @@ package final class StoreMaintenance: Sendable {
     private func deletions(
         in group: GroupID, after: ChunkKey?
     ) async throws(MaintenanceError) -> DeletionPage {
-        let list = ListDeletions(
+        let list = DeletionsQuery(
             node: self.node, after: after, limit: self.settings.chunksPerDeletion,
             isDiskFull: await self.store.hasLessSpace(than: self.settings.lowSpaceBytes),
             wantsHoldings: self.holdings.withLock { $0.isDue(group, at: self.environment.now) })
         // Most polls find nothing, so start with a cheap read. Confirm any deletions with a
         // linearizable one: a stale state may list a copy that this node has since been told to
         // create.
-        let page = try await self.deletions(list, in: group, .leaderLocal)
-        return page.chunks.isEmpty ? page : try await self.deletions(list, in: group, .linearizable)
-    }
-
-    private func deletions(
-        _ list: ListDeletions, in group: GroupID, _ freshness: Freshness
-    ) async throws(MaintenanceError) -> DeletionPage {
-        try await self.query(DeletionsQuery(list), in: group, freshness)
+        let page = try await self.query(list, in: group, .leaderLocal)
+        return page.chunks.isEmpty ? page : try await self.query(list, in: group, .linearizable)
     }
 
     // MARK: The scan

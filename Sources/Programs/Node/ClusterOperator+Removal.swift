@@ -67,9 +67,9 @@ extension ClusterOperator {
         for group in self.cluster.dataGroups {
             var after: ChunkKey?
             repeat {
-                let list = ListHoldings(
+                let list = HoldingsQuery(
                     node: node, after: after, limit: CatalogLimits.chunksPerSweep)
-                let page = try await self.read(HoldingsQuery(list), in: group)
+                let page = try await self.read(list, in: group)
                 // A node may have both a chunk and a fragment of it, always in the same page.
                 let keys = Set(page.items.map { $0.with(nil) }).sorted()
                 for case .present(let row) in try await self.read(ChunkStatesQuery(keys), in: group)

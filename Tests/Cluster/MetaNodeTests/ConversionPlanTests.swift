@@ -50,7 +50,7 @@ final class ConversionPlanTests {
     /// Follows a store's instructions.
     private func work(_ node: NodeID, digest: UInt64 = 1, source: NodeID? = nil) throws {
         let deletions = try self.view.deletions(
-            ListDeletions(node: node, after: nil, limit: 99, isDiskFull: false))
+            DeletionsQuery(node: node, after: nil, limit: 99, isDiskFull: false))
         try self.group.apply(
             AnyCommand(ConfirmDeletions(node: node, chunks: deletions.chunks.items)))
         for copy in try self.pending(node) {
@@ -70,7 +70,7 @@ final class ConversionPlanTests {
     }
 
     private func pending(_ node: NodeID) throws -> [PendingCopy] {
-        let query = PendingCopiesQuery(ListPendingCopies(node: node, after: nil, limit: 99))
+        let query = PendingCopiesQuery(node: node, after: nil, limit: 99)
         return try query.answer(from: self.view).found?.copies.items ?? []
     }
 

@@ -121,9 +121,9 @@ struct PlacementPlanTests {
         let count = try group.ledger.count
         #expect(!moved.isEmpty && count.copiesPending >= UInt64(moved.count))
         // An unreachable node's copies don't count, and are not deleted.
-        let list = ListDeletions(node: NodeID(5), after: nil, limit: 100, isDiskFull: false)
+        let list = DeletionsQuery(node: NodeID(5), after: nil, limit: 100, isDiskFull: false)
         #expect(
-            try CatalogView(group.store).answer(AnyQuery(DeletionsQuery(list)))
+            try CatalogView(group.store).answer(AnyQuery(list))
                 == .found(AnyAnswer(DeletionPage(chunks: Page()), to: DeletionsQuery.self)))
         // A process with the older layout changes nothing.
         #expect(try self.follow(before, in: group) == 0)

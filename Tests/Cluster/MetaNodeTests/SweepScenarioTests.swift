@@ -170,9 +170,9 @@ struct SweepScenarioTests {
             #expect(world.simulator.now - garbage >= .milliseconds(3_900))
             for machine in world.machines {
                 let node = world.nodes[machine.index]
-                let list = ListDeletions(node: node, after: nil, limit: 10, isDiskFull: false)
+                let list = DeletionsQuery(node: node, after: nil, limit: 10, isDiskFull: false)
                 let told = try await Self.query(
-                    AnyQuery(DeletionsQuery(list)), in: world, through: machine)
+                    AnyQuery(list), in: world, through: machine)
                 #expect(
                     told
                         == .found(
@@ -223,9 +223,9 @@ struct SweepScenarioTests {
                 Issue.record("marked too early")
                 return
             }
-            let list = ListDeletions(
+            let list = DeletionsQuery(
                 node: world.nodes[0], after: nil, limit: 10, isDiskFull: true)
-            _ = try await Self.query(AnyQuery(DeletionsQuery(list)), in: world, through: machine)
+            _ = try await Self.query(AnyQuery(list), in: world, through: machine)
             try await Self.wait(
                 until: { if case .authorized = $0 { true } else { false } }, of: key, in: world,
                 through: machine)

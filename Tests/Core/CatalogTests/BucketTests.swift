@@ -122,12 +122,12 @@ import Testing
             try group.own([name.slot])
             try group.send(create(name, owner: bob))
         }
-        let first = try group.view.buckets(ListBuckets(owner: bob, limit: 2))
+        let first = try group.view.buckets(BucketsQuery(owner: bob, limit: 2))
         #expect(first.map(\.name.text) == ["apple", "mango"])
         let second = try group.view.buckets(
-            ListBuckets(owner: bob, after: first.last?.name, limit: 2))
+            BucketsQuery(owner: bob, after: first.last?.name, limit: 2))
         #expect(second.map(\.name.text) == ["zebra"])
-        #expect(try group.view.buckets(ListBuckets(owner: owner("b"))).isEmpty)
+        #expect(try group.view.buckets(BucketsQuery(owner: owner("b"))).isEmpty)
     }
 
     @Test func `paging lists each of the group's buckets once`() throws {
@@ -142,7 +142,7 @@ import Testing
         var seen: [String] = []
         var after: BucketName?
         while true {
-            let page = try group.view.buckets(ListBuckets(owner: nil, after: after, limit: 7))
+            let page = try group.view.buckets(BucketsQuery(owner: nil, after: after, limit: 7))
             seen += page.map(\.name.text)
             guard let last = page.last else { break }
             after = last.name
@@ -214,7 +214,7 @@ import Testing
         var seen: [String] = []
         var after: AccessKeyID?
         while true {
-            let page = try group.view.accessKeys(ListAccessKeys(after: after, limit: 7))
+            let page = try group.view.accessKeys(AccessKeysQuery(after: after, limit: 7))
             seen += page.map(\.id.text)
             guard let last = page.last else { break }
             after = last.id

@@ -148,12 +148,12 @@ import Wire
     private static let ownQueries: [any Query] = [
         ObjectQuery(key("a"), in: photos, withManifest: true),
         ManifestQuery(ManifestID(rawValue: 4), in: photos), BucketQuery(photos),
-        BucketsQuery(ListBuckets(owner: alice, after: photos, limit: 5)),
+        BucketsQuery(owner: alice, after: photos, limit: 5),
         ObjectsQuery(
             ListObjects(
                 bucket: photos, prefix: [1], delimiter: [2], start: .afterPrefix([3]), limit: 4)),
-        AccessKeyQuery(accessKeyID("AKID")), AccessKeysQuery(ListAccessKeys()),
-        AccessKeysQuery(ListAccessKeys(after: accessKeyID("AKID"), limit: 5)),
+        AccessKeyQuery(accessKeyID("AKID")), AccessKeysQuery(),
+        AccessKeysQuery(after: accessKeyID("AKID"), limit: 5),
         SlotQuery(of: Slot(rawValue: 3)),
         AppliedQuery(),
         ManifestPartsQuery(ManifestID(rawValue: 4), in: photos, from: .min, limit: 5),
@@ -173,13 +173,12 @@ import Wire
         TablesQuery(known: TableVersions(layout: LayoutVersion(3), groupTable: 4, nodes: 5)),
         EnrollmentQuery(NodeID(9)), ACMEStateQuery(),
         NodesQuery(), GroupTableQuery(), FormerLayoutQuery(), URLKeysQuery(),
-        DeletionsQuery(
-            ListDeletions(node: NodeID(3), after: chunkKey(1), limit: 9, isDiskFull: true)),
+        DeletionsQuery(node: NodeID(3), after: chunkKey(1), limit: 9, isDiskFull: true),
         ChunkStatesQuery([chunkKey(1), chunkKey(2)]), RevokedURLsQuery(of: photos),
         RepairLedgerQuery(),
         ChunkSizesQuery(from: Slot(rawValue: 7), thresholdBytes: 8, rowsPerSlot: 9),
-        PendingCopiesQuery(ListPendingCopies(node: NodeID(3), after: nil, limit: 9)),
-        HoldingsQuery(ListHoldings(node: NodeID(3), after: chunkKey(1), limit: 9)),
+        PendingCopiesQuery(node: NodeID(3), after: nil, limit: 9),
+        HoldingsQuery(node: NodeID(3), after: chunkKey(1), limit: 9),
     ]
     static let queries: [AnyQuery] =
         ownQueries.map(AnyQuery.init) + RestoreTests.queries + VersionSamples.queries

@@ -74,9 +74,9 @@ import Testing
         _ source: inout RandomOperations, _ group: CatalogGroup, _ deleted: inout Set<ChunkKey>
     ) throws {
         for node in Self.nodes where source.once(in: 3) {
-            let list = ListDeletions(node: node, after: nil, limit: 100, isDiskFull: false)
+            let list = DeletionsQuery(node: node, after: nil, limit: 100, isDiskFull: false)
             guard
-                let page = try group.view.answer(AnyQuery(DeletionsQuery(list))).found(
+                let page = try group.view.answer(AnyQuery(list)).found(
                     by: DeletionsQuery.self)
             else {
                 continue
@@ -141,9 +141,9 @@ import Testing
             }
         }
         for node in Self.nodes {
-            let list = ListDeletions(node: node, after: nil, limit: 1_000, isDiskFull: false)
+            let list = DeletionsQuery(node: node, after: nil, limit: 1_000, isDiskFull: false)
             guard
-                let page = try group.view.answer(AnyQuery(DeletionsQuery(list))).found(
+                let page = try group.view.answer(AnyQuery(list)).found(
                     by: DeletionsQuery.self)
             else {
                 Issue.record("no page")

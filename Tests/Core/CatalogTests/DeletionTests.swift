@@ -72,9 +72,9 @@ import Testing
     }
 
     private func deletions(_ node: NodeID, _ group: CatalogGroup) throws -> [ChunkKey] {
-        let list = ListDeletions(node: node, after: nil, limit: 10, isDiskFull: false)
+        let list = DeletionsQuery(node: node, after: nil, limit: 10, isDiskFull: false)
         guard
-            let page = try group.view.answer(AnyQuery(DeletionsQuery(list))).found(
+            let page = try group.view.answer(AnyQuery(list)).found(
                 by: DeletionsQuery.self)
         else {
             Issue.record("no page")
@@ -347,9 +347,9 @@ import Testing
         var pages: [[ChunkKey]] = []
         var after: ChunkKey?
         repeat {
-            let list = ListDeletions(node: NodeID(1), after: after, limit: 2, isDiskFull: false)
+            let list = DeletionsQuery(node: NodeID(1), after: after, limit: 2, isDiskFull: false)
             guard
-                let page = try group.view.answer(AnyQuery(DeletionsQuery(list))).found(
+                let page = try group.view.answer(AnyQuery(list)).found(
                     by: DeletionsQuery.self)
             else { break }
             pages.append(page.chunks.items)

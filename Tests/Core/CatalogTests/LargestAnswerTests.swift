@@ -136,7 +136,7 @@ private final class LargestAnswers {
 
     func queryBuckets() throws {
         let upload = self.rows.upload
-        try self.page(BucketsQuery(ListBuckets(owner: nil)), hasMore: \.rows.hasMore)
+        try self.page(BucketsQuery(owner: nil), hasMore: \.rows.hasMore)
         try self.page(ObjectsQuery(ListObjects(bucket: photos)), hasMore: \.hasMore)
         try self.page(VersionsQuery(ListVersions(bucket: photos)), hasMore: \.hasMore)
         try self.page(UploadsQuery(ListUploads(bucket: photos)), hasMore: \.hasMore)
@@ -158,15 +158,15 @@ private final class LargestAnswers {
         try self.rows.world.send(WebhookTests.create(7, on: .root))
         try self.page(WebhooksQuery(of: nil), hasMore: \.rows.hasMore)
         try self.page(TeamsQuery(), hasMore: \.rows.hasMore)
-        try self.page(AccessKeysQuery(ListAccessKeys()), hasMore: \.rows.hasMore)
+        try self.page(AccessKeysQuery(), hasMore: \.rows.hasMore)
         try self.list(UserSessionsQuery(of: ada), limit: CatalogLimits.sessionsPerUser) { $0.count }
         try self.list(JobsQuery(of: ada), limit: CatalogLimits.jobsPerUser) { $0.count }
-        let deletions = ListDeletions(node: NodeID(8), after: nil, limit: limit, isDiskFull: false)
-        try self.page(DeletionsQuery(deletions), hasMore: \.chunks.hasMore)
-        let copies = ListPendingCopies(node: NodeID(9), after: nil, limit: limit)
-        try self.page(PendingCopiesQuery(copies), hasMore: \.copies.hasMore)
+        let deletions = DeletionsQuery(node: NodeID(8), after: nil, limit: limit, isDiskFull: false)
+        try self.page(deletions, hasMore: \.chunks.hasMore)
+        let copies = PendingCopiesQuery(node: NodeID(9), after: nil, limit: limit)
+        try self.page(copies, hasMore: \.copies.hasMore)
         try self.page(
-            HoldingsQuery(ListHoldings(node: NodeID(1), after: nil, limit: limit)),
+            HoldingsQuery(node: NodeID(1), after: nil, limit: limit),
             hasMore: \.hasMore)
         try self.list(ChunkStatesQuery(Array(repeating: chunkKey(1), count: limit)), limit: limit) {
             $0.count

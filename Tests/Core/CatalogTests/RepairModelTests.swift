@@ -103,9 +103,9 @@ import Testing
     /// Confirms deletions on behalf of lost nodes, as the leader does.
     private static func confirmForLost(in world: inout World) throws {
         for node in (1...7).map({ NodeID($0) }) where world.disks[node] == nil {
-            let list = ListDeletions(node: node, after: nil, limit: 100, isDiskFull: false)
+            let list = DeletionsQuery(node: node, after: nil, limit: 100, isDiskFull: false)
             guard
-                let page = try world.group.view.answer(AnyQuery(DeletionsQuery(list))).found(
+                let page = try world.group.view.answer(AnyQuery(list)).found(
                     by: DeletionsQuery.self)
             else {
                 continue
@@ -117,9 +117,9 @@ import Testing
 
     /// Carries out a store's deletions, then its pending copies.
     private static func work(_ node: NodeID, in world: inout World) throws {
-        let deletions = ListDeletions(node: node, after: nil, limit: 100, isDiskFull: false)
+        let deletions = DeletionsQuery(node: node, after: nil, limit: 100, isDiskFull: false)
         guard
-            let page = try world.group.view.answer(AnyQuery(DeletionsQuery(deletions))).found(
+            let page = try world.group.view.answer(AnyQuery(deletions)).found(
                 by: DeletionsQuery.self)
         else {
             Issue.record("no deletions")
@@ -128,9 +128,9 @@ import Testing
         world.disks[node]?.subtract(page.chunks)
         try Self.deliver(
             AnyCommand(ConfirmDeletions(node: node, chunks: page.chunks.items)), in: &world)
-        let list = ListPendingCopies(node: node, after: nil, limit: world.number(1...20))
+        let list = PendingCopiesQuery(node: node, after: nil, limit: world.number(1...20))
         guard
-            let copies = try world.group.view.answer(AnyQuery(PendingCopiesQuery(list))).found(
+            let copies = try world.group.view.answer(AnyQuery(list)).found(
                 by: PendingCopiesQuery.self)
         else {
             Issue.record("no copies")

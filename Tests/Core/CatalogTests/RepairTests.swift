@@ -41,9 +41,9 @@ import Testing
     }
 
     private func pending(_ node: UInt32, _ group: CatalogGroup) throws -> PendingCopyPage {
-        let list = ListPendingCopies(node: NodeID(node), after: nil, limit: 10)
+        let list = PendingCopiesQuery(node: NodeID(node), after: nil, limit: 10)
         guard
-            let page = try group.view.answer(AnyQuery(PendingCopiesQuery(list))).found(
+            let page = try group.view.answer(AnyQuery(list)).found(
                 by: PendingCopiesQuery.self)
         else {
             brokenInvariant("the query returned no page of copies")
@@ -52,9 +52,9 @@ import Testing
     }
 
     private func isToDelete(_ node: UInt32, _ group: CatalogGroup) throws -> Bool {
-        let list = ListDeletions(node: NodeID(node), after: nil, limit: 10, isDiskFull: false)
+        let list = DeletionsQuery(node: NodeID(node), after: nil, limit: 10, isDiskFull: false)
         guard
-            let page = try group.view.answer(AnyQuery(DeletionsQuery(list))).found(
+            let page = try group.view.answer(AnyQuery(list)).found(
                 by: DeletionsQuery.self)
         else {
             brokenInvariant("the query returned no page of deletions")
@@ -243,7 +243,7 @@ import Testing
 
     @Test func `a silent node's holdings include the chunks that no other node has`() throws {
         let group = try Self.group(holders: [1, 2, 3])
-        let query = AnyQuery(HoldingsQuery(ListHoldings(node: NodeID(3), after: nil, limit: 9)))
+        let query = AnyQuery(HoldingsQuery(node: NodeID(3), after: nil, limit: 9))
         try self.place([4, 5, 6], in: group, without: [1, 2, 3])
         #expect(try group.view.answer(query).found(by: HoldingsQuery.self)?.items == [chunkKey(1)])
     }
@@ -271,9 +271,9 @@ import Testing
         let group = try Self.group(holders: [1, 2, 3])
         try group.send(put("b", chunks: [chunk(2, holders: [NodeID(2), NodeID(3)])]))
         func holdings(of node: UInt32, after: ChunkKey? = nil) throws -> HoldingsPage {
-            let list = ListHoldings(node: NodeID(node), after: after, limit: 1)
+            let list = HoldingsQuery(node: NodeID(node), after: after, limit: 1)
             guard
-                let page = try group.view.answer(AnyQuery(HoldingsQuery(list))).found(
+                let page = try group.view.answer(AnyQuery(list)).found(
                     by: HoldingsQuery.self)
             else {
                 brokenInvariant("the query returned no page of holdings")

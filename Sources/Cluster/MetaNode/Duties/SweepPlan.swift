@@ -113,7 +113,7 @@ extension SweepPage {
             in: .deleted, through: clock.date(aged: CatalogLimits.tombstoneLifetime),
             limit: criteria.limit)
         for node in criteria.removed {
-            let list = ListDeletions(
+            let list = DeletionsQuery(
                 node: node, after: nil, limit: criteria.limit, isDiskFull: false)
             let found = try view.deletions(list)
             guard !found.chunks.isEmpty else { continue }

@@ -218,7 +218,7 @@ extension MetaNode {
         guard CallTable.allows(query: request.query.rules, from: caller) else {
             throw CallFailure(.forbidden(to: caller))
         }
-        if let list = (request.query.query as? DeletionsQuery)?.list, list.node == caller.node {
+        if let list = request.query.query as? DeletionsQuery, list.node == caller.node {
             self.activity.storeAsked(
                 list.node, isDiskFull: list.isDiskFull, at: self.environment.now)
             self.activity.note(list.node, wantsHoldings: list.wantsHoldings, of: request.group)
@@ -272,7 +272,7 @@ extension MetaNode {
         let states = self.groupOrder.filter { $0 != .system && self.leads($0) }.compactMap {
             self.states[$0]
         }
-        let list = ListDeletions(node: store, after: nil, limit: 1, isDiskFull: call.isDiskFull)
+        let list = DeletionsQuery(node: store, after: nil, limit: 1, isDiskFull: call.isDiskFull)
         return await self.environment.blocking(.metadata) {
             var hasWork: [GroupID: Bool] = [:]
             for state in states {

@@ -6,12 +6,16 @@ import Wire
 @Wire public struct BucketsQuery: Query {
     public static let rules = QueryRules(tag: 4, mayAnswerFromMemory: false)
 
-    @Label("_") public let list: ListBuckets
+    /// The owner whose buckets are listed by name, or `nil` to list all buckets by slot and name.
+    public let owner: OwnerID?
+    /// The page begins after this bucket.
+    public private(set) var after: BucketName?
+    @Limit(CatalogLimits.bucketPage) public private(set) var limit: Int = CatalogLimits.bucketPage
 
     public func answer(
         from view: CatalogView
     ) throws(StoreError) -> QueryResult<BucketPage> {
-        .found(BucketPage(try view.buckets(self.list), of: try view.ownedSlots()))
+        .found(BucketPage(try view.buckets(self), of: try view.ownedSlots()))
     }
 
     public static func withoutSecrets(_ answer: BucketPage) -> BucketPage {

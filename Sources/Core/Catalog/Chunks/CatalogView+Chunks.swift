@@ -7,7 +7,7 @@ extension CatalogView {
     // MARK: Deletion
 
     /// Returns one page of the chunks that a node must delete.
-    public func deletions(_ list: ListDeletions) throws(StoreError) -> DeletionPage {
+    public func deletions(_ list: DeletionsQuery) throws(StoreError) -> DeletionPage {
         let after = list.after.map { (list.node, $0) }
         let cursor = self.scan(Tables.deletions.prefix(list.node).after(after))
         let chunks = try PageBudget(max(1, list.limit), in: self).page(of: cursor) {
@@ -55,7 +55,7 @@ extension CatalogView {
         try self.contains(Tables.pendingCopies.prefix(node))
     }
 
-    func pendingCopies(_ list: ListPendingCopies) throws(StoreError) -> PendingCopyPage {
+    func pendingCopies(_ list: PendingCopiesQuery) throws(StoreError) -> PendingCopyPage {
         let asOf = try self.applied()?.index ?? .zero
         let after = list.after.map { (list.node, $0.copyCount, $0.key) }
         let cursor = self.scan(Tables.pendingCopies.prefix(list.node).after(after))
@@ -100,7 +100,7 @@ extension CatalogView {
         return page
     }
 
-    func holdings(_ list: ListHoldings) throws(StoreError) -> HoldingsPage {
+    func holdings(_ list: HoldingsQuery) throws(StoreError) -> HoldingsPage {
         let page = try self.chunkRows(
             after: list.after, limit: min(max(1, list.limit), CatalogLimits.chunksPerSweep))
         var held: [ChunkKey] = []

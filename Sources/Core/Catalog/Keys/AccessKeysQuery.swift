@@ -2,16 +2,19 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// Returns one page of the group's access keys.
+/// Returns one page of the group's access keys, ordered by slot and ID.
 @Wire public struct AccessKeysQuery: Query {
     public static let rules = QueryRules(tag: 144, mayAnswerFromMemory: false)
 
-    @Label("_") public let list: ListAccessKeys
+    /// The page begins after this key.
+    public private(set) var after: AccessKeyID?
+    @Limit(CatalogLimits.accessKeyPage)
+    public private(set) var limit: Int = CatalogLimits.accessKeyPage
 
     public func answer(
         from view: CatalogView
     ) throws(StoreError) -> QueryResult<AccessKeyPage> {
-        .found(AccessKeyPage(try view.accessKeys(self.list), of: try view.ownedSlots()))
+        .found(AccessKeyPage(try view.accessKeys(self), of: try view.ownedSlots()))
     }
 
     public static func withoutSecrets(_ answer: AccessKeyPage) -> AccessKeyPage {

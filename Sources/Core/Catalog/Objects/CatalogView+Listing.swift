@@ -28,7 +28,7 @@ extension CatalogView {
 
     /// Returns one page of an owner's buckets by name, or of all buckets by slot and name. Skips
     /// slots that the group doesn't own.
-    public func buckets(_ list: ListBuckets) throws(StoreError) -> Page<Bucket, BucketName> {
+    public func buckets(_ list: BucketsQuery) throws(StoreError) -> Page<Bucket, BucketName> {
         guard let owner = list.owner else {
             return try self.ownedPage(of: Tables.buckets, after: list.after, limit: list.limit)
         }
@@ -46,7 +46,7 @@ extension CatalogView {
     /// Returns one page of access keys. Skips slots that the group doesn't own, whose rows may
     /// still be being imported.
     public func accessKeys(
-        _ list: ListAccessKeys
+        _ list: AccessKeysQuery
     ) throws(StoreError) -> Page<AccessKey, AccessKeyID> {
         try self.ownedPage(of: Tables.accessKeys, after: list.after, limit: list.limit)
     }

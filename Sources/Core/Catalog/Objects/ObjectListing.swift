@@ -24,12 +24,3 @@ public typealias ObjectPage = ListPage<ListedObject, ListStart>
     public let etag: ObjectETag
     @Limit(CatalogLimits.checksumsPerObject) public let checksums: [ObjectChecksum]
 }
-
-/// A request for one page of the group's buckets.
-@Wire public struct ListBuckets: WireMessage, Equatable {
-    /// The owner whose buckets are listed by name, or `nil` to list all buckets by slot and name.
-    public let owner: OwnerID?
-    /// The page begins after this bucket.
-    public private(set) var after: BucketName?
-    @Limit(CatalogLimits.bucketPage) public private(set) var limit: Int = CatalogLimits.bucketPage
-}
