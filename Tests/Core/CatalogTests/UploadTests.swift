@@ -230,7 +230,8 @@ import Wire
         #expect(try group.send(Self.putPart(name, 2, [chunk(2)])) == .noSuchUpload)
         group.pass(CatalogLimits.completedUploadLifetime)
         try group.open(client)
-        _ = try self.open(group)
+        let due = unwrap(try ExpireRows.due(at: group.reading, in: group.view))
+        try group.apply(operation: AnyCommand(due))
         #expect(try group.send(complete) == .noSuchUpload)
     }
 

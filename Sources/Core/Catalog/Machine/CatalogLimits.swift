@@ -189,8 +189,6 @@ public enum CatalogLimits {
     public static let uploadTouchInterval: Duration = .seconds(3_600)
     /// The log time for which the result of a completed upload is kept.
     public static let completedUploadLifetime: Duration = .seconds(86_400)
-    /// The maximum number of expired upload results that one command removes.
-    public static let completedUploadsSwept = 4
     /// The maximum number of open uploads that deleting a bucket aborts. A bucket with more is
     /// treated as not empty.
     public static let uploadsAbortedWithBucket = 1_000

@@ -22,7 +22,7 @@ public enum RowSchema {
         Tables.versions.kind, Tables.nullVersions.kind, Tables.manifests.kind, Tables.parts.kind,
         Tables.manifestReferences.kind, Tables.unreferenced.kind, Tables.unreferencedByAge.kind,
         Tables.uploads.kind, Tables.uploadProgress.kind, Tables.uploadsByAge.kind,
-        Tables.listedUploads.kind, Tables.completedUploads.kind, Tables.completedByAge.kind,
+        Tables.listedUploads.kind, Tables.completedUploads.kind,
         Tables.chunks.kind, Tables.chunkQueues.kind, Tables.deletions.kind,
         Tables.pendingCopies.kind, Tables.fingerprints.kind,
         // Drives.

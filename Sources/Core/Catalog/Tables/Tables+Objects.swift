@@ -66,8 +66,7 @@ extension Tables {
         0x52, section: 7)
     static let completedUploads = Table<Key2<InBucket, UploadID>, CompletedUpload>(
         0x54, section: 8,
-        indexes: { IndexEntries(keys: [Self.completedByAge[$1.completed, $0.0, $0.1]]) })
-    static let completedByAge = IndexTable<Key3<Timestamp, InBucket, UploadID>>(0x55)
+        lifespan: { Lifespan(from: $0.completed, for: CatalogLimits.completedUploadLifetime) })
 
     // MARK: Chunks
 

@@ -106,17 +106,6 @@ extension CatalogView {
         }
     }
 
-    func completedUploads(
-        before time: Timestamp, limit: Int
-    ) throws(StoreError) -> [(UploadName, Timestamp)] {
-        try self.queue(
-            Tables.completedByAge, upTo: time, limit: limit,
-            maxReads: CatalogLimits.sweepPage
-        ).map {
-            (UploadName(bucket: $0.bucket, id: $0.id), $0.time)
-        }
-    }
-
     /// Returns the manifests that became unreferenced by `time`.
     public func unreferencedManifests(
         before time: Timestamp, limit: Int
@@ -126,17 +115,14 @@ extension CatalogView {
         }
     }
 
-    /// Reads a queue, scanning at most `maxReads` entries, including those in other groups' slots.
     private func queue<ID: KeyNumber>(
-        _ table: IndexTable<Key3<Timestamp, InBucket, ID>>, upTo time: Timestamp, limit: Int,
-        maxReads: Int = .max
+        _ table: IndexTable<Key3<Timestamp, InBucket, ID>>, upTo time: Timestamp, limit: Int
     ) throws(StoreError) -> [(time: Timestamp, bucket: BucketName, id: ID)] {
         let cursor = self.scan(table.all)
         var found: [(time: Timestamp, bucket: BucketName, id: ID)] = []
-        for _ in 0..<maxReads {
-            guard found.count < min(limit, CatalogLimits.sweepPage),
-                let (queued, bucket, id) = try cursor.next()?.fields(), queued <= time
-            else { break }
+        while found.count < min(limit, CatalogLimits.sweepPage),
+            let (queued, bucket, id) = try cursor.next()?.fields(), queued <= time
+        {
             if try self.owns(bucket.slot) { found.append((queued, bucket, id)) }
         }
         return found

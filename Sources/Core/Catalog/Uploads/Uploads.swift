@@ -10,7 +10,6 @@ struct Uploads {
     /// - Parameter reservedBytes: The bytes to count against the quota before any part arrives.
     func open(_ upload: Upload, in bucket: BucketName, reservedBytes: UInt64 = 0) throws(StoreError)
     {
-        try self.forgetCompleted()
         let name = UploadName(bucket: bucket, id: upload.id)
         let now = self.entry.now
         self.entry.put(Tables.uploads[name.bucket, name.id], upload)
@@ -60,22 +59,10 @@ struct Uploads {
     func recordCompletion(
         _ head: ObjectHead, of upload: Upload, in name: UploadName
     ) throws(StoreError) {
-        try self.forgetCompleted()
         let now = self.entry.now
         let completed = CompletedUpload(
             key: upload.key, version: head.version, completed: now, size: head.size,
             etag: head.etag, sha256: head.sha256, checksums: head.checksums)
         try self.entry.add(Tables.completedUploads[name.bucket, name.id], completed)
-    }
-
-    /// Deletes a bounded number of expired upload results.
-    func forgetCompleted() throws(StoreError) {
-        let expired = try self.entry.view.completedUploads(
-            before: self.entry.clock.date(aged: CatalogLimits.completedUploadLifetime),
-            limit: CatalogLimits.completedUploadsSwept)
-        for (name, completed) in expired {
-            self.entry.delete(Tables.completedUploads[name.bucket, name.id])
-            self.entry.delete(Tables.completedByAge[completed, name.bucket, name.id])
-        }
     }
 }
