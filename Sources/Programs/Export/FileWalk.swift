@@ -34,7 +34,7 @@ struct FileWalk: Sendable {
             self.enter(.root, at: self.root)
         } else {
             self.objects = RowScan(
-                state, CatalogFamilies.heads, FileRanges.objects(in: bucket.name))
+                state, CatalogFamilies.heads, FileRows.objects(in: bucket.name).keys)
         }
     }
 
@@ -67,7 +67,7 @@ struct FileWalk: Sendable {
         guard self.folders.count <= CatalogLimits.itemDepth else {
             return self.finish(path, error: "the folder is nested too deeply")
         }
-        let children = FileRanges.children(of: folder, in: self.name)
+        let children = FileRows.children(of: folder, in: self.name).keys
         self.folders.append((path, RowScan(self.state, CatalogFamilies.rows, children)))
     }
 
@@ -76,7 +76,7 @@ struct FileWalk: Sendable {
             self.finish(self.root, error: self.objects?.error)
             return nil
         }
-        let prefix = FileRanges.objects(in: self.name).start
+        let prefix = FileRows.objects(in: self.name).keys.start
         let path = self.root + [Self.slash] + key.dropFirst(prefix.count)
         // S3 clients represent a folder as an empty object.
         if path.last == Self.slash, head.size == 0 {

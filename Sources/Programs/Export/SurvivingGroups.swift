@@ -17,7 +17,7 @@ struct SurvivingGroups {
         self.checkCoverage()
         var buckets: [(bucket: Bucket, state: any OrderedReader)] = []
         for (id, state) in self.groups {
-            var scan = RowScan<Bucket>(state, CatalogFamilies.rows, FileRanges.buckets)
+            var scan = RowScan<Bucket>(state, CatalogFamilies.rows, BackupRows.buckets)
             while let (_, bucket) = scan.next() {
                 if self.isLatestOwner(id, of: bucket.name.slot) { buckets.append((bucket, state)) }
             }

@@ -37,9 +37,7 @@ import Wire
     }
 
     public static func withoutSecrets(_ answer: ACMEState) -> ACMEState {
-        var state = answer
-        state.wrappedKeys = []
-        return state
+        answer.with(\.wrappedKeys, [])
     }
 }
 

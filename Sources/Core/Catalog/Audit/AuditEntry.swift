@@ -108,6 +108,17 @@ extension OpenEntry {
         try self.audit(entry, in: drive, ordinal: ordinal)
     }
 
+    /// Writes an audit entry about an account into its own drive, unless there is no origin.
+    ///
+    /// - Parameter actor: Who caused the event, if not the account's user.
+    func audit(
+        _ action: AuditAction, of user: UserName, by actor: UserName? = nil,
+        from origin: RequestOrigin?, ordinal: UInt16 = 0
+    ) throws(StoreError) {
+        let subject = Subject(actor ?? user, origin: origin)
+        try self.audit(action, by: subject, name: user.text, in: user.drive, ordinal: ordinal)
+    }
+
     /// Writes an audit entry. Beyond the `ItemQuota`, it replaces this hour's last such entry of
     /// the same user and action, and says how many it stands for.
     ///

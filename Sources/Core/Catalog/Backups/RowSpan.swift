@@ -32,6 +32,7 @@ public enum FileRows {
         Self.span(Tables.buckets[name], name.slot) { $0 }
     }
 
+    /// A row's key is the start of the range followed by the object's key.
     public static func objects(in bucket: BucketName) -> RowSpan<([UInt8], ObjectHead)> {
         Self.span(Tables.heads.prefix(bucket), bucket.slot) { ($0.1, $1) }
     }

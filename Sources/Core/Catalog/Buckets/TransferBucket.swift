@@ -32,7 +32,7 @@ import Wire
         if old.owner == newOwner { return .bucketTransferred }
         guard old.owner == self.owner.owner else { return .noSuchBucket }
 
-        var bucket = old.with(owner: newOwner)
+        var bucket = old.with(\.owner, newOwner)
         bucket.settings = BucketSettings(publicAccessBlock: .all, ownership: old.settings.ownership)
         if self.newOwner != nil {
             bucket.settings.lifecycle = old.settings.lifecycle
@@ -43,9 +43,7 @@ import Wire
             let scan = LifecycleScan(queued: entry.now, purged: old.version)
             try entry.set(Tables.lifecycleScans[name], to: scan)
         }
-        entry.setBucket(name, bucket)
-        entry.delete(Tables.bucketsByOwner[old.owner, name])
-        entry.put(Tables.bucketsByOwner[newOwner, name])
+        try entry.set(Tables.buckets[name], to: bucket)
         entry.invalidate(.bucket(name))
         _ = try RaiseURLEpoch(of: name).apply(to: entry)
 

@@ -21,7 +21,7 @@ import Wire
         let isSuspended = try entry.view.isDeletionSuspended(by: entry.clock)
         return .chunks(
             try entry.chunks.decide(self.chunks.map(\.key)) { (position, key) throws(StoreError) in
-                guard let before = try entry.view.chunk(key.name, in: key.slot) else {
+                guard let before = try entry.view.chunk(key) else {
                     return .absent
                 }
                 switch before.lifecycle {

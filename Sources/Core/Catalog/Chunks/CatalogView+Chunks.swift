@@ -20,7 +20,7 @@ extension CatalogView {
     }
 
     func state(of key: ChunkKey) throws(StoreError) -> ChunkState {
-        guard case .owned = try self.ownership(of: key.slot) else { return .slotNotOwned }
+        guard try self.owns(key.slot) else { return .slotNotOwned }
         return try self.chunk(key.name, in: key.slot).map { .present($0) } ?? .absent
     }
 
@@ -34,7 +34,7 @@ extension CatalogView {
         var chunks: [ChunkKey] = []
         while chunks.count < limit, let (_, since, key) = try cursor.next()?.fields() {
             guard since <= time else { break }
-            if case .owned = try self.ownership(of: key.slot) { chunks.append(key) }
+            if try self.owns(key.slot) { chunks.append(key) }
         }
         return chunks
     }
@@ -64,7 +64,7 @@ extension CatalogView {
             let (_, copyCount, key) = try pair.fields()
             let place = PendingCopyCursor(copyCount: copyCount, key: key)
             // If the slot has moved, its new owner instructs the node.
-            guard case .owned = try self.ownership(of: place.key.slot),
+            guard try self.owns(place.key.slot),
                 let row = try self.chunk(place.key.name, in: place.key.slot)
             else { return (nil, place) }
             // Rotate the sources by chunk, to spread the load over all holders.

@@ -74,6 +74,7 @@ extension ChunkRow {
         }
         return self.isLive && Set(given).count < given.count
     }
+
     /// Returns whether this row may replace another under the invariants of `ChunkCoding`.
     ///
     /// - Parameter lost: The nodes whose records the command reports as lost or damaged.

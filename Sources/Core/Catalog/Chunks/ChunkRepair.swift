@@ -5,7 +5,7 @@ import Wire
 /// The work that remains until a chunk's copies match the layout.
 ///
 /// **Invariant.** A copy of a live chunk is deleted only after every home of the chunk has a
-/// verified, durable copy. Four rules ensure this, each enforced when an entry is applied:
+/// verified, durable copy. Four rules ensure this, each enforced when a command is applied:
 ///
 /// 1. A node becomes a *holder* when a commit lists it, after its store has synced the chunk, or
 ///    when it reports that it has read its copy back. It stops being a holder as soon as any node

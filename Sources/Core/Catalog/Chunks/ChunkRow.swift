@@ -68,7 +68,7 @@ import Wire
 ///
 /// **Invariant.** A chunk's last copies are deleted only if no reachable manifest references it,
 /// then or later. (`ChunkRepair` covers the deletion of a live chunk's surplus copies.) Four rules
-/// ensure this. Each is enforced when an entry is applied, so it holds on every replica regardless
+/// ensure this. Each is enforced when a command is applied, so it holds on every replica regardless
 /// of any leader, edge, store or clock:
 ///
 /// 1. A chunk becomes `markedForDeletion` only if it was `unreferenced` or had no row, so no

@@ -11,9 +11,6 @@ import Wire
     public func answer(
         from view: CatalogView
     ) throws(StoreError) -> QueryResult<[ChunkState]> {
-        var states: [ChunkState] = []
-        states.reserveCapacity(self.chunks.count)
-        for key in self.chunks { states.append(try view.state(of: key)) }
-        return .found(states)
+        .found(try self.chunks.map(view.state))
     }
 }

@@ -76,9 +76,7 @@ struct Chunks {
             // The leader's placement scan may already have passed this chunk's key.
             let followed = try self.entry.repairLedger().layout
             if layout == .none || layout < followed {
-                var repair = ChunkRepair(since: self.entry.now)
-                repair.isUnplaced = true
-                row.repair = repair
+                row.repair = ChunkRepair(since: self.entry.now, isUnplaced: true)
             }
             self.indexFingerprint(fingerprint, of: chunk, in: slot, &row)
             try self.setRow(of: key, to: row, from: nil)
@@ -116,8 +114,8 @@ struct Chunks {
 
     /// Removes a reference. A chunk that loses its last one is queued to be marked for deletion.
     ///
-    /// Does nothing if the count is already zero: a wrong count must not crash every replica at the
-    /// same entry, and again on each replay. The reference recount finds and corrects such counts.
+    /// Does nothing if the count is already zero: a wrong count must not crash the leader. The
+    /// reference recount finds and corrects such counts.
     func release(_ chunk: ChunkReference, in slot: Slot) throws(StoreError) {
         let key = ChunkKey(slot: slot, name: chunk.name)
         guard let before = try self.entry.view.chunk(chunk.name, in: slot), before.references > 0
@@ -162,16 +160,10 @@ struct Chunks {
         _ chunks: [ChunkKey],
         _ verdict: (_ position: Int, ChunkKey) throws(StoreError) -> ChunkVerdict
     ) throws(StoreError) -> [ChunkVerdict] {
-        var verdicts: [ChunkVerdict] = []
-        verdicts.reserveCapacity(chunks.count)
-        for (position, key) in chunks.enumerated() {
-            guard case .owned = try self.entry.ownership(of: key.slot) else {
-                verdicts.append(.slotNotOwned)
-                continue
-            }
-            verdicts.append(try verdict(position, key))
+        try chunks.enumerated().map { (position, key) throws(StoreError) in
+            guard case .owned = try self.entry.ownership(of: key.slot) else { return .slotNotOwned }
+            return try verdict(position, key)
         }
-        return verdicts
     }
 
     // The ledger.
@@ -191,7 +183,6 @@ struct Chunks {
         ledger.scanNeededFrom = self.entry.index
         self.entry.setRepairLedger(ledger)
     }
-
 }
 
 /// The outcome of a command that handles each of its chunks separately.

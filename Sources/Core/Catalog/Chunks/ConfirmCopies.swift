@@ -29,7 +29,7 @@ import Wire
 
     private func confirm(_ key: ChunkKey, in entry: OpenEntry) throws(StoreError) -> ChunkVerdict {
         let fragment = key.name.fragment
-        guard let before = try entry.view.chunk(key.name, in: key.slot), before.isLive,
+        guard let before = try entry.view.chunk(key), before.isLive,
             before.isWanted(fragment), var repair = before[fragment].repair,
             repair.pendingCopies.contains(self.node), !repair.pendingDeletions.contains(self.node)
         else { return .done }

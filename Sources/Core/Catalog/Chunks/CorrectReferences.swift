@@ -36,7 +36,7 @@ import Wire
     private func apply(
         _ correction: Correction, to key: ChunkKey, in entry: OpenEntry
     ) throws(StoreError) -> ChunkVerdict {
-        let before = try entry.view.chunk(key.name, in: key.slot)
+        let before = try entry.view.chunk(key)
         var row = before ?? Self.unknownRow(for: correction, at: entry.now)
         guard row.corrected <= self.asOf else { return .outdated }
         let (count, overflows) = Int64(clamping: row.references)
@@ -66,10 +66,8 @@ import Wire
 
     /// Returns a row for a referenced chunk that had none. Its holders are unknown.
     private static func unknownRow(for chunk: Correction, at time: Timestamp) -> ChunkRow {
-        var repair = ChunkRepair(since: time)
-        repair.isUnplaced = true
-        return ChunkRow(
+        ChunkRow(
             lifecycle: .referenced(0), sealedLength: chunk.sealedLength, checksum: chunk.checksum,
-            holders: [], repair: repair)
+            holders: [], repair: ChunkRepair(since: time, isUnplaced: true))
     }
 }

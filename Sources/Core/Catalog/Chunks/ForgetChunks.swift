@@ -14,7 +14,7 @@ import Wire
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         .chunks(
             try entry.chunks.decide(self.chunks) { (_, key) throws(StoreError) in
-                guard let row = try entry.view.chunk(key.name, in: key.slot) else { return .done }
+                guard let row = try entry.view.chunk(key) else { return .done }
                 guard case .deleted(let time) = row.lifecycle, row.fragments.isEmpty else {
                     return .notMarked
                 }

@@ -31,7 +31,7 @@ import Wire
 
     /// Marks a chunk whose last reference was removed.
     private func mark(_ key: ChunkKey, in entry: OpenEntry) throws(StoreError) -> ChunkVerdict {
-        guard let before = try entry.view.chunk(key.name, in: key.slot) else { return .absent }
+        guard let before = try entry.view.chunk(key) else { return .absent }
         switch before.lifecycle {
         case .referenced: return .referenced
         case .unreferenced(let since):
@@ -49,7 +49,7 @@ import Wire
     private func mark(
         _ key: ChunkKey, heldBy holder: NodeID, in entry: OpenEntry
     ) throws(StoreError) -> ChunkVerdict {
-        let (before, fragment) = (try entry.view.chunk(key.name, in: key.slot), key.name.fragment)
+        let (before, fragment) = (try entry.view.chunk(key), key.name.fragment)
         // No manifest can reference a chunk without a row, because a group adopts a slot only after
         // importing all its rows.
         let since = ChunkLifecycle.Unreferenced(index: entry.index, time: entry.now)

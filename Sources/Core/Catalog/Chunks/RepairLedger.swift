@@ -76,7 +76,7 @@ import Wire
 
     public static func += (a: inout Self, b: Self) { a.combine(b) { $0 &+ $1 } }
 
-    /// Subtracts, saturating at zero: a wrong count must not crash every replica at the same entry.
+    /// Subtracts, saturating at zero: a wrong count must not crash the leader.
     public static func -= (a: inout Self, b: Self) { a.combine(b) { $0 - min($0, $1) } }
 
     private mutating func combine(_ other: Self, _ combined: (UInt64, UInt64) -> UInt64) {

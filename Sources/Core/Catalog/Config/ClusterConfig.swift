@@ -1,4 +1,3 @@
-import HTTPSyntax
 import OrderedStorage
 import Primitives
 import Wire
@@ -18,12 +17,6 @@ import Wire
     public internal(set) var changed: Timestamp? = nil
     /// The revision that last changed a field with `ConfigField.isAnnounced`, or 0.
     public internal(set) var announced: UInt64 = 0
-
-    func with(wrappedSecret: [UInt8]?) -> Self {
-        var row = self
-        row.wrappedSecret = wrappedSecret
-        return row
-    }
 }
 
 /// A section's values, with its defaults filled in.
@@ -43,7 +36,6 @@ import Wire
     public func days(_ name: String) -> Duration? {
         self.number(name).map { .seconds($0 * 86_400) }
     }
-    public func url(_ name: String) -> HTTPURL? { HTTPURL(self[name]) }
 
     public func isSet(_ field: ConfigField) -> Bool {
         field.kind == .secret ? self.hasSecret : self.row.values[field.name] != nil
@@ -83,7 +75,7 @@ import Wire
     public static func withoutSecrets(_ answer: ClusterConfig) -> ClusterConfig {
         var config = answer
         config.rows = answer.rows.mapValues {
-            $0.with(wrappedSecret: $0.wrappedSecret.map { _ in [] })
+            $0.with(\.wrappedSecret, $0.wrappedSecret.map { _ in [] })
         }
         return config
     }

@@ -22,11 +22,9 @@ import Wire
         var budget = PageBudget(self.files.count, in: view)
         var answers: [UploadPreflight] = []
         for file in self.files where !budget.isSpent {
-            var query = UploadPreflightQuery(
-                for: file.sizeBytes, at: file.path, in: self.drive, by: self.subject)
-            query.now = self.now
-            query.precondition = file.precondition
-            query.createsParents = true
+            let query = UploadPreflightQuery(
+                for: file.sizeBytes, at: file.path, in: self.drive, by: self.subject, now: self.now,
+                precondition: file.precondition, createsParents: true)
             let answer: UploadPreflight = try query.answer(in: drive, from: view)
             budget.step(adding: answer, to: &answers)
         }

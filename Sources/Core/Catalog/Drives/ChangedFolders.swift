@@ -14,8 +14,8 @@ final class ChangedFolders {
 
     /// The cached folders, by row key.
     private var folders: [[UInt8]: Folder] = [:]
-    /// The keys of modified folders, in order of first modification, so that all replicas write
-    /// them in the same order.
+    /// The keys of modified folders, in order of first modification, so that they are written in a
+    /// deterministic order.
     private var changed: [RowKey<Item>] = []
 
     private var keys: [ItemNumber: RowKey<Item>] = [:]

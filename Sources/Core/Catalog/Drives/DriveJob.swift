@@ -58,13 +58,7 @@ import Wire
         self.totalItems = totalItems
         self.totalBytes = totalBytes
     }
-}
 
-extension DriveJob {
     /// Returns the job with `updated` set to `time`.
-    public func recorded(at time: Timestamp) -> DriveJob {
-        var job = self
-        job.updated = time
-        return job
-    }
+    public func recorded(at time: Timestamp) -> DriveJob { self.with(\.updated, time) }
 }

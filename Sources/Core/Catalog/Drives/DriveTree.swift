@@ -2,7 +2,7 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// The mutable tree of one drive while a log entry is applied.
+/// The mutable tree of one drive while a log entry is evaluated.
 ///
 /// Each change writes the item, and updates the sums and the change number of all its ancestors. A
 /// folder's change number therefore shows whether any descendant has changed.

@@ -234,13 +234,7 @@ struct FoundPath {
     /// Returns whether a user with this access may see the item. Items that were deleted before the
     /// user got access are hidden.
     func isVisible(with access: ItemAccess) -> Bool {
-        self.items.allSatisfy { item in
-            if case .deleted = item.state {
-                access.seesHistory(at: item.placedChange)
-            } else {
-                true
-            }
-        }
+        self.items.allSatisfy { $0.isPresent || access.seesHistory(at: $0.placedChange) }
     }
 
     /// Checks that the missing names can be created.

@@ -5,19 +5,10 @@ import Wire
 /// Directs a `PutFile` to store its content as an old version of a file that was moved from another
 /// drive.
 @Wire public struct ImportedVersion: WireMessage, Equatable {
-    /// The position in the source's list of versions, where 0 is the newest.
-    let rank: UInt16
-    let original: FileVersion
-
-    /// Creates the import of one version.
-    ///
-    /// - Parameters:
-    ///   - original: A version returned by a `FileVersionsQuery` with `includesReaders`.
-    ///   - rank: Its position in that result.
-    public init(_ original: FileVersion, rank: UInt16) {
-        self.rank = rank
-        self.original = original
-    }
+    /// A version returned by a `FileVersionsQuery` with `includesReaders`.
+    @Label("_") public let original: FileVersion
+    /// Its position in that result, where 0 is the newest.
+    public let rank: UInt16
 
     /// The version's ID in the new drive. It is lower than any ID from a log entry, so it sorts
     /// before the file's content. It depends only on the original, so a resumed move adds no

@@ -161,8 +161,7 @@ import Wire
 
     public init(isImplicit: Bool = false) { self.isImplicit = isImplicit }
 
-    /// Applies a delta without trapping on overflow: a wrong sum must not crash all voters of a
-    /// group at the same entry.
+    /// Applies a delta without trapping on overflow: a wrong sum must not crash the leader.
     mutating func add(_ difference: FolderDelta) {
         self.bytes = self.bytes.adding(difference.bytes)
         self.files = self.files.adding(difference.files)

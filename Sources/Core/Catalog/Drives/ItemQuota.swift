@@ -81,9 +81,7 @@ struct ItemQuota {
 
     private var isByOwner: Bool {
         guard let subject = self.tree.subject else { return true }
-        guard subject.link == nil else { return false }
-        return subject.user.owner == self.tree.owner
-            || subject.teams.contains { $0.role == .manager && $0.team.owner == self.tree.owner }
+        return subject.link == nil && subject.manages(self.tree.owner)
     }
 
     private func chargeLink(_ growth: UInt64, limit: UInt64) throws(StoreError) -> DriveRefusal? {

@@ -52,7 +52,7 @@ import Wire
                 declared.modifiedNanoseconds ?? details.modifiedNanoseconds
         } else {
             details.modifiedNanoseconds = self.modifiedNanoseconds
-            head = head.copied(as: head.version, at: head.modified, self.attributes)
+            head.attributes = self.attributes
         }
         return try tree.update("metadata", of: target, if: self.precondition) {
             $0.content = .file(StoredFile(head: head, details: details))

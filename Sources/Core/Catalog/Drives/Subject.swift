@@ -20,6 +20,12 @@ import Wire
     public var link: TokenHash?
     /// Whether the request is a rewind, a cleanup or a move. An owner's is no `MassChange`.
     public var isHarmless = false
+
+    /// Returns whether the user is this owner, or a manager of this team.
+    func manages(_ owner: OwnerID) -> Bool {
+        self.user.owner == owner
+            || self.teams.contains { $0.team.owner == owner && $0.role == .manager }
+    }
 }
 
 /// A user's role in a team. It applies to the drives that the team owns. Items shared with the team

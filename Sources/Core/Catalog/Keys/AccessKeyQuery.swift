@@ -13,7 +13,7 @@ import Wire
     public func answer(
         from view: CatalogView
     ) throws(StoreError) -> QueryResult<AccessKey> {
-        try view.accessKey(self.id).map { .found($0) } ?? .absent
+        QueryResult(try view.accessKey(self.id))
     }
 
     public static func withoutSecrets(_ answer: AccessKey) -> AccessKey {

@@ -5,34 +5,20 @@ import Wire
 @Wire public struct AccessKey: WireMessage, Equatable {
     public let id: AccessKeyID
     public let owner: OwnerID
-    public private(set) var state: AccessKeyState
-    @Limit(CatalogLimits.wrappedBytes) public private(set) var wrappedSecret: [UInt8]
+    public internal(set) var state: AccessKeyState
+    @Limit(CatalogLimits.wrappedBytes) public internal(set) var wrappedSecret: [UInt8]
     /// The owner's `User.keyEpoch` when the key was created, or 0 if the owner wasn't a user.
     public private(set) var epoch: UInt32 = 0
     /// The key's limits, or `nil` if it has all of its owner's rights.
     public private(set) var scope: KeyScope?
-}
 
-extension AccessKey {
-    public var withoutSecret: AccessKey { self.with(wrappedSecret: []) }
+    public var withoutSecret: AccessKey { self.with(\.wrappedSecret, []) }
 
     /// Returns whether a password change has revoked the key.
     ///
     /// - Parameter user: The key's owner, or `nil` if the owner isn't a user.
     public func isRevoked(by user: User?) -> Bool {
         self.epoch != user?.keyEpoch ?? 0
-    }
-
-    func with(wrappedSecret: [UInt8]) -> AccessKey {
-        var key = self
-        key.wrappedSecret = wrappedSecret
-        return key
-    }
-
-    func with(_ state: AccessKeyState) -> AccessKey {
-        var key = self
-        key.state = state
-        return key
     }
 }
 
@@ -51,12 +37,12 @@ public enum AccessKeyState: UInt8, WireMessage {
     @Limit(CatalogLimits.publicKeyBytes) public let publicKey: [UInt8]
     /// The private key, wrapped by the master key. It is empty if it was omitted from an answer, or
     /// if an owner supplied the key.
-    @Limit(CatalogLimits.wrappedBytes) public let wrappedPrivateKey: [UInt8]
+    @Limit(CatalogLimits.wrappedBytes) public internal(set) var wrappedPrivateKey: [UInt8]
     /// The scope of an owner-supplied key. It is `nil` for the cluster's keys, whose URLs carry a
     /// policy issued by the cluster.
     public private(set) var grant: URLKeyGrant?
 
-    public var withoutPrivateKey: URLKey { self.with(wrappedPrivateKey: []) }
+    public var withoutPrivateKey: URLKey { self.with(\.wrappedPrivateKey, []) }
 
     /// The public key without the names of its owner, buckets and folders, for cache nodes.
     public var anonymized: URLKey {
@@ -65,12 +51,6 @@ public enum AccessKeyState: UInt8, WireMessage {
             OwnerID("anonymous").flatMap { URLKeyGrant(owner: $0, onlySHA256: grant.onlySHA256) }
         }
         return key
-    }
-
-    func with(wrappedPrivateKey: [UInt8]) -> URLKey {
-        URLKey(
-            id: self.id, algorithm: self.algorithm, publicKey: self.publicKey,
-            wrappedPrivateKey: wrappedPrivateKey, grant: self.grant)
     }
 }
 

@@ -29,51 +29,38 @@ struct Secrets {
 
     /// Stores a rewrapped secret. Returns false if the row no longer holds the old one.
     func replace(_ secret: RewrappedSecret) throws(StoreError) -> Bool {
-        let entry = self.entry
+        func replace<Row: WireMessage>(
+            _ field: WritableKeyPath<Row, [UInt8]>, at key: RowKey<Row>
+        ) throws(StoreError) -> Bool {
+            guard var row = try self.entry.view.get(key), row[keyPath: field] == secret.old else {
+                return false
+            }
+            row[keyPath: field] = secret.new
+            self.entry.put(key, row)
+            return true
+        }
         switch secret.place {
         case .bucket(let name):
-            guard let bucket = try entry.anyBucket(name), bucket.wrappedKey == secret.old else {
-                return false
-            }
-            entry.setBucket(name, bucket.with(wrappedKey: secret.new))
-        case .accessKey(let id):
-            guard let key = try entry.view.accessKey(id), key.wrappedSecret == secret.old else {
-                return false
-            }
-            entry.put(Tables.accessKeys[id], key.with(wrappedSecret: secret.new))
+            self.entry.forgetCachedBuckets()
+            return try replace(\.wrappedKey, at: Tables.buckets[name])
+        case .accessKey(let id): return try replace(\.wrappedSecret, at: Tables.accessKeys[id])
         case .urlKey(let id):
-            let keys = try entry.view.urlKeys()
-            guard let key = keys.first(where: { $0.id == id }), key.wrappedPrivateKey == secret.old
-            else { return false }
-            entry.put(Tables.urlKeys[Array(id.utf8)], key.with(wrappedPrivateKey: secret.new))
-        case .acme:
-            var state = try entry.view.acmeState()
-            guard state.wrappedKeys == secret.old else { return false }
-            state.wrappedKeys = secret.new
-            entry.put(Tables.acme.key, state)
-        case .firstAccessKey(let id):
-            guard let cluster = try entry.view.cluster(), let key = cluster.firstAccessKey,
-                key.id == id, key.wrappedSecret == secret.old
-            else { return false }
-            let row = Cluster(
-                id: cluster.id, created: cluster.created,
-                firstAccessKey: key.with(wrappedSecret: secret.new))
-            entry.put(Tables.cluster.key, row)
-        case .webhook(let id):
-            guard let webhook = try entry.view.get(id.key), webhook.wrappedSecret == secret.old
-            else { return false }
-            entry.put(id.key, webhook.with(wrappedSecret: secret.new))
-        case .twoFactor(let user):
-            guard let factor = try entry.view.users.twoFactor(of: user),
-                factor.wrappedSecret == secret.old
-            else { return false }
-            entry.put(Tables.twoFactors[user], factor.with(wrappedSecret: secret.new))
+            return try replace(\.wrappedPrivateKey, at: Tables.urlKeys[Array(id.utf8)])
+        case .acme: return try replace(\.wrappedKeys, at: Tables.acme.key)
+        case .webhook(let id): return try replace(\.wrappedSecret, at: id.key)
+        case .twoFactor(let user): return try replace(\.wrappedSecret, at: Tables.twoFactors[user])
         case .config(let section):
             let key = Tables.config(section)
-            guard let row = try entry.view.get(key), row.wrappedSecret == secret.old else {
+            guard let row = try self.entry.view.get(key), row.wrappedSecret == secret.old else {
                 return false
             }
-            entry.put(key, row.with(wrappedSecret: secret.new))
+            self.entry.put(key, row.with(\.wrappedSecret, secret.new))
+        case .firstAccessKey(let id):
+            guard var cluster = try self.entry.view.cluster(), let key = cluster.firstAccessKey,
+                key.id == id, key.wrappedSecret == secret.old
+            else { return false }
+            cluster.firstAccessKey?.wrappedSecret = secret.new
+            self.entry.put(Tables.cluster.key, cluster)
         }
         return true
     }

@@ -2,7 +2,7 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// Changes the locks of one drive while a log entry is applied.
+/// Changes the locks of one drive while a log entry is evaluated.
 ///
 /// In every method, `items` are an item's ancestors from the root down, followed by the item.
 struct DriveLocks {

@@ -4,7 +4,7 @@ import Primitives
 import Wire
 
 /// Typed, read-only access to a group's rows. The underlying reader can be the live state, a
-/// snapshot, or the state overlaid with the writes of an entry being applied.
+/// snapshot, or the state overlaid with the writes of an entry being evaluated.
 ///
 /// Every read throws `StoreError` if the store fails or a row is corrupt.
 public struct CatalogView: Sendable {
@@ -194,6 +194,10 @@ public struct CatalogView: Sendable {
     /// Returns the row of a chunk, given its name or that of any of its fragments.
     public func chunk(_ name: ChunkName, in slot: Slot) throws(StoreError) -> ChunkRow? {
         try self.get(Tables.chunks[ChunkKey(slot: slot, name: name.whole)])
+    }
+
+    func chunk(_ key: ChunkKey) throws(StoreError) -> ChunkRow? {
+        try self.chunk(key.name, in: key.slot)
     }
 
     /// Returns the result of decoding a file's content, or `nil` if it hasn't been decoded yet.

@@ -7,8 +7,3 @@ import Wire
 /// never change. Equivalent outcomes have the same tag and name in every command. An enum without
 /// associated values uses its tags as raw values.
 public protocol CommandOutcome: WireMessage, Equatable {}
-
-extension ByteReader {
-    /// The error for an unknown outcome tag that was just read.
-    var unknownOutcome: FormatError { .invalid(field: "command result", offset: self.offset - 1) }
-}

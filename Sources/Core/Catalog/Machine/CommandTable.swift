@@ -1,6 +1,6 @@
 import Primitives
 
-/// The registry of all command types that a log may contain.
+/// The registry of all command types that a leader evaluates.
 public enum CommandTable {
     public static let commands: [any Command.Type] = [
         // Any group.

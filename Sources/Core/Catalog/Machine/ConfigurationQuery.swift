@@ -9,7 +9,7 @@ import Wire
     public func answer(
         from view: CatalogView
     ) throws(StoreError) -> QueryResult<[UInt8]> {
-        try view.configuration().map { .found($0) } ?? .absent
+        QueryResult(try view.configuration())
     }
 
     public static func readAnswer(

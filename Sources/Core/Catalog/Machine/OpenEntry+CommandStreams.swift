@@ -40,16 +40,11 @@ extension OpenEntry {
         guard identity.sequence >= stream.firstUnacknowledged else {
             return .refused(.streamUnknown)
         }
-        self.advance(&stream, past: identity)
-        self.touch(identity.stream, stream)
-        return .new
-    }
-
-    private func advance(_ stream: inout CommandStream, past identity: CommandIdentity) {
-        stream.firstUnacknowledged = max(
-            stream.firstUnacknowledged, identity.firstUnacknowledged)
+        stream.firstUnacknowledged = max(stream.firstUnacknowledged, identity.firstUnacknowledged)
         stream.firstUnused = max(stream.firstUnused, identity.sequence + 1)
+        self.touch(identity.stream, &stream)
         self.streams[identity.stream] = StreamState(stream: stream, isChanged: true)
+        return .new
     }
 
     func record(_ result: CommandResult, of identity: CommandIdentity) {
@@ -86,14 +81,10 @@ extension OpenEntry {
 
     /// Returns the stream, or `nil` if there is none. An expired stream is removed.
     private func stream(_ id: CommandStreamID) throws(StoreError) -> CommandStream? {
-        let state: StreamState
-        if let known = self.streams[id] {
-            state = known
-        } else {
-            state = StreamState(stream: try self.view.stream(id))
-            self.streams[id] = state
+        if self.streams[id] == nil {
+            self.streams[id] = StreamState(stream: try self.view.stream(id))
         }
-        guard let stream = state.stream else { return nil }
+        guard let stream = self.streams[id]?.stream else { return nil }
         guard self.clock.age(of: stream.lastUsed) <= CatalogLimits.streamLifetime else {
             try self.removeStream(id, lastUsed: stream.lastUsed)
             return nil
@@ -101,13 +92,11 @@ extension OpenEntry {
         return stream
     }
 
-    private func touch(_ id: CommandStreamID, _ stream: CommandStream) {
+    private func touch(_ id: CommandStreamID, _ stream: inout CommandStream) {
         if .zero..<CatalogLimits.streamTouchInterval ~= self.now - stream.lastUsed { return }
         self.delete(Tables.streamsByLastUse[stream.lastUsed, id])
         self.put(Tables.streamsByLastUse[self.now, id])
-        var stream = stream
         stream.lastUsed = self.now
-        self.streams[id] = StreamState(stream: stream, isChanged: true)
     }
 
     /// Removes a bounded number of expired streams. If the group is at its limit and none has

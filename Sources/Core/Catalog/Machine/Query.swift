@@ -73,6 +73,9 @@ public enum QueryResult<Answer: Equatable & Sendable>: Equatable, Sendable {
     case absent
     case noSuchBucket
 
+    /// Creates `.found`, or `.absent` for `nil`.
+    init(_ answer: Answer?) { self = answer.map(Self.found) ?? .absent }
+
     public var found: Answer? {
         if case .found(let answer) = self { answer } else { nil }
     }

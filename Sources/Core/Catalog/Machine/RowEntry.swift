@@ -71,7 +71,7 @@ extension RowEntry: WireMessage {
 
     public init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(Self.formatVersion)
-        self.time = try reader.readTimestamp()
+        self.time = try Timestamp(from: &reader)
         var batch = WriteBatch()
         for _ in 0..<(try reader.read(UInt32.self)) {
             try Self.readChange(from: &reader, into: &batch)

@@ -64,13 +64,13 @@ import Wire
     public let name: BucketName
     /// Distinguishes the bucket from earlier ones with the same name, which had different keys.
     public let version: VersionID
-    public private(set) var owner: OwnerID
+    public internal(set) var owner: OwnerID
     /// When the bucket was created. A restore resets it for drives, which gives them a new restore
     /// generation.
     public internal(set) var created: Timestamp
     /// The bucket's key, wrapped by the master key. It is empty if it was omitted from an answer.
-    @Limit(CatalogLimits.wrappedBytes) public private(set) var wrappedKey: [UInt8]
-    public private(set) var revocations: URLRevocationState
+    @Limit(CatalogLimits.wrappedBytes) public internal(set) var wrappedKey: [UInt8]
+    public internal(set) var revocations: URLRevocationState
     @Limit(CatalogLimits.crossOriginRules) public var crossOrigin: [CrossOriginRule]
     public var versioning: Versioning
     public var settings: BucketSettings
@@ -101,31 +101,9 @@ import Wire
         self.isDrive = isDrive
     }
 
-    public var withoutKey: Bucket { self.with(wrappedKey: []) }
+    public var withoutKey: Bucket { self.with(\.wrappedKey, []) }
 
-    public var withoutCrossOrigin: Bucket {
-        var bucket = self
-        bucket.crossOrigin = []
-        return bucket
-    }
-
-    func with(wrappedKey: [UInt8]) -> Bucket {
-        var bucket = self
-        bucket.wrappedKey = wrappedKey
-        return bucket
-    }
-
-    func with(owner: OwnerID) -> Bucket {
-        var bucket = self
-        bucket.owner = owner
-        return bucket
-    }
-
-    func with(revocations: URLRevocationState) -> Bucket {
-        var bucket = self
-        bucket.revocations = revocations
-        return bucket
-    }
+    public var withoutCrossOrigin: Bucket { self.with(\.crossOrigin, []) }
 
     private var isWellFormed: Bool { CrossOriginRule.areWithinLimits(self.crossOrigin) }
 }
@@ -163,5 +141,5 @@ import Wire
     public let id: ClusterID
     public let created: Timestamp
     /// The initial access key, until its data group has stored it.
-    public let firstAccessKey: AccessKey?
+    public internal(set) var firstAccessKey: AccessKey?
 }

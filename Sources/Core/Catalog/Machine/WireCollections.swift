@@ -9,6 +9,13 @@ extension WireMessage {
         self.encode(into: &writer)
         return writer.bytes
     }
+
+    /// Returns a copy with one field changed.
+    func with<Field>(_ field: WritableKeyPath<Self, Field>, _ value: Field) -> Self {
+        var copy = self
+        copy[keyPath: field] = value
+        return copy
+    }
 }
 
 extension ByteWriter {
@@ -44,19 +51,5 @@ extension ByteReader {
         _ type: Message.Type = Message.self
     ) throws(FormatError) -> Message? {
         try self.readBool(field: "presence") ? try Message(from: &self) : nil
-    }
-
-    mutating func readTimestamp() throws(FormatError) -> Timestamp {
-        Timestamp(milliseconds: try self.read())
-    }
-
-    /// Reads text whose length in bytes is within `bounds`.
-    mutating func readString(
-        field: String, bounds: ClosedRange<Int>
-    ) throws(FormatError) -> String {
-        let at = self.offset
-        let text = try self.readString(field: field, limit: bounds.upperBound)
-        guard text.utf8.count >= bounds.lowerBound else { throw .invalid(field: field, offset: at) }
-        return text
     }
 }

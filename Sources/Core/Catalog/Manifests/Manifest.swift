@@ -13,9 +13,7 @@ import Wire
     /// Parts stored in separate rows (`ManifestPart`), which readers fetch page by page. Rows that
     /// the table doesn't list aren't part of the manifest.
     @Tag(3) case parts(PartTable)
-}
 
-extension Manifest {
     var isInline: Bool {
         switch self {
         case .inline: true

@@ -14,6 +14,6 @@ import Wire
     public func answer(
         from view: CatalogView
     ) throws(StoreError) -> QueryResult<Manifest> {
-        try view.manifest(self.manifest, in: self.bucket).map { .found($0) } ?? .absent
+        QueryResult(try view.manifest(self.manifest, in: self.bucket))
     }
 }

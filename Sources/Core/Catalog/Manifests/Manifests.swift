@@ -46,17 +46,15 @@ struct Manifests {
     /// Deletes an unreferenced manifest. Chunks are released immediately, and parts later by the
     /// sweep.
     ///
-    /// Does nothing if a wrong count has left the manifest missing: that must not crash every
-    /// replica at the same entry. The reference recount finds the chunks whose counts are then too
-    /// high.
+    /// Does nothing if a wrong count has left the manifest missing: that must not crash the leader.
+    /// The reference recount finds the chunks whose counts are then too high.
     private func delete(_ id: ManifestID, in bucket: BucketName) throws(StoreError) {
         try self.deleteThumbnail(of: id, in: bucket)
         guard let manifest = try self.entry.view.manifest(id, in: bucket) else { return }
         self.entry.delete(Tables.manifests[bucket, id])
         switch manifest {
         case .inline: break
-        case .chunks(let chunks):
-            for chunk in chunks { try self.entry.chunks.release(chunk, in: bucket.slot) }
+        case .chunks(let chunks): try self.release(.chunks(chunks), in: bucket)
         case .parts: self.queueForSweep(.all, of: id, in: bucket)
         }
     }

@@ -39,12 +39,6 @@ import Wire
         public var sizeBytes: UInt64 { UInt64(self.count) * self.partBytes }
         public var last: PartNumber { PartNumber(stored: self.first.rawValue + self.count - 1) }
 
-        init(first: PartNumber, count: UInt16 = 1, partBytes: UInt64) {
-            self.first = first
-            self.count = count
-            self.partBytes = partBytes
-        }
-
         /// Appends the part if it continues the run, and returns whether it did.
         mutating func extend(_ number: PartNumber, of sizeBytes: UInt64) -> Bool {
             guard self.last.next == number, self.partBytes == sizeBytes else { return false }
@@ -77,7 +71,7 @@ import Wire
         if !self.runs.isEmpty, self.runs[self.runs.count - 1].extend(number, of: sizeBytes) {
             return true
         }
-        self.runs.append(Run(first: number, partBytes: sizeBytes))
+        self.runs.append(Run(first: number, count: 1, partBytes: sizeBytes))
         return true
     }
 

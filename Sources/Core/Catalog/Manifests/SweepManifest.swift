@@ -25,8 +25,9 @@ import Wire
         // Bound the lookups, not the parts found: a miss costs as much as a hit.
         for _ in 0..<CatalogLimits.partsPerSweep {
             guard let range = parts.ranges.first, entry.hasSpareRows else { break }
-            let part = try entry.view.firstPart(
-                of: name.manifest, in: name.bucket, from: range.lowerBound)
+            let part = try entry.view.parts(
+                of: name.manifest, in: name.bucket, from: range.lowerBound, limit: 1
+            ).first
             if let part, part.number <= range.upperBound {
                 try entry.manifests.delete(part, of: name.manifest, in: name.bucket)
                 parts.removeThrough(part.number)

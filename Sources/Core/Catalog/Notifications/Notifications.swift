@@ -2,7 +2,7 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// Queues notifications while a log entry is applied.
+/// Queues notifications while a log entry is evaluated.
 struct Notifications {
     let entry: OpenEntry
 

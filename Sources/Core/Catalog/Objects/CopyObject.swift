@@ -50,11 +50,7 @@ import Wire
         // last reference.
         try entry.objects.supersede(current, of: self.key, in: bucket)
 
-        var head = ObjectHead(
-            version: entry.version(in: bucket), manifest: source.manifest,
-            isInline: source.isInline, sealedFor: source.sealedFor, size: source.size,
-            modified: entry.now, etag: source.etag, sha256: source.sha256,
-            checksums: source.checksums, attributes: self.attributes ?? source.attributes)
+        var head = source.copied(as: entry.version(in: bucket), at: entry.now, self.attributes)
         head.attributes.controls = self.controls
         try entry.objects.makeCurrent(head, of: self.key, in: bucket)
         try entry.objects.announce(.copy, head, of: self.key, in: bucket)

@@ -12,9 +12,7 @@ import Wire
     @Tag(3) case matches(ObjectETag)
     /// `If-None-Match: "…"`: the object doesn't exist, or has a different ETag.
     @Tag(4) case differs(ObjectETag)
-}
 
-extension ObjectPrecondition {
     func holds(for current: ObjectHead?) -> Bool {
         switch self {
         case .none: true
@@ -28,14 +26,8 @@ extension ObjectPrecondition {
     /// Returns the refusal if the condition doesn't hold (RFC 9110 §13.1). As in S3, `If-Match` on
     /// a missing object yields 404.
     func refusal<Outcome: ConditionalOutcome>(for current: ObjectHead?) -> Outcome? {
-        switch self {
-        case .none: nil
-        case .absent: current == nil ? nil : .preconditionFailed
-        case .present: current == nil ? .noSuchKey : nil
-        case .matches(let tag):
-            current.map { $0.etag == tag ? nil : .preconditionFailed } ?? .noSuchKey
-        case .differs(let tag): current?.etag == tag ? .preconditionFailed : nil
-        }
+        if self.holds(for: current) { return nil }
+        return current == nil ? .noSuchKey : .preconditionFailed
     }
 }
 

@@ -2,7 +2,7 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// Queues mail while a log entry is applied. The user's slot must be the current command's.
+/// Queues mail while a log entry is evaluated. The user's slot must be the current command's.
 public struct MailOutbox {
     /// The most mails in each of a user's queues.
     static let maxPerQueue = 50

@@ -8,15 +8,11 @@ import Wire
         tag: 230, scope: .dataGroups, proposer: .operator, isIdempotent: true)
     private static let maxBuckets = 128
 
-    let slots: SlotRange
+    @Label("in") public let slots: SlotRange
     /// The drives' new `Bucket.created`. Clients only compare it for equality.
-    let time: Timestamp
+    @Label("at") public let time: Timestamp
     /// The previous outcome's `next`, or `nil` for the first command.
-    let start: BucketName?
-
-    public init(in slots: SlotRange, at time: Timestamp, from start: BucketName? = nil) {
-        (self.slots, self.time, self.start) = (slots, time, start)
-    }
+    @Label("from") public private(set) var start: BucketName?
 
     @Wire public enum Outcome: CommandOutcome {
         @Tag(230) case drivesMarked(next: BucketName?)

@@ -63,6 +63,6 @@ import Wire
     public static let rules = QueryRules(tag: 173, mayAnswerFromMemory: true)
 
     public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<Restore> {
-        try view.restore().map { .found($0) } ?? .absent
+        QueryResult(try view.restore())
     }
 }

@@ -58,22 +58,22 @@ public struct RestorePlan: Sendable {
         case Tables.accessKeys.section:
             let key = try AccessKey(decoding: value)
             let secret = StoredSecret(place: .accessKey(key.id), envelope: key.wrappedSecret)
-            return row(.secret(secret) { key.with(wrappedSecret: $0).encoded })
+            return row(.secret(secret) { key.with(\.wrappedSecret, $0).encoded })
         case Tables.twoFactors.section:
             let factor = try TwoFactor(decoding: value)
             let user = try Tables.twoFactors.fields(ofKey: name.key)
             let secret = StoredSecret(place: .twoFactor(user), envelope: factor.wrappedSecret)
-            return row(.secret(secret) { factor.with(wrappedSecret: $0).encoded })
+            return row(.secret(secret) { factor.with(\.wrappedSecret, $0).encoded })
         case Tables.configSections.section:
             let config = try ConfigRow(decoding: value)
             let secret = try name.section.kind.indexEntries(of: name.key, value).secret
             guard let secret else { return row(.value(value)) }
-            return row(.secret(secret) { config.with(wrappedSecret: $0).encoded })
+            return row(.secret(secret) { config.with(\.wrappedSecret, $0).encoded })
         case Tables.webhooks.section:
             let hook = try Webhook(decoding: value).restored(
                 after: .last(ofEntry: self.versionFloor))
             let secret = StoredSecret(place: .webhook(hook.id), envelope: hook.wrappedSecret)
-            return row(.secret(secret) { hook.with(wrappedSecret: $0).encoded })
+            return row(.secret(secret) { hook.with(\.wrappedSecret, $0).encoded })
         case Tables.chunks.section:
             let key = try Tables.chunks.fields(ofKey: name.key)
             return row(self.content(of: try ChunkRow(decoding: value), key))
@@ -139,7 +139,7 @@ public struct RestorePlan: Sendable {
         var bucket = old
         if bucket.isDrive { bucket.created = self.started }
         let secret = StoredSecret(place: .bucket(bucket.name), envelope: bucket.wrappedKey)
-        return .secret(secret) { [bucket] in bucket.with(wrappedKey: $0).encoded }
+        return .secret(secret) { [bucket] in bucket.with(\.wrappedKey, $0).encoded }
     }
 
     private func content(of old: ChunkRow, _ key: ChunkKey) -> RestoredRow.Content? {
@@ -213,11 +213,7 @@ public struct RestoredRow: Sendable {
 
 extension ChunkReference {
     /// The reference without the old cluster's node IDs. Readers then ask the chunk's homes.
-    fileprivate var withoutHolders: ChunkReference {
-        var chunk = self
-        chunk.holders = []
-        return chunk
-    }
+    fileprivate var withoutHolders: ChunkReference { self.with(\.holders, []) }
 }
 
 extension ManifestRow {

@@ -41,7 +41,6 @@ import Wire
         page.next = walk.levels.map(\.position)
         return page
     }
-
 }
 
 /// A depth-first walk that reads each folder's tombstones, then its children and its trash.

@@ -112,18 +112,12 @@ struct MassChangeWatch {
         return copy.created
     }
 
-    /// Returns whether the subject is among those who receive the drive's warnings.
-    private func isWarned(_ subject: Subject) -> Bool {
-        subject.user.owner == self.tree.owner
-            || subject.teams.contains { $0.team.owner == self.tree.owner && $0.role == .manager }
-    }
-
     private func note(_ step: ChangeStreak.Tally, of item: Item, in folders: [Item]) {
         let (entry, now) = (self.tree.entry, self.tree.entry.now)
         guard let subject = self.tree.subject, let files = folders.first?.sums?.files else {
             return
         }
-        if subject.isHarmless, self.isWarned(subject) { return self.noteRepair() }
+        if subject.isHarmless, subject.manages(self.tree.owner) { return self.noteRepair() }
         let label = subject.origin?.device ?? ""
         let fresh = ChangeStreak(
             device: StableHash.of("\(subject.user) \(label)".utf8), first: entry.version.position,

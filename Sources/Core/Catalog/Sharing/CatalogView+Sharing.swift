@@ -56,7 +56,7 @@ extension CatalogView {
         var users: [UserName] = []
         while users.count < limit, let job = try cursor.next()?.value() {
             guard job.state == .running, job.updated < time, users.last != job.user,
-                case .owned = try self.ownership(of: job.user.slot)
+                try self.owns(job.user.slot)
             else { continue }
             users.append(job.user)
         }

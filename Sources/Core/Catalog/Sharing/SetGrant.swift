@@ -70,9 +70,7 @@ import Wire
         guard self.role != nil else { return nil }
         let wanted = (self.expires ?? NewSetting(before?.expires)).value
         let principals = [self.subject.user] + self.subject.teams.map(\.team)
-        let owners =
-            [self.subject.user] + self.subject.teams.filter { $0.role == .manager }.map(\.team)
-        guard principals.contains(self.recipient), !owners.map(\.owner).contains(tree.owner) else {
+        guard principals.contains(self.recipient), !self.subject.manages(tree.owner) else {
             return wanted
         }
         var limit = tree.entry.now

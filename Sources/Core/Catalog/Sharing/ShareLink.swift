@@ -35,9 +35,7 @@ import Wire
 
     /// The subject under which requests through the link are authorized.
     public var subject: Subject {
-        var subject = Subject(self.creator)
-        subject.scope = AccessScope(self.options.role, on: self.item)
-        return subject
+        Subject(self.creator, scope: AccessScope(self.options.role, on: self.item))
     }
 
     /// Whether caches may serve the link's downloads.
@@ -128,14 +126,12 @@ extension ShareLink {
             self.subject.user, beside: entry.view.links(to: place).map(\.creator),
             limit: CatalogLimits.linksPerItem)
         // A link never grants more access than its creator has.
-        var link = ShareLink(
+        let link = ShareLink(
             token: self.token, item: place, creator: self.subject.user, label: self.label,
             created: entry.now,
             expires: self.lifetimeSeconds.map { entry.now + .seconds(Int64($0)) },
-            password: self.password)
-        link.options = self.options
-        link.encryptedSecret = self.encryptedSecret
-        link.payer = tree.quota.payer
+            password: self.password, options: self.options, encryptedSecret: self.encryptedSecret,
+            payer: tree.quota.payer)
         try entry.quotas.addUsage(0, items: 1, paidBy: link.payer, to: self.drive)
         try entry.set(Tables.links[self.drive.slot, self.token.sha256], to: link)
         return try tree.report(

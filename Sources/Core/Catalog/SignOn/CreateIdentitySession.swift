@@ -59,9 +59,7 @@ import Wire
         if !isReauthentication, before.lastSignIn != nil, let origin = self.options.origin {
             try entry.outbox.report(.signedIn, "“\(origin.device)” at \(origin.address)", to: user)
         }
-        var subject = Subject(self.user)
-        subject.origin = self.options.origin
-        try entry.audit(.signedIn, by: subject, name: self.user.text, in: self.user.drive)
+        try entry.audit(.signedIn, of: self.user, from: self.options.origin)
         try entry.auditProviderChanges(from: before, to: user)
         return .signedIn
     }

@@ -40,12 +40,8 @@ import Wire
             keepsPassword: user.isAdministrator && user.password != nil)
         user.invitation = nil
         try entry.set(user)
-        if !user.mayHavePassword, try entry.view.users.twoFactor(of: self.name) != nil {
-            try entry.set(nil, of: self.name)
-        }
-        var subject = Subject(self.name)
-        subject.origin = self.origin
-        try entry.audit(.identityLinked, by: subject, name: self.name.text, in: self.name.drive)
+        if !user.mayHavePassword { try entry.set(nil, of: self.name) }
+        try entry.audit(.identityLinked, of: self.name, from: self.origin)
         entry.notify(self.name, .identityLinked)
         return .userChanged
     }

@@ -47,18 +47,14 @@ extension OpenEntry {
 
     /// Logs a suspension, its end, and a change of the administrator's right.
     func auditProviderChanges(from before: User, to user: User) throws(StoreError) {
-        var subject = Subject(.system)
-        subject.origin = .provider
         let (name, isSuspended) = (user.name, user.identity?.isSuspended == true)
         if before.identity?.isSuspended != isSuspended {
-            try self.audit(
-                isSuspended ? .suspended : .resumed, by: subject, name: name.text, in: name.drive,
-                ordinal: 1)
+            let action: AuditAction = isSuspended ? .suspended : .resumed
+            try self.audit(action, of: name, by: .system, from: .provider, ordinal: 1)
         }
         if before.isAdministrator != user.isAdministrator {
-            try self.audit(
-                user.isAdministrator ? .promotedByGroup : .demotedByGroup, by: subject,
-                name: name.text, in: name.drive, ordinal: 2)
+            let action: AuditAction = user.isAdministrator ? .promotedByGroup : .demotedByGroup
+            try self.audit(action, of: name, by: .system, from: .provider, ordinal: 2)
         }
     }
 }

@@ -21,7 +21,7 @@ import Wire
         // The list only has signed URLs from older epochs, which are all invalid from now on.
         try entry.revocations.deleteRevokedURLs(of: self.bucket)
         let epoch = entry.version
-        entry.setBucket(self.bucket, bucket.with(revocations: URLRevocationState(epoch: epoch)))
+        entry.setBucket(self.bucket, bucket.with(\.revocations, URLRevocationState(epoch: epoch)))
         entry.invalidateAccess(to: self.bucket)
         return .urlEpochRaised(epoch)
     }

@@ -38,7 +38,7 @@ import Wire
         entry.put(key)
         let revocations = URLRevocationState(
             epoch: bucket.revocations.epoch, revision: entry.version, revokedCount: count + 1)
-        entry.setBucket(self.bucket, bucket.with(revocations: revocations))
+        entry.setBucket(self.bucket, bucket.with(\.revocations, revocations))
         entry.invalidateAccess(to: self.bucket)
         return .urlRevoked
     }

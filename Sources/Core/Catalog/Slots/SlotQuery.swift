@@ -11,6 +11,6 @@ import Wire
     public func answer(
         from view: CatalogView
     ) throws(StoreError) -> QueryResult<SlotOwnership> {
-        try view.ownership(of: self.target).map { .found($0) } ?? .absent
+        QueryResult(try view.ownership(of: self.target))
     }
 }

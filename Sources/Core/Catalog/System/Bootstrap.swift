@@ -29,9 +29,8 @@ import Wire
         entry.put(Tables.layout.key, self.layout)
         entry.put(Tables.groupTable.key, self.groupTable)
         entry.put(Tables.urlKeys[Array(self.urlKey.id.utf8)], self.urlKey)
-        for node in self.nodes { entry.put(Tables.nodes[node.id], node) }
         entry.system.setMaxNodeID(self.nodes.map(\.id).max() ?? NodeID(0))
-        try entry.system.countNodesChange()
+        try entry.system.setNodes(self.nodes)
         // The key that wrapped the initial secrets becomes the wrapping key.
         if let key = WrappedSecret.masterKey(of: self.urlKey.wrappedPrivateKey) {
             entry.secrets.setMasterKeys(MasterKeys(wrapping: key))

@@ -9,10 +9,10 @@ import Wire
     public func answer(
         from view: CatalogView
     ) throws(StoreError) -> QueryResult<Cluster> {
-        try view.cluster().map { .found($0) } ?? .absent
+        QueryResult(try view.cluster())
     }
 
     public static func withoutSecrets(_ answer: Cluster) -> Cluster {
-        Cluster(id: answer.id, created: answer.created, firstAccessKey: nil)
+        answer.with(\.firstAccessKey, nil)
     }
 }

@@ -42,8 +42,7 @@ import Wire
                 descriptor: NodeDescriptor(id: self.node, zone: offer.zone ?? zone),
                 address: self.address, roles: offer.roles, cacheSite: offer.cacheSite,
                 bootID: self.bootID)
-            entry.put(Tables.nodes[self.node], record)
-            try entry.system.countNodesChange()
+            try entry.system.setNodes([record])
         }
         entry.put(key, Enrollment.enrolled(key: self.key))
         return .nodeEnrolled

@@ -15,8 +15,7 @@ import Wire
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         if let present = try entry.view.cluster(), let key = present.firstAccessKey {
             try entry.secrets.count(key.wrappedSecret, isAdded: false)
-            let cluster = Cluster(id: present.id, created: present.created, firstAccessKey: nil)
-            entry.put(Tables.cluster.key, cluster)
+            entry.put(Tables.cluster.key, present.with(\.firstAccessKey, nil))
         }
         return .bootstrapFinished
     }

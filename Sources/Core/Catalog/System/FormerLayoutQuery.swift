@@ -8,6 +8,6 @@ import Wire
     public static let rules = QueryRules(tag: 179, mayAnswerFromMemory: false)
 
     public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<Layout> {
-        try view.get(Tables.formerLayout.key).map { .found($0) } ?? .absent
+        QueryResult(try view.get(Tables.formerLayout.key))
     }
 }

@@ -9,6 +9,6 @@ import Wire
     public func answer(
         from view: CatalogView
     ) throws(StoreError) -> QueryResult<GroupTable> {
-        try view.groupTable().map { .found($0) } ?? .absent
+        QueryResult(try view.groupTable())
     }
 }

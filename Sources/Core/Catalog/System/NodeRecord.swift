@@ -50,9 +50,7 @@ import Wire
 
     /// Returns a copy with a different state.
     public func with(_ state: NodeState) -> NodeRecord {
-        var record = self
-        record.descriptor = self.descriptor.with(state)
-        return record
+        self.with(\.descriptor, self.descriptor.with(state))
     }
 
     private var isWellFormed: Bool { self.cacheSite == nil || self.roles.contains(.cache) }

@@ -36,8 +36,7 @@ import Wire
             guard record.id > (try entry.view.maxNodeID()) else { return .nodeIdentityUsed }
             entry.system.setMaxNodeID(record.id)
         }
-        entry.put(Tables.nodes[record.id], record)
-        try entry.system.countNodesChange()
+        try entry.system.setNodes([record])
         return .nodeRegistered
     }
 }

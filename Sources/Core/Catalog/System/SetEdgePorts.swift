@@ -32,8 +32,7 @@ import Wire
         else { return .noSuchEdge }
         guard record.edgePorts != self.ports else { return .edgePortsSet }
         record.edgePorts = self.ports
-        entry.put(Tables.nodes[self.node], record)
-        try entry.system.countNodesChange()
+        try entry.system.setNodes([record])
         return .edgePortsSet
     }
 }

@@ -28,8 +28,7 @@ import Wire
             return .nodeAddressSet
         }
         (record.address, record.bootID) = (self.address, self.bootID)
-        entry.put(Tables.nodes[self.node], record)
-        try entry.system.countNodesChange()
+        try entry.system.setNodes([record])
         return .nodeAddressSet
     }
 

@@ -5,8 +5,9 @@ import Primitives
 struct SystemRows {
     let entry: OpenEntry
 
-    /// Increments the version of the node records, so that nodes know to refetch them.
-    func countNodesChange() throws(StoreError) {
+    /// Writes node records and increments their version, so that nodes know to refetch them.
+    func setNodes(_ records: [NodeRecord]) throws(StoreError) {
+        for record in records { self.entry.put(Tables.nodes[record.id], record) }
         let version = try self.entry.view.nodesVersion() + 1
         self.entry.put(Tables.nodesVersion.key, StoredCount(version))
     }

@@ -34,8 +34,7 @@ import Wire
             }
             if record != known { changed.append(record) }
         }
-        for record in changed { entry.put(Tables.nodes[record.id], record) }
-        if !changed.isEmpty { try entry.system.countNodesChange() }
+        if !changed.isEmpty { try entry.system.setNodes(changed) }
         return .nodesUpdated
     }
 }

@@ -56,10 +56,8 @@ extension Tables {
     static let outbox = Table<Key3<InBucket, UInt8, UInt64>, QueuedMail>(
         0xc8, section: 55, isRestored: false,
         lifespan: { Lifespan(from: $0.queued, for: $0.lifetime).stamped() },
-        restamp: { (old, key, entry) throws(StoreError) in
-            var mail = old
-            mail.queued = entry.now
-            try entry.set(key, to: mail)
+        restamp: { (mail, key, entry) throws(StoreError) in
+            try entry.set(key, to: mail.with(\.queued, entry.now))
         })
     static let mailCounts = Table<Key2<InBucket, EscapedBytes>, MailCount>(
         0xc9, section: 56, isRestored: false,

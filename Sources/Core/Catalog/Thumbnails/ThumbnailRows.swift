@@ -11,13 +11,7 @@ public enum ThumbnailSize: UInt8, CaseIterable, WireMessage {
         self = size
     }
 
-    public var name: String {
-        switch self {
-        case .small: "small"
-        case .medium: "medium"
-        case .large: "large"
-        }
-    }
+    public var name: String { "\(self)" }
 
     /// The most pixels on the longer side, as in `CThumbnail`.
     public var pixels: Int {

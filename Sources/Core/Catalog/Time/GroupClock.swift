@@ -5,14 +5,10 @@ import Wire
 @Wire public struct ClockReading: WireMessage, Equatable {
     /// Cluster time, which may jump.
     public let date: Timestamp
-    let term: Term
+    public let term: Term
     /// Monotonic time since an instant that is fixed for the term, and that follows the entries of
     /// all earlier terms.
-    let uptime: Duration
-
-    public init(date: Timestamp, term: Term, uptime: Duration) {
-        (self.date, self.term, self.uptime) = (date, term, uptime)
-    }
+    public let uptime: Duration
 }
 
 /// A group's log time and age clock. `Design/clocks.md` has the rules.

@@ -46,7 +46,7 @@ import Wire
     @Wire public struct Plan: WireMessage, Equatable {
         @Limit(CatalogLimits.objectBytes) public let sizeBytes: UInt64
         /// The size of every chunk except the last. It must be positive.
-        @Limit(1...CatalogLimits.objectBytes) public private(set) var chunkBytes: UInt64
+        @Limit(1...CatalogLimits.objectBytes) public internal(set) var chunkBytes: UInt64
         public var attributes = ObjectAttributes()
         /// Its `contentHash` is the client's claim, which is verified on completion.
         public var details = FileDetails()
@@ -77,13 +77,6 @@ import Wire
         /// Returns the file that the upload replaces and follows if it moves, given the item that
         /// has its name. An upload that must create its file follows none.
         func target(given item: Item?) -> Item? { self.precondition == .absent ? nil : item }
-
-        /// Returns the same plan with another chunk size.
-        func with(chunkBytes: UInt64) -> Plan {
-            var plan = self
-            plan.chunkBytes = chunkBytes
-            return plan
-        }
 
         /// The number of chunks. An empty file has one.
         public var chunkCount: Int {

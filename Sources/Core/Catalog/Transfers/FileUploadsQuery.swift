@@ -36,6 +36,6 @@ import Wire
     public var slot: Slot? { self.name.bucket.slot }
 
     public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<FileUpload> {
-        try view.fileUpload(self.name).map { .found($0) } ?? .absent
+        QueryResult(try view.fileUpload(self.name))
     }
 }

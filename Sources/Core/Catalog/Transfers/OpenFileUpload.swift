@@ -144,7 +144,7 @@ import Wire
         _ known: FileUpload, at found: FoundPath, in tree: DriveTree
     ) throws(StoreError) -> FileUpload {
         var upload = known
-        upload.plan = self.plan.with(chunkBytes: known.plan.chunkBytes)
+        upload.plan = self.plan.with(\.chunkBytes, known.plan.chunkBytes)
         upload.base = self.base
         // The precondition has just been checked against the file that has the name now.
         let target = self.plan.target(given: found.item)

@@ -79,12 +79,6 @@ extension CatalogView {
         }
     }
 
-    func firstPart(
-        of id: ManifestID, in bucket: BucketName, from first: PartNumber
-    ) throws(StoreError) -> ManifestPart? {
-        try self.parts(of: id, in: bucket, from: first, limit: 1).first
-    }
-
     /// Returns the chunk with this fingerprint, if it is still referenced.
     public func chunk(
         _ fingerprint: ChunkFingerprint, in slot: Slot

@@ -90,7 +90,7 @@ import Wire
         progress.heldBytes = willHold
         progress.revision += 1
         entry.uploads.touch(self.upload, &progress)
-        entry.uploads.setProgress(of: self.upload, progress)
+        entry.put(Tables.uploadProgress[bucket, self.upload.id], progress)
         if open.isDrive, self.offset == nil {
             try entry.uploads.received(self.number, of: self.upload)
         }

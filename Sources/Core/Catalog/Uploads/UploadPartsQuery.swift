@@ -16,7 +16,6 @@ import Wire
     public func answer(
         from view: CatalogView
     ) throws(StoreError) -> QueryResult<UploadPartPage> {
-        try view.parts(of: self.upload, after: self.last, limit: self.limit).map { .found($0) }
-            ?? .absent
+        QueryResult(try view.parts(of: self.upload, after: self.last, limit: self.limit))
     }
 }

@@ -10,14 +10,12 @@ struct Uploads {
     /// - Parameter reservedBytes: The bytes to count against the quota before any part arrives.
     func open(_ upload: Upload, in bucket: BucketName, reservedBytes: UInt64 = 0) throws(StoreError)
     {
-        let name = UploadName(bucket: bucket, id: upload.id)
         let now = self.entry.now
-        self.entry.put(Tables.uploads[name.bucket, name.id], upload)
+        self.entry.put(Tables.uploads[bucket, upload.id], upload)
         let progress = UploadProgress(revision: 0, touched: now, heldBytes: reservedBytes)
-        self.setProgress(of: name, progress)
+        try self.entry.add(Tables.uploadProgress[bucket, upload.id], progress)
         try self.entry.quotas.addUsage(
             Int64(clamping: reservedBytes), items: upload.weight, paidBy: upload.payer, to: bucket)
-        self.entry.put(Tables.uploadsByAge[now, name.bucket, name.id])
     }
 
     /// Aborts an upload and queues its parts for the sweep.
@@ -28,7 +26,7 @@ struct Uploads {
     }
 
     /// Deletes an upload's rows, except for its parts, and releases its quota. Missing rows are
-    /// ignored: they must not crash every replica at the same entry.
+    /// ignored: they must not crash the leader.
     func deleteRows(of name: UploadName) throws(StoreError) {
         let held = try self.entry.view.heldBytes(of: name)
         let upload = try self.entry.view.upload(name)
@@ -40,10 +38,6 @@ struct Uploads {
         if let upload, !upload.isImplicit {
             self.entry.delete(Tables.listedUploads[name.bucket, upload.key.utf8, name.id])
         }
-    }
-
-    func setProgress(of name: UploadName, _ progress: UploadProgress) {
-        self.entry.put(Tables.uploadProgress[name.bucket, name.id], progress)
     }
 
     /// Records the arrival of a part, at most once per `CatalogLimits.uploadTouchInterval`.

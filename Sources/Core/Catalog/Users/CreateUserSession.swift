@@ -60,9 +60,7 @@ import Wire
             user.lastSignIn = entry.now
             try entry.set(Tables.users[self.user], to: user)
         }
-        var subject = Subject(self.user)
-        subject.origin = self.options.origin
-        try entry.audit(.signedIn, by: subject, name: self.user.text, in: self.user.drive)
+        try entry.audit(.signedIn, of: self.user, from: self.options.origin)
         return .signedIn
     }
 

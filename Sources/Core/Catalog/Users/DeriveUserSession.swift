@@ -34,9 +34,7 @@ import Wire
             created: entry.now, expires: parent.expires)
         session.scope = self.scope
         try entry.set(Tables.userSessions[self.user.slot, self.token.sha256], to: session)
-        var subject = Subject(self.user)
-        subject.origin = self.origin
-        try entry.audit(.signedIn, by: subject, name: self.user.text, in: self.user.drive)
+        try entry.audit(.signedIn, of: self.user, from: self.origin)
         return .signedIn
     }
 }

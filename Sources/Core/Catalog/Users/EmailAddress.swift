@@ -64,8 +64,7 @@ public struct EmailAddress: Hashable, Sendable, CustomStringConvertible {
     public var slot: Slot? { self.address.slot }
 
     public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<UserName> {
-        try view.get(Tables.emailClaims[self.address])
-            .map { .found($0) } ?? .absent
+        QueryResult(try view.get(Tables.emailClaims[self.address]))
     }
 }
 

@@ -39,9 +39,7 @@ import Wire
         try entry.set(user)
         try entry.outbox.queue(.token(.invitation), for: user)
         // Also reset two-factor authentication, for users who have lost their authenticator.
-        if try entry.view.users.twoFactor(of: self.name) != nil {
-            try entry.set(nil, of: self.name)
-        }
+        try entry.set(nil, of: self.name)
         return .userInvited
     }
 }
@@ -89,9 +87,9 @@ import Wire
         let (name, drive) = (self.name, self.name.drive)
         user.replacePassword(with: self.password)
         try entry.set(user)
-        var subject = Subject(name)
-        subject.origin = self.origin ?? RequestOrigin(address: "", label: "")
-        try entry.audit(.passwordRecovered, by: subject, name: name.text, in: drive)
+        try entry.audit(
+            .passwordRecovered, of: name, from: self.origin ?? RequestOrigin(address: "", label: "")
+        )
         try entry.notifications.queue(
             .passwordRecovered, for: name, about: DriveItem(.root, in: drive), named: name.text,
             by: name.text, from: drive)

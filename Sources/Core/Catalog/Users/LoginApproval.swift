@@ -54,6 +54,6 @@ import Wire
 
     public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<LoginApproval> {
         let key = Tables.loginApprovals[LoginApproval.slot(of: self.login), self.login.sha256]
-        return try view.get(key).map { .found($0) } ?? .absent
+        return QueryResult(try view.get(key))
     }
 }

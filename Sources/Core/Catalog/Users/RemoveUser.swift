@@ -52,9 +52,7 @@ extension OpenEntry {
         }
         guard let bucket = try self.anyBucket(drive), bucket.owner != newOwner.owner else { return }
         try self.tree(of: drive)?.drive.allowsMemberLinks = false
-        self.setBucket(drive, bucket.with(owner: newOwner.owner))
-        self.delete(Tables.bucketsByOwner[bucket.owner, drive])
-        self.put(Tables.bucketsByOwner[newOwner.owner, drive])
+        try self.set(Tables.buckets[drive], to: bucket.with(\.owner, newOwner.owner))
         self.invalidate(.bucket(drive))
         let notice = ShareNotice(
             item: DriveItem(.root, in: drive), recipient: newOwner, role: .manager,

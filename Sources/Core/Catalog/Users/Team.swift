@@ -5,8 +5,8 @@ import Wire
 @Wire public struct Team: WireMessage, Equatable {
     public let name: UserName
     public let created: Timestamp
-    /// The members, sorted by name. The list may briefly
-    /// include a removed member, but never omits a current one.
+    /// The members, sorted by name. The list may briefly include a removed member, but never
+    /// omits a current one.
     @Limit(CatalogLimits.usersPerTeam) public internal(set) var members: [TeamMember] = []
     /// Whether the team is deleted. Its name is never reused.
     public internal(set) var isRemoved = false

@@ -11,7 +11,7 @@ import Wire
     public var slot: Slot? { self.name.slot }
 
     public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<Team> {
-        try view.users.team(self.name).map { .found($0) } ?? .absent
+        QueryResult(try view.users.team(self.name))
     }
 }
 

@@ -5,7 +5,7 @@ import Wire
 /// single-use recovery codes.
 @Wire public struct TwoFactor: WireMessage, Equatable {
     /// The TOTP secret, wrapped with the master key.
-    @Limit(CatalogLimits.wrappedBytes) public let wrappedSecret: [UInt8]
+    @Limit(CatalogLimits.wrappedBytes) public internal(set) var wrappedSecret: [UInt8]
     /// The hashes of the unused recovery codes.
     @Limit(CatalogLimits.recoveryCodes) public private(set) var recoveryCodes: [TokenHash]
     /// The time step of the last accepted code, which prevents replays.
@@ -29,13 +29,7 @@ import Wire
         return factor
     }
 
-    func with(wrappedSecret: [UInt8]) -> TwoFactor {
-        TwoFactor(
-            wrappedSecret: wrappedSecret, recoveryCodes: self.recoveryCodes,
-            lastStep: self.lastStep)
-    }
-
-    public var withoutSecrets: TwoFactor { self.with(wrappedSecret: []) }
+    public var withoutSecrets: TwoFactor { self.with(\.wrappedSecret, []) }
 }
 
 /// A two-factor code that the group's leader has verified.

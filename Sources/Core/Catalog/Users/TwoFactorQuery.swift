@@ -11,7 +11,7 @@ import Wire
     public var slot: Slot? { self.user.slot }
 
     public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<TwoFactor> {
-        try view.users.twoFactor(of: self.user).map { .found($0) } ?? .absent
+        QueryResult(try view.users.twoFactor(of: self.user))
     }
 
     public static func withoutSecrets(_ answer: TwoFactor) -> TwoFactor {

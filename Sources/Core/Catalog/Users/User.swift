@@ -17,7 +17,7 @@ import Wire
     @Limit(CatalogLimits.userLabelBytes) public var email = ""
     /// Whether an administrator has set `email`, or a link that was sent to it was used.
     public var isEmailConfirmed = false
-    /// When a password last opened a session, or `nil` if none has.
+    /// When the user last signed in, or `nil` if they never have.
     public var lastSignIn: Timestamp?
     /// The password, or `nil` until the user has set one.
     public var password: PasswordRecord?

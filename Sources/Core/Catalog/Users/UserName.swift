@@ -3,7 +3,7 @@ import Wire
 
 /// The name of a user or team: a `BucketName` of at most 40 characters. It never changes, and is
 /// also the name of their first drive.
-public struct UserName: Hashable, Comparable, Sendable, CustomStringConvertible {
+public struct UserName: Hashable, Comparable, ValidatedText, CustomStringConvertible {
     public let text: String
     /// The first drive. Its slot holds all rows of the user or team.
     public let drive: BucketName
@@ -53,16 +53,4 @@ public struct UserName: Hashable, Comparable, Sendable, CustomStringConvertible 
 
     public static func < (a: Self, b: Self) -> Bool { a.text < b.text }
     public var description: String { self.text }
-}
-
-extension UserName: WireMessage {
-    public func encode(into writer: inout ByteWriter) { writer.writeString(self.text) }
-
-    public init(from reader: inout ByteReader) throws(FormatError) {
-        let at = reader.offset
-        let text = try reader.readString(
-            field: "user", bounds: CatalogLimits.userNameBytes)
-        guard let name = Self(text) else { throw .invalid(field: "user", offset: at) }
-        self = name
-    }
 }

@@ -12,7 +12,7 @@ import Wire
     public var slot: Slot? { self.name.slot }
 
     public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<User> {
-        try view.users.user(self.name).map { .found($0) } ?? .absent
+        QueryResult(try view.users.user(self.name))
     }
 
     public static func withoutSecrets(_ answer: User) -> User {

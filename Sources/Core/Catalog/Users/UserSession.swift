@@ -98,10 +98,6 @@ extension TokenHash: WireMessage {
     public func encode(into writer: inout ByteWriter) { writer.writeRaw(self.sha256) }
 
     public init(from reader: inout ByteReader) throws(FormatError) {
-        let at = reader.offset
-        guard let token = Self(sha256: Array(try reader.readRaw(Self.bytes))) else {
-            throw .invalid(field: "session", offset: at)
-        }
-        self = token
+        self.sha256 = Array(try reader.readRaw(Self.bytes))
     }
 }

@@ -29,11 +29,7 @@ import Wire
     }
 
     public static func withoutSecrets(_ answer: UsersPage) -> UsersPage {
-        answer.map {
-            var listed = $0
-            listed.user = listed.user.withoutSecrets
-            return listed
-        }
+        answer.map { $0.with(\.user, $0.user.withoutSecrets) }
     }
 }
 

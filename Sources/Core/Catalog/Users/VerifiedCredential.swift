@@ -23,18 +23,12 @@ public enum VerifiedCredential: Equatable, Sendable {
     }
 
     func isRecentlyAuthenticated(as name: UserName) -> Bool {
-        if case .session(let signedIn, let age) = self {
-            signedIn.user.name == name && UserSession.isRecent(age)
-        } else {
-            false
-        }
+        guard case .session(let signedIn, let age) = self else { return false }
+        return signedIn.user.name == name && UserSession.isRecent(age)
     }
 
     func isUser(_ owner: OwnerID) -> Bool {
-        if case .session(let signedIn, _) = self {
-            signedIn.user.name.owner == owner
-        } else {
-            false
-        }
+        guard case .session(let signedIn, _) = self else { return false }
+        return signedIn.user.name.owner == owner
     }
 }

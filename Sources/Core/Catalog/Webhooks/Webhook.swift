@@ -117,12 +117,6 @@ import Wire
         (webhook.test, webhook.pauseSeconds, webhook.failures) = (nil, 0, 0)
         return webhook
     }
-
-    func with(wrappedSecret: [UInt8]) -> Webhook {
-        var webhook = self
-        webhook.wrappedSecret = wrappedSecret
-        return webhook
-    }
 }
 
 /// One attempt to send a message.

@@ -11,11 +11,11 @@ import Wire
     public var slot: Slot? { self.id.drive.slot }
 
     public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<Webhook> {
-        try view.get(self.id.key).map { .found($0) } ?? .absent
+        QueryResult(try view.get(self.id.key))
     }
 
     public static func withoutSecrets(_ answer: Webhook) -> Webhook {
-        answer.with(wrappedSecret: [])
+        answer.with(\.wrappedSecret, [])
     }
 }
 

@@ -145,8 +145,7 @@ import Wire
     static func resume(_ task: Self, at key: RowKey<Self>, in entry: OpenEntry) throws(StoreError) {
         let (drive, kind, _) = try key.fields(in: Tables.workTasks)
         let work = DriveWork(kind, in: drive)
-        var ready = task
-        ready.postponed = nil
+        let ready = task.with(\.postponed, nil)
         try work.update(in: entry) { (cursor) throws(StoreError) in
             try work.setTask(of: task.item, to: ready, &cursor, in: entry)
         }
