@@ -5,8 +5,7 @@ import Wire
 /// Appends events to a drive's audit log that no command in its group records itself: reads, which
 /// edges aggregate, copied links, and account changes.
 @Wire public struct RecordAudit: Command {
-    public static let rules = CommandRules(
-        tag: 83, scope: .dataGroups, proposer: .edge)
+    public static let rules = CommandRules(tag: 83, scope: .dataGroups, proposer: .edge)
 
     @Label("_") @Limit(CatalogLimits.auditEntriesPerCommand) public let entries: [AuditEntry]
     @Label("in") public let drive: BucketName

@@ -10,9 +10,7 @@ import Wire
 
     public var slot: Slot? { self.name.slot }
 
-    public func answer(
-        from view: CatalogView
-    ) throws(StoreError) -> QueryResult<Bucket> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<Bucket> {
         try view.bucket(self.name).map { .found($0) } ?? .noSuchBucket
     }
 

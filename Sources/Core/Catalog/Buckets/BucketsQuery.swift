@@ -12,9 +12,7 @@ import Wire
     public private(set) var after: BucketName?
     @Limit(CatalogLimits.bucketPage) public private(set) var limit: Int = CatalogLimits.bucketPage
 
-    public func answer(
-        from view: CatalogView
-    ) throws(StoreError) -> QueryResult<BucketPage> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<BucketPage> {
         .found(BucketPage(try view.buckets(self), of: try view.ownedSlots()))
     }
 

@@ -5,9 +5,7 @@ import Primitives
 extension CatalogView {
 
     /// Returns a bucket's individually revoked URLs, in order of expiry.
-    public func revokedURLs(
-        of bucket: BucketName, limit: Int
-    ) throws(StoreError) -> [RevokedURL] {
+    public func revokedURLs(of bucket: BucketName, limit: Int) throws(StoreError) -> [RevokedURL] {
         try self.collect(Tables.revokedURLs.prefix(bucket), limit: limit) {
             (row) throws(StoreError) in
             let (_, expiry, number) = try row.fields()

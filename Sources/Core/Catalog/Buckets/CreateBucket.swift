@@ -4,8 +4,7 @@ import Wire
 
 /// Creates a bucket if its name is available.
 @Wire public struct CreateBucket: Command {
-    public static let rules = CommandRules(
-        tag: 4, scope: .dataGroups, proposer: .edge, grows: true)
+    public static let rules = CommandRules(tag: 4, scope: .dataGroups, proposer: .edge, grows: true)
 
     public let name: BucketName
     public let owner: OwnerID

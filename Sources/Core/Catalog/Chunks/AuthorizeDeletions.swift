@@ -21,9 +21,7 @@ import Wire
         let isSuspended = try entry.view.isDeletionSuspended(by: entry.clock)
         return .chunks(
             try entry.chunks.decide(self.chunks.map(\.key)) { (position, key) throws(StoreError) in
-                guard let before = try entry.view.chunk(key) else {
-                    return .absent
-                }
+                guard let before = try entry.view.chunk(key) else { return .absent }
                 switch before.lifecycle {
                 case .referenced, .unreferenced: return .notMarked
                 case .authorized, .deleted: return .done

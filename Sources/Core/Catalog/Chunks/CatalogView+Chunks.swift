@@ -83,9 +83,7 @@ extension CatalogView {
 
     /// Returns the chunks that follow `last`, ordered by slot and name hash. Reads at most `limit`
     /// rows.
-    public func chunkRows(
-        after last: ChunkKey?, limit: Int
-    ) throws(StoreError) -> ChunkRowPage {
+    public func chunkRows(after last: ChunkKey?, limit: Int) throws(StoreError) -> ChunkRowPage {
         let cursor = self.scan(Tables.chunks.all.after(last))
         var page = ChunkRowPage()
         for _ in 0..<limit {

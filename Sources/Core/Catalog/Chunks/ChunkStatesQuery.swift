@@ -8,9 +8,7 @@ import Wire
 
     @Label("_") @Limit(CatalogLimits.chunksPerSweep) public let chunks: [ChunkKey]
 
-    public func answer(
-        from view: CatalogView
-    ) throws(StoreError) -> QueryResult<[ChunkState]> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<[ChunkState]> {
         .found(try self.chunks.map(view.state))
     }
 }

@@ -10,9 +10,7 @@ struct Chunks {
     /// Returns the first chunk that a command must not reference, if any: one that is no longer
     /// live, a shared one without a row, or one so old that its tombstone may have been purged.
     /// Call it before writing anything.
-    func markedChunk(
-        in content: ObjectContent, of slot: Slot
-    ) throws(StoreError) -> ChunkName? {
+    func markedChunk(in content: ObjectContent, of slot: Slot) throws(StoreError) -> ChunkName? {
         guard case .chunks(let chunks) = content.manifest else { return nil }
         let mayBeNew = self.isRecent(content.oldestSealed)
         var shared = content.deduplication.shared[...]

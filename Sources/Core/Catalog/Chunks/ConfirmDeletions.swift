@@ -18,9 +18,7 @@ import Wire
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         .chunks(
             try entry.chunks.decide(self.chunks) { (_, key) throws(StoreError) in
-                guard let before = try entry.view.chunk(key) else {
-                    return .done
-                }
+                guard let before = try entry.view.chunk(key) else { return .done }
                 var row = before
                 let fragment = key.name.fragment
                 if fragment == nil, case .authorized(let holders) = before.lifecycle {

@@ -12,9 +12,7 @@ import Wire
 
     public var slot: Slot? { self.bucket.slot }
 
-    public func answer(
-        from view: CatalogView
-    ) throws(StoreError) -> QueryResult<FoundChunks> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<FoundChunks> {
         var chunks: [ChunkReference?] = []
         for fingerprint in self.fingerprints {
             chunks.append(try view.chunk(fingerprint, in: self.bucket.slot))

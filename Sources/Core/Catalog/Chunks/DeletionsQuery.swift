@@ -15,9 +15,7 @@ import Wire
     /// Whether the node asks the leader to send it its `HoldingsBatch`es.
     public private(set) var wantsHoldings = false
 
-    public func answer(
-        from view: CatalogView
-    ) throws(StoreError) -> QueryResult<DeletionPage> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<DeletionPage> {
         .found(try view.deletions(self))
     }
 }

@@ -14,9 +14,7 @@ import Wire
     /// `CatalogLimits.chunksPerSweep`.
     @Limit(CatalogLimits.chunksPerSweep) public let limit: Int
 
-    public func answer(
-        from view: CatalogView
-    ) throws(StoreError) -> QueryResult<HoldingsPage> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<HoldingsPage> {
         .found(try view.holdings(self))
     }
 }

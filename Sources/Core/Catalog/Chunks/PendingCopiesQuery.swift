@@ -12,9 +12,7 @@ import Wire
     public let after: PendingCopyCursor?
     @Limit(CatalogLimits.chunksPerSweep) public let limit: Int
 
-    public func answer(
-        from view: CatalogView
-    ) throws(StoreError) -> QueryResult<PendingCopyPage> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<PendingCopyPage> {
         .found(try view.pendingCopies(self))
     }
 }

@@ -27,9 +27,7 @@ import Wire
         guard self.layout == layout else { return .layoutChanged(current: layout) }
         return .chunks(
             try entry.chunks.decide(self.chunks.map(\.key)) { (position, key) throws(StoreError) in
-                guard let before = try entry.view.chunk(key) else {
-                    return .absent
-                }
+                guard let before = try entry.view.chunk(key) else { return .absent }
                 // A chunk that is being deleted needs no placement.
                 guard before.isLive else { return .done }
                 let row = before.placed(

@@ -6,9 +6,7 @@ import Wire
 @Wire public struct RepairLedgerQuery: Query {
     public static let rules = QueryRules(tag: 131, mayAnswerFromMemory: false)
 
-    public func answer(
-        from view: CatalogView
-    ) throws(StoreError) -> QueryResult<RepairReport> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<RepairReport> {
         .found(
             RepairReport(
                 try view.repairLedger(), underReplicatedSince: try view.underReplicatedSince()))

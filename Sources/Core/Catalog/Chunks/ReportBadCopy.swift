@@ -22,9 +22,7 @@ import Wire
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         .chunks(
             try entry.chunks.decide(self.chunks) { (_, key) throws(StoreError) in
-                guard let before = try entry.view.chunk(key) else {
-                    return .absent
-                }
+                guard let before = try entry.view.chunk(key) else { return .absent }
                 var (row, record) = (before, before[key.name.fragment])
                 if before.isLive, record.holders.contains(self.node) {
                     record.requestVerification(from: self.node, at: entry.instructionTime)

@@ -52,8 +52,7 @@ extension LocatedItem {
         guard self.role == .uploader, let requested else { return self }
         var item = self.item
         item.name = requested
-        return LocatedItem(
-            item, in: [], for: .upload(item.number, ownedBy: self.owner))
+        return LocatedItem(item, in: [], for: .upload(item.number, ownedBy: self.owner))
     }
 }
 

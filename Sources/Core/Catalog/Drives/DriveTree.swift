@@ -100,9 +100,7 @@ public final class DriveTree {
     }
 
     /// Queues a `ShareNotice` for a recipient who gained or lost a role on an item.
-    func notify(
-        _ recipient: UserName, of role: DriveRole?, on item: Item, by user: UserName
-    ) {
+    func notify(_ recipient: UserName, of role: DriveRole?, on item: Item, by user: UserName) {
         let notice = ShareNotice(
             item: DriveItem(item.number, in: self.name), recipient: recipient, role: role,
             name: self.title(of: item),

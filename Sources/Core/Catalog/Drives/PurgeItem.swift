@@ -21,7 +21,6 @@ import Wire
         // The item is in the trash only because an ancestor was deleted.
         if item.isPresent { try tree.detach(item, of: found.folders) }
         try tree.purge(item)
-        return try tree.report(
-            item, in: found.folders, for: self.subject, as: .permanentlyDeleted)
+        return try tree.report(item, in: found.folders, for: self.subject, as: .permanentlyDeleted)
     }
 }

@@ -211,8 +211,7 @@ extension DriveTree {
         let folders = try self.createFolders(
             found.missing.dropLast(), in: found.folders, by: subject.user,
             isImplicit: missingFolders == .implicit)
-        let made = try self.create(
-            name, in: folders, by: subject.user, .file(file), number: number)
+        let made = try self.create(name, in: folders, by: subject.user, .file(file), number: number)
         // A user's copy of a received file keeps the sender, who didn't add it.
         let sender = subject.scope?.role == .uploader ? file.details.sender : nil
         try self.entry.notifications.stored(by: subject, from: sender, in: folders, of: self)

@@ -54,9 +54,7 @@ struct WriteRules {
     ) throws(StoreError) -> Bool {
         guard let command = self.tree.entry.command else { return true }
         // A command without a subject must come from a leader or an operator.
-        guard let subject = self.tree.subject else {
-            return command.proposer != .edge
-        }
+        guard let subject = self.tree.subject else { return command.proposer != .edge }
         func mayEdit(_ items: [Item]?) throws(StoreError) -> Bool {
             try self.tree.allows(.editor, to: subject, on: items ?? [])
         }

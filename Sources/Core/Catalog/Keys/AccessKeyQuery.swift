@@ -10,9 +10,7 @@ import Wire
 
     public var slot: Slot? { self.id.slot }
 
-    public func answer(
-        from view: CatalogView
-    ) throws(StoreError) -> QueryResult<AccessKey> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<AccessKey> {
         QueryResult(try view.accessKey(self.id))
     }
 

@@ -11,9 +11,7 @@ import Wire
     @Limit(CatalogLimits.accessKeyPage)
     public private(set) var limit: Int = CatalogLimits.accessKeyPage
 
-    public func answer(
-        from view: CatalogView
-    ) throws(StoreError) -> QueryResult<AccessKeyPage> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<AccessKeyPage> {
         .found(AccessKeyPage(try view.accessKeys(self), of: try view.ownedSlots()))
     }
 

@@ -7,9 +7,7 @@ struct Secrets {
     let entry: OpenEntry
 
     /// Returns the reason to refuse this secret, or `nil` if it may be added.
-    func refusal<Outcome: SecretOutcome>(
-        of envelope: [UInt8]
-    ) throws(StoreError) -> Outcome? {
+    func refusal<Outcome: SecretOutcome>(of envelope: [UInt8]) throws(StoreError) -> Outcome? {
         guard let key = WrappedSecret.masterKey(of: envelope) else { return nil }
         let keys = try self.entry.view.masterKeys()
         if (keys.former + keys.retired).contains(key) { return .wrongMasterKey }

@@ -6,9 +6,7 @@ import Wire
 @Wire public struct URLKeysQuery: Query {
     public static let rules = QueryRules(tag: 36, mayAnswerFromMemory: false)
 
-    public func answer(
-        from view: CatalogView
-    ) throws(StoreError) -> QueryResult<[URLKey]> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<[URLKey]> {
         .found(try view.urlKeys())
     }
 

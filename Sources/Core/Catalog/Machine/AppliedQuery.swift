@@ -6,9 +6,7 @@ import Wire
 @Wire public struct AppliedQuery: Query {
     public static let rules = QueryRules(tag: 9, mayAnswerFromMemory: true)
 
-    public func answer(
-        from view: CatalogView
-    ) throws(StoreError) -> QueryResult<AppliedPosition> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<AppliedPosition> {
         .found(try view.applied() ?? .start)
     }
 }

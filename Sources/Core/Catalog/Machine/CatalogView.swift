@@ -150,9 +150,7 @@ public struct CatalogView: Sendable {
     }
 
     /// Returns the slots in `range` that the group owns or once owned, in ascending order.
-    public func ownerships(
-        of range: SlotRange
-    ) throws(StoreError) -> [(Slot, SlotOwnership)] {
+    public func ownerships(of range: SlotRange) throws(StoreError) -> [(Slot, SlotOwnership)] {
         try self.collect(Tables.slots.rows(of: range)) { (row) throws(StoreError) in
             (try row.fields(), try row.value())
         }
@@ -172,22 +170,16 @@ public struct CatalogView: Sendable {
         return try self.contains(Tables.versions.prefix(bucket))
     }
 
-    public func head(
-        _ key: ObjectKey, in bucket: BucketName
-    ) throws(StoreError) -> ObjectHead? {
+    public func head(_ key: ObjectKey, in bucket: BucketName) throws(StoreError) -> ObjectHead? {
         try self.get(Tables.heads[bucket, key.utf8])
     }
 
-    public func manifest(
-        _ id: ManifestID, in bucket: BucketName
-    ) throws(StoreError) -> Manifest? {
+    public func manifest(_ id: ManifestID, in bucket: BucketName) throws(StoreError) -> Manifest? {
         try self.get(Tables.manifests[bucket, id])
     }
 
     /// Returns the number of versions and parts that reference the manifest, which must exist.
-    public func references(
-        to id: ManifestID, in bucket: BucketName
-    ) throws(StoreError) -> UInt64 {
+    public func references(to id: ManifestID, in bucket: BucketName) throws(StoreError) -> UInt64 {
         try self.get(Tables.manifestReferences[bucket, id])?.value ?? 1
     }
 

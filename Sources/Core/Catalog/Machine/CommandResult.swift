@@ -15,9 +15,7 @@ import Wire
     /// Decodes the outcome of a command of the given type.
     ///
     /// - Throws: The group's refusal, or `.malformed` if the bytes are neither outcome nor refusal.
-    public func outcome<C: Command>(
-        of type: C.Type
-    ) throws(CommandRefusal) -> C.Outcome {
+    public func outcome<C: Command>(of type: C.Type) throws(CommandRefusal) -> C.Outcome {
         if let outcome = self.read(as: C.Outcome.self) { return outcome }
         throw self.read(as: CommandRefusal.self) ?? .malformed
     }

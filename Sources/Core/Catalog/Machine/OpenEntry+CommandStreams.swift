@@ -113,9 +113,7 @@ extension OpenEntry {
         }
     }
 
-    private func removeStream(
-        _ id: CommandStreamID, lastUsed: Timestamp
-    ) throws(StoreError) {
+    private func removeStream(_ id: CommandStreamID, lastUsed: Timestamp) throws(StoreError) {
         self.streams[id] = StreamState(stream: nil)
         self.delete(Tables.streams[id])
         self.delete(Tables.streamsByLastUse[lastUsed, id])

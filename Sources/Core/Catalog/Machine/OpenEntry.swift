@@ -116,9 +116,7 @@ public final class OpenEntry {
     func setClock(_ clock: GroupClock) throws(StoreError) {
         self.base.clock = clock
         self.put(Tables.clock.key, clock)
-        guard let hold = try self.view.backupHold(), hold.lifespan.start > self.now else {
-            return
-        }
+        guard let hold = try self.view.backupHold(), hold.lifespan.start > self.now else { return }
         let cut = BackupHold(holder: hold.holder, expires: self.now + BackupHold.lifetime)
         self.put(Tables.backupHold.key, cut)
     }

@@ -11,9 +11,7 @@ import Wire
 
     public var slot: Slot? { self.bucket.slot }
 
-    public func answer(
-        from view: CatalogView
-    ) throws(StoreError) -> QueryResult<Manifest> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<Manifest> {
         QueryResult(try view.manifest(self.manifest, in: self.bucket))
     }
 }

@@ -36,8 +36,7 @@ import Wire
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let bucket = try entry.bucket(self.bucket) else { return .noSuchBucket }
         guard
-            let source = try entry.view.object(
-                self.source, in: self.bucket, version: self.version)
+            let source = try entry.view.object(self.source, in: self.bucket, version: self.version)
         else { return .sourceChanged }
         let current = try entry.view.head(self.key, in: self.bucket)
         if let refusal: Outcome = self.precondition.refusal(for: current) { return refusal }

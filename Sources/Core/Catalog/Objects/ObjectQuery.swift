@@ -12,14 +12,11 @@ import Wire
 
     public var slot: Slot? { self.bucket.slot }
 
-    public func answer(
-        from view: CatalogView
-    ) throws(StoreError) -> QueryResult<FoundObject> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<FoundObject> {
         guard let head = try view.head(self.key, in: self.bucket) else {
             return try view.hasBucket(self.bucket) ? .absent : .noSuchBucket
         }
-        return .found(
-            try FoundObject(head, in: self.bucket, withManifest: self.withManifest, view))
+        return .found(try FoundObject(head, in: self.bucket, withManifest: self.withManifest, view))
     }
 }
 

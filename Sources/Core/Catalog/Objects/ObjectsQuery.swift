@@ -10,9 +10,7 @@ import Wire
 
     public var slot: Slot? { self.list.bucket.slot }
 
-    public func answer(
-        from view: CatalogView
-    ) throws(StoreError) -> QueryResult<ObjectPage> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<ObjectPage> {
         guard try view.hasBucket(self.list.bucket) else { return .noSuchBucket }
         return .found(try view.objects(self.list))
     }

@@ -4,8 +4,7 @@ import Wire
 
 /// Stores a new current version of an object. A plain PUT consists of this one command.
 @Wire public struct PutObject: Command {
-    public static let rules = CommandRules(
-        tag: 6, scope: .dataGroups, proposer: .edge, grows: true)
+    public static let rules = CommandRules(tag: 6, scope: .dataGroups, proposer: .edge, grows: true)
 
     public let bucket: BucketName
     public let key: ObjectKey

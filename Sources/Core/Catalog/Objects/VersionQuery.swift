@@ -13,9 +13,7 @@ import Wire
 
     public var slot: Slot? { self.bucket.slot }
 
-    public func answer(
-        from view: CatalogView
-    ) throws(StoreError) -> QueryResult<FoundVersion> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<FoundVersion> {
         switch try view.version(self.version, of: self.key, in: self.bucket) {
         case .object(let head):
             return .found(

@@ -10,9 +10,7 @@ import Wire
 
     public var slot: Slot? { self.list.bucket.slot }
 
-    public func answer(
-        from view: CatalogView
-    ) throws(StoreError) -> QueryResult<VersionPage> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<VersionPage> {
         guard try view.hasBucket(self.list.bucket) else { return .noSuchBucket }
         return .found(try view.versions(self.list))
     }

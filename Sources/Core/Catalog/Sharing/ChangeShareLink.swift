@@ -26,9 +26,7 @@ import Wire
         }
         let before = link
         link.change(self.changes, now: entry.now)
-        guard link != before else {
-            return try tree.report(target, as: nil)
-        }
+        guard link != before else { return try tree.report(target, as: nil) }
         try entry.set(key, to: link)
         if link.options.role != .uploader { try link.abortUploads(in: entry) }
         entry.invalidateAccess(to: self.drive)

@@ -7,8 +7,7 @@ import Wire
 /// An interrupted download may resume for a day without being counted again. Its responses may
 /// total twice the size of the file, since bytes in flight are lost at each interruption.
 @Wire public struct CountDownload: Command {
-    public static let rules = CommandRules(
-        tag: 82, scope: .dataGroups, proposer: .edge)
+    public static let rules = CommandRules(tag: 82, scope: .dataGroups, proposer: .edge)
 
     @Wire public enum Step: WireMessage, Equatable {
         /// A response of this length starts at offset 0. It counts unless its ticket covers it and

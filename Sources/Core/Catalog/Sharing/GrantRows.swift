@@ -13,9 +13,7 @@ extension Grant {
     static func expire(_ old: Self, at key: RowKey<Self>, in entry: OpenEntry) throws(StoreError) {
         let (drive, number, recipient) = try key.fields(in: Tables.grants)
         var grant = old
-        guard let tree = try entry.tree(of: drive) else {
-            return try entry.set(key, to: nil)
-        }
+        guard let tree = try entry.tree(of: drive) else { return try entry.set(key, to: nil) }
         guard let item = try tree.view.item(number) else {
             // The item is being purged, which deletes the grant and informs the recipient.
             (grant.expires, grant.keptUntil) = (nil, nil)

@@ -41,8 +41,7 @@ import Wire
 
 /// Replaces a user's mounts, unless they have changed since the edge read them.
 @Wire public struct SetMounts: ScopedCommand {
-    public static let rules = CommandRules(
-        tag: 89, scope: .dataGroups, proposer: .edge)
+    public static let rules = CommandRules(tag: 89, scope: .dataGroups, proposer: .edge)
 
     public let subject: Subject
     @Limit(CatalogLimits.mountsPerUser) public let mounts: [Mount]

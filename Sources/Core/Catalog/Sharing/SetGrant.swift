@@ -4,8 +4,7 @@ import Wire
 
 /// Grants or revokes a role on an item. The recipient's group is informed through a `ShareNotice`.
 @Wire public struct SetGrant: ItemCommand {
-    public static let rules = CommandRules(
-        tag: 71, scope: .dataGroups, proposer: .edge)
+    public static let rules = CommandRules(tag: 71, scope: .dataGroups, proposer: .edge)
 
     /// The new role, or `nil` to revoke it. Grants on ancestors are unaffected.
     @Label("_") public let role: DriveRole?

@@ -10,9 +10,7 @@ import Wire
 
     public var slot: Slot? { self.bucket.slot }
 
-    public func answer(
-        from view: CatalogView
-    ) throws(StoreError) -> QueryResult<RevokedURLs> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<RevokedURLs> {
         guard let bucket = try view.bucket(self.bucket) else { return .noSuchBucket }
         let revoked = try view.revokedURLs(
             of: self.bucket, limit: CatalogLimits.revokedURLsPerBucket)

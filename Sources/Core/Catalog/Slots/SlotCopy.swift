@@ -20,8 +20,7 @@ public struct SlotCopy: Sendable {
 
     public init(of slots: SlotRange) {
         self.slots = slots
-        self.position = SlotRowName(
-            section: .first, key: SlotSection.first.keys(of: slots).start)
+        self.position = SlotRowName(section: .first, key: SlotSection.first.keys(of: slots).start)
     }
 
     /// Whether every row has been read at least once.

@@ -8,9 +8,7 @@ import Wire
 
     @Label("of") public let target: Slot
 
-    public func answer(
-        from view: CatalogView
-    ) throws(StoreError) -> QueryResult<SlotOwnership> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<SlotOwnership> {
         QueryResult(try view.ownership(of: self.target))
     }
 }

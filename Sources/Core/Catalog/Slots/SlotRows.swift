@@ -23,9 +23,7 @@ struct SlotRows {
             let cursor = self.entry.view.scan(section.family, range)
             if section.isIndexed {
                 while let pair = try cursor.next() {
-                    guard budget > 0 else {
-                        return SlotErasure(section: section, next: pair.key)
-                    }
+                    guard budget > 0 else { return SlotErasure(section: section, next: pair.key) }
                     budget -= 1
                     let row = SlotRowName(section: section, key: pair.key)
                     try self.eraseIndexEntries(of: row, pair.value)
@@ -71,9 +69,7 @@ struct SlotRows {
     }
 
     /// Replaces a row and its index entries. A `nil` value deletes the row.
-    func replace(
-        _ row: ImportedRow, _ indexes: IndexEntries?
-    ) throws(StoreError) {
+    func replace(_ row: ImportedRow, _ indexes: IndexEntries?) throws(StoreError) {
         try self.eraseIndexEntries(of: row.name)
         guard let value = row.value, let indexes else {
             self.entry.delete(row.name.section.family, row.name.key)
@@ -82,9 +78,7 @@ struct SlotRows {
         try self.write(row.name, try self.translated(value, of: row.name), indexes)
     }
 
-    func write(
-        _ row: SlotRowName, _ value: [UInt8], _ indexes: IndexEntries
-    ) throws(StoreError) {
+    func write(_ row: SlotRowName, _ value: [UInt8], _ indexes: IndexEntries) throws(StoreError) {
         self.entry.put(row.section.family, row.key, value)
         for key in indexes.keys { self.entry.put(key) }
         if let secret = indexes.secret {
@@ -97,9 +91,7 @@ struct SlotRows {
     /// Replaces the old group's log indices in a chunk row, since they are meaningless here. As a
     /// result, this group's earlier recounts can't correct the chunk, and pending copies are
     /// requested again.
-    private func translated(
-        _ value: [UInt8], of row: SlotRowName
-    ) throws(StoreError) -> [UInt8] {
+    private func translated(_ value: [UInt8], of row: SlotRowName) throws(StoreError) -> [UInt8] {
         guard var chunk = try row.key(in: Tables.chunks)?.decode(value) else { return value }
         chunk.corrected = self.entry.index
         for record in chunk.records {

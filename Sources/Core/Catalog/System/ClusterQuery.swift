@@ -6,9 +6,7 @@ import Wire
 @Wire public struct ClusterQuery: Query {
     public static let rules = QueryRules(tag: 32, mayAnswerFromMemory: true)
 
-    public func answer(
-        from view: CatalogView
-    ) throws(StoreError) -> QueryResult<Cluster> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<Cluster> {
         QueryResult(try view.cluster())
     }
 

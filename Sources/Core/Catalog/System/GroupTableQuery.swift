@@ -6,9 +6,7 @@ import Wire
 @Wire public struct GroupTableQuery: Query {
     public static let rules = QueryRules(tag: 35, mayAnswerFromMemory: true)
 
-    public func answer(
-        from view: CatalogView
-    ) throws(StoreError) -> QueryResult<GroupTable> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<GroupTable> {
         QueryResult(try view.groupTable())
     }
 }

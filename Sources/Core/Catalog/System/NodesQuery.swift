@@ -6,9 +6,7 @@ import Wire
 @Wire public struct NodesQuery: Query {
     public static let rules = QueryRules(tag: 34, mayAnswerFromMemory: false)
 
-    public func answer(
-        from view: CatalogView
-    ) throws(StoreError) -> QueryResult<[NodeRecord]> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<[NodeRecord]> {
         .found(try view.nodes())
     }
 }

@@ -10,9 +10,7 @@ import Wire
 
     public let known: TableVersions
 
-    public func answer(
-        from view: CatalogView
-    ) throws(StoreError) -> QueryResult<ClusterTables> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<ClusterTables> {
         let key = Tables.layout.key
         guard let layout = try view.value(key.kind.family, key.bytes),
             let table = try view.groupTable()

@@ -13,9 +13,7 @@ import Wire
 
     public var slot: Slot? { self.upload.bucket.slot }
 
-    public func answer(
-        from view: CatalogView
-    ) throws(StoreError) -> QueryResult<UploadPartPage> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<UploadPartPage> {
         QueryResult(try view.parts(of: self.upload, after: self.last, limit: self.limit))
     }
 }

@@ -10,9 +10,7 @@ import Wire
 
     public var slot: Slot? { self.name.bucket.slot }
 
-    public func answer(
-        from view: CatalogView
-    ) throws(StoreError) -> QueryResult<FoundUpload> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<FoundUpload> {
         if let upload = try view.upload(self.name), let progress = try view.progress(of: self.name)
         {
             return .found(.open(upload, progress))

@@ -10,9 +10,7 @@ import Wire
 
     public var slot: Slot? { self.list.bucket.slot }
 
-    public func answer(
-        from view: CatalogView
-    ) throws(StoreError) -> QueryResult<UploadPage> {
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<UploadPage> {
         guard try view.hasBucket(self.list.bucket) else { return .noSuchBucket }
         return .found(try view.uploads(self.list))
     }

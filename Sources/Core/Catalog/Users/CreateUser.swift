@@ -37,8 +37,7 @@ import Wire
                 ? .userCreated : .nameTaken
         }
         if let refusal: Outcome = try entry.secrets.refusal(of: self.wrappedKey) { return refusal }
-        var user = User(
-            name: self.name, created: entry.now, isAdministrator: self.isAdministrator)
+        var user = User(name: self.name, created: entry.now, isAdministrator: self.isAdministrator)
         user.password = self.password
         user.identity = self.identity.map {
             LinkedIdentity(id: $0, signedIn: entry.now, groupsConfirmed: entry.now)
