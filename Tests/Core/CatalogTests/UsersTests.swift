@@ -170,9 +170,11 @@ import Testing
         let found = try world.query(ItemQuery(path("a/b"), in: world.drive, for: bob)).found
         #expect(found?.item == file && found?.role == .manager)
         #expect(try world.group.view.shareNotices(limit: 9).map(\.recipient) == [bob])
+        // A second removal leaves the new owner's drive alone.
+        #expect(try world.send(RemoveUser(ada, newOwner: nil)) == .userRemoved)
         // The new owner is removed too.
         let eve = user("eve")
-        #expect(try world.send(RemoveUser(ada, newOwner: eve)) == .userRemoved)
+        #expect(try world.send(TransferDrive(world.drive, from: bob, to: eve)) == .driveTransferred)
         #expect(try world.query(ItemQuery(path("a/b"), in: world.drive, for: bob)) == .absent)
         #expect(try world.query(ItemQuery(path("a/b"), in: world.drive, for: eve)).found != nil)
         // The name is never reused.

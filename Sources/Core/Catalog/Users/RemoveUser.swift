@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Permanently deletes a user, and transfers or deletes their personal drive. The name is never
-/// reused. If the user is already deleted, only the drive is affected.
+/// reused. If the user is already deleted, nothing changes, since the drive may be another's now.
 @Wire public struct RemoveUser: Command {
     public static let rules = CommandRules(
         tag: 55, scope: .dataGroups, proposer: .operator, isIdempotent: true)
@@ -23,13 +23,12 @@ import Wire
 
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard var user = try entry.view.users.user(self.name) else { return .noSuchUser }
-        if !user.isRemoved {
-            user.isRemoved = true
-            user.isDisabled = true
-            user.teams = []
-            user.replacePassword(with: nil)
-            try entry.set(user)
-        }
+        guard !user.isRemoved else { return .userRemoved }
+        user.isRemoved = true
+        user.isDisabled = true
+        user.teams = []
+        user.replacePassword(with: nil)
+        try entry.set(user)
         try entry.handOver(self.name.drive, from: self.name, to: self.newOwner)
         return .userRemoved
     }
