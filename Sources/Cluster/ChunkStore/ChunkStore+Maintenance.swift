@@ -108,15 +108,16 @@ extension ChunkStore {
         }
         // Flush the index before removing the file, or a crash could leave rows that point into it.
         let files = self.files
-        let removed = await self.lane.run { () -> Removal in
-            Removal(of: victim, files, index)
-        }
-        switch removed {
-        case .failed(let reason):
-            await self.diskFailed(reason)
+        do {
+            let isRemoved = try await self.lane.run {
+                guard try index.flush() else { return false }
+                try files.remove(victim)
+                return true
+            }
+            guard isRemoved else { return false }
+        } catch {
+            await self.diskFailed(error)
             return false
-        case .postponed: return false
-        case .done: break
         }
         guard await self.submit(.finishRemoval(victim, seen)) == .done else { return false }
         self.maintenance.sparse[victim] = nil
@@ -128,41 +129,26 @@ extension ChunkStore {
     /// segment held, or `nil` if it did not finish.
     private func copyLive(outOf segment: UInt64) async -> [ChunkIndex.DeadRecord]? {
         let (files, index) = (self.files, self.index)
-        var compaction: SegmentCompaction
-        do throws(FileError) {
-            compaction = try await self.lane.run { () throws(FileError) in
+        do {
+            var compaction = try await self.lane.run {
                 try SegmentCompaction(segment, files: files, index: index)
             }
-        } catch {
-            self.maintenance.stuck.insert(segment)
-            return nil
-        }
-        while !self.isClosing {
-            let before = compaction
-            let step = await self.lane.run {
-                () -> Result<
-                    (SegmentCompaction, SegmentCompaction.Batch), SegmentCompaction.Failure
-                >
-                in
-                var compaction = before
-                do throws(SegmentCompaction.Failure) {
+            while !self.isClosing {
+                let (batch, advanced) = try await self.lane.run { [compaction] in
+                    var compaction = compaction
                     let batch = try compaction.next()
-                    return .success((compaction, batch))
-                } catch { return .failure(error) }
+                    return (batch, compaction)
+                }
+                compaction = advanced
+                if batch.sizeBytes > 0 {
+                    guard await self.submit(.move(batch)) == .done else { return nil }
+                    self.counters.bytesCompacted.add(UInt64(batch.sizeBytes))
+                    let rate = max(self.settings.compactionBytesPerSecond, 1)
+                    await self.pause(.seconds(1) * batch.sizeBytes / rate)
+                }
+                if batch.isLast { return compaction.seen }
             }
-            guard case .success(let (after, batch)) = step else {
-                self.maintenance.stuck.insert(segment)
-                return nil
-            }
-            compaction = after
-            if batch.sizeBytes > 0 {
-                guard await self.submit(.move(batch)) == .done else { return nil }
-                self.counters.bytesCompacted.add(UInt64(batch.sizeBytes))
-                let rate = max(self.settings.compactionBytesPerSecond, 1)
-                await self.pause(.seconds(1) * batch.sizeBytes / rate)
-            }
-            if batch.isLast { return compaction.seen }
-        }
+        } catch { self.maintenance.stuck.insert(segment) }
         return nil
     }
 
@@ -171,18 +157,15 @@ extension ChunkStore {
     /// Creates the spare file if it is missing and fits outside the reserve.
     private func ensureSpare() async {
         let (files, settings) = (self.files, self.settings)
-        let failure = await self.lane.run { () -> String? in
-            do throws(FileError) {
-                let needed = settings.reserveBytes + UInt64(settings.spareBytes)
-                guard try files.freeBytes() >= needed else { return nil }
+        let needed = settings.reserveBytes + UInt64(settings.spareBytes)
+        do {
+            try await self.lane.run {
+                guard try files.freeBytes() >= needed else { return }
                 try files.createSpare(bytes: settings.spareBytes)
-                return nil
-            } catch {
-                if case .full = error { return nil }
-                return "\(error)"
             }
-        }
-        if let failure { await self.diskFailed(failure) }
+        } catch FileError.full {
+            // The next round tries again.
+        } catch { await self.diskFailed(error) }
     }
 }
 
@@ -191,7 +174,7 @@ private struct HolePunching: Sendable {
     /// The records whose holes are durable.
     private(set) var dead: [ChunkIndex.DeadRecord] = []
     /// An error that leaves the disk's contents uncertain.
-    private(set) var failure: String?
+    private(set) var failure: (any Error)?
 
     init(atMost limit: Int, _ files: SegmentFiles, _ index: ChunkIndex) {
         do throws(StoreError) {
@@ -199,7 +182,7 @@ private struct HolePunching: Sendable {
             for segment in Set(found.map(\.position.segment)).sorted() {
                 self.punch(found.filter { $0.position.segment == segment }, segment, files)
             }
-        } catch { self.failure = "index: \(error)" }
+        } catch { self.failure = error }
     }
 
     private mutating func punch(
@@ -215,33 +198,9 @@ private struct HolePunching: Sendable {
             return
         }
         do throws(FileError) { try file.sync() } catch {
-            self.failure = "\(error)"
+            self.failure = error
             return
         }
         self.dead += all
-    }
-}
-
-/// The removal of a compacted segment. Blocking.
-private enum Removal: Sendable {
-    case done
-    /// The disk is too full to flush the index first.
-    case postponed
-    case failed(String)
-
-    init(of segment: UInt64, _ files: SegmentFiles, _ index: ChunkIndex) {
-        do throws(StoreError) {
-            guard try index.flush() else {
-                self = .postponed
-                return
-            }
-        } catch {
-            self = .failed("index: \(error)")
-            return
-        }
-        do throws(FileError) {
-            try files.remove(segment)
-            self = .done
-        } catch { self = .failed("\(error)") }
     }
 }

@@ -153,7 +153,7 @@ extension ChunkStore {
             }
         } catch {
             // Scrubs and scans would never get past this block. Reopening rebuilds the index.
-            if case .corrupt = error { await self.diskFailed("index: \(error)") }
+            if case .corrupt = error { await self.diskFailed(error) }
             throw .index("\(error)")
         }
     }
@@ -168,15 +168,8 @@ extension ChunkStore {
     }
 
     /// Returns the usage of every segment, in segment order.
-    ///
-    /// - Throws: `ChunkStoreError.index` if the index cannot be read.
-    package nonisolated func usages() async throws(ChunkStoreError) -> [SegmentUsage] {
-        let index = self.index
-        do throws(StoreError) {
-            return try await self.environment.blocking(.disk) { () throws(StoreError) in
-                try index.usages()
-            }
-        } catch { throw .index("\(error)") }
+    package nonisolated func usages() async throws -> [SegmentUsage] {
+        try await self.environment.blocking(.disk) { try self.index.usages() }
     }
 
     private enum LookupError {

@@ -71,7 +71,9 @@ package actor ChunkStore {
         let lane = lane ?? DiskLane(0, in: environment)
         let opened = try await environment.blocking(lane.lane) {
             () throws(ChunkStoreError) -> OpenedStore in
-            try OpenedStore(settings, environment.files, stores)
+            do { return try OpenedStore(settings, environment.files, stores) } catch {
+                throw ChunkStoreError(error)
+            }
         }
         let store = ChunkStore(
             opened, settings, environment, loop, lane, failed, registry,
@@ -100,10 +102,7 @@ package actor ChunkStore {
         self.index = opened.index
         self.lock = opened.lock
         self.writer = SegmentWriter(
-            files: opened.files, index: opened.index,
-            limits: SegmentWriter.Limits(
-                segmentBytes: settings.segmentBytes, reserveBytes: settings.reserveBytes),
-            findings: opened.findings)
+            files: opened.files, index: opened.index, settings: settings, findings: opened.findings)
         self.maintenance = Maintenance(
             sparse: opened.findings.sparse.reduce(into: [:]) { $0[$1.segment] = $1 })
         self.counters.recordsRecovered.add(UInt64(opened.findings.records))
@@ -185,11 +184,11 @@ package actor ChunkStore {
             self.waiting = []
             let (writer, failure) = (self.writer, self.failure)
             let jobs = group.map(\.job)
-            switch await self.lane.run({ failure.map { .failed($0) } ?? writer.commit(jobs) }) {
-            case .failed(let reason):
-                await self.diskFailed(reason)
-                for intake in group { intake.answer.resume(returning: .device(reason)) }
-            case .done(let result):
+            do {
+                let result = try await self.lane.run {
+                    if let failure { throw ChunkStoreError.file(failure) }
+                    return try writer.commit(jobs)
+                }
                 let hasEnded = self.writer.current?.number != result.writer.current?.number
                 self.writer = result.writer
                 for (segment, usage) in result.usages {
@@ -201,6 +200,10 @@ package actor ChunkStore {
                     intake.answer.resume(returning: answer)
                 }
                 if hasEnded { self.scheduleMaintenance() }
+            } catch {
+                let reason = ChunkStoreError(error).description
+                await self.diskFailed(error)
+                for intake in group { intake.answer.resume(returning: .device(reason)) }
             }
         }
         self.isCommitting = false
@@ -208,8 +211,9 @@ package actor ChunkStore {
         self.closers = []
     }
 
-    func diskFailed(_ reason: String) async {
+    func diskFailed(_ error: any Error) async {
         guard self.failure == nil else { return }
+        let reason = ChunkStoreError(error).description
         (self.failure, self.isClosing) = (reason, true)
         await self.failed(reason)
     }
@@ -242,16 +246,18 @@ package actor ChunkStore {
         guard let lock = self.lock.take() else { return }
         let (writer, index) = (self.writer, self.index)
         let hasFailed = self.failure != nil
-        let failure = await self.lane.run { () -> String? in
-            var writer = writer
-            let current = writer.current?.file
-            let failure = hasFailed ? nil : writer.close()
-            current?.close()
-            writer.files.closeAll()
-            index.store.close()
-            lock.close()
-            return failure
-        }
-        if let failure { await self.diskFailed(failure) }
+        do {
+            try await self.lane.run {
+                var writer = writer
+                let current = writer.current?.file
+                defer {
+                    current?.close()
+                    writer.files.closeAll()
+                    index.store.close()
+                    lock.close()
+                }
+                if !hasFailed { try writer.close() }
+            }
+        } catch { await self.diskFailed(error) }
     }
 }

@@ -1,4 +1,5 @@
 import ChunkProtocol
+import OrderedStorage
 
 /// The configuration of a chunk store.
 package struct ChunkStoreSettings: Sendable, Equatable {
@@ -51,6 +52,11 @@ package enum ChunkStoreError: Error, Equatable, Sendable {
     case closing
     /// The disk at this path is failed, hung, absent or still opening.
     case offline(String)
+
+    /// Classifies an error from the segment files or the index.
+    init(_ error: any Error) {
+        self = error as? Self ?? (error is StoreError ? .index("\(error)") : .file("\(error)"))
+    }
 }
 
 extension ChunkStoreError: CustomStringConvertible {

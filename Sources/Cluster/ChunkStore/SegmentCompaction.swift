@@ -21,10 +21,7 @@ struct SegmentCompaction: Sendable {
         var isLast = false
     }
 
-    enum Failure: Error { case file(FileError), index(StoreError) }
-
     let segment: UInt64
-    private let files: SegmentFiles
     private let index: ChunkIndex
     private var iterator: SegmentIterator
     /// Every chunk record so far. They all disappear with the segment.
@@ -32,16 +29,15 @@ struct SegmentCompaction: Sendable {
 
     init(_ segment: UInt64, files: SegmentFiles, index: ChunkIndex) throws(FileError) {
         self.segment = segment
-        self.files = files
         self.index = index
         self.iterator = try SegmentIterator(segment, in: files)
     }
 
-    mutating func next() throws(Failure) -> Batch {
+    mutating func next() throws -> Batch {
         var batch = Batch(segment: self.segment)
         var records = 0
         while batch.sizeBytes < Self.batchBytes, records < Self.batchRecords {
-            guard let (offset, header) = try self.step() else {
+            guard let (offset, header) = try self.iterator.next() else {
                 batch.isLast = true
                 return batch
             }
@@ -57,27 +53,16 @@ struct SegmentCompaction: Sendable {
         return batch
     }
 
-    private mutating func step() throws(Failure) -> (offset: UInt64, header: SegmentFormat.Header)?
-    {
-        do throws(FileError) { return try self.iterator.next() } catch { throw .file(error) }
-    }
-
     private mutating func take(
         _ record: SegmentFormat.Record, at offset: UInt64, into batch: inout Batch
-    ) throws(Failure) {
+    ) throws {
         let position = ChunkIndex.Position(segment: self.segment, offset: offset)
-        let location: ChunkIndex.Location?
-        do throws(StoreError) { location = try self.index.location(of: record.name) } catch {
-            throw .index(error)
-        }
+        let location = try self.index.location(of: record.name)
         self.seen.append(
             ChunkIndex.DeadRecord(
                 name: record.name, position: position, recordBytes: UInt32(record.recordBytes)))
         guard location?.position == position else { return }
-        let sealed: [UInt8]
-        do throws(FileError) { sealed = try self.sealed(record, at: offset) } catch {
-            throw .file(error)
-        }
+        let sealed = try self.sealed(record, at: offset)
         self.iterator.pass(.chunk(record), at: offset)
         batch.pieces.append((SegmentWriter.NewRecord(record: record, body: [sealed]), position))
         batch.sizeBytes += record.recordBytes

@@ -18,17 +18,11 @@ struct SegmentReader {
     func frames(
         _ run: Range<Int>, of name: ChunkName, at location: ChunkIndex.Location
     ) throws(Failure) -> (lengths: [UInt32], sealed: [UInt8]) {
-        let file = try Self.reading { () throws(FileError) in try self.files.file(location.segment)
-        }
         let record = try self.record(of: name, at: location)
         guard run.upperBound <= record.frames.count else { throw .noRecord }
         let headerBytes = SegmentFormat.headerBytes(frameCount: record.frames.count)
         let range = record.frames.sealedRange(ofFrames: run)
-        let sealed = try Self.reading { () throws(FileError) in
-            try file.read(
-                range.count, at: location.offset + UInt64(headerBytes + range.lowerBound),
-                fromDevice: self.bypassesPageCache)
-        }
+        let sealed = try self.read(range.count, from: headerBytes + range.lowerBound, of: location)
         return Self.intact(Array(record.frames[run]), in: sealed)
     }
 
@@ -37,11 +31,7 @@ struct SegmentReader {
         _ name: ChunkName, at location: ChunkIndex.Location
     ) throws(Failure) -> (frames: [SealedFrame], bad: [Int], sealed: [UInt8]) {
         let headerBytes = SegmentFormat.headerBytes(frameCount: Int(location.frameCount))
-        var bytes = try Self.reading { () throws(FileError) in
-            try self.files.file(location.segment).read(
-                headerBytes + Int(location.sealedBytes), at: location.offset,
-                fromDevice: self.bypassesPageCache)
-        }
+        var bytes = try self.read(headerBytes + Int(location.sealedBytes), of: location)
         let header = Array(bytes.prefix(headerBytes))
         guard case .chunk(let record)? = Self.header(header, location.segment, location.offset),
             record.name == name
@@ -78,22 +68,22 @@ struct SegmentReader {
     func record(
         of name: ChunkName, at location: ChunkIndex.Location
     ) throws(Failure) -> SegmentFormat.Record {
-        let file = try Self.reading { () throws(FileError) in try self.files.file(location.segment)
-        }
         let headerBytes = SegmentFormat.headerBytes(frameCount: Int(location.frameCount))
-        let header = try Self.reading { () throws(FileError) in
-            try file.read(headerBytes, at: location.offset, fromDevice: self.bypassesPageCache)
-        }
+        let header = try self.read(headerBytes, of: location)
         guard case .chunk(let record)? = Self.header(header, location.segment, location.offset),
             record.name == name
         else { throw .noRecord }
         return record
     }
 
-    private static func reading<Value>(
-        _ read: () throws(FileError) -> Value
-    ) throws(Failure) -> Value {
-        do throws(FileError) { return try read() } catch { throw .file(error) }
+    /// Reads bytes at an offset from the start of a record.
+    private func read(
+        _ count: Int, from offset: Int = 0, of location: ChunkIndex.Location
+    ) throws(Failure) -> [UInt8] {
+        do throws(FileError) {
+            return try self.files.file(location.segment).read(
+                count, at: location.offset + UInt64(offset), fromDevice: self.bypassesPageCache)
+        } catch { throw .file(error) }
     }
 
     /// Parses a header that was read at the given position. Returns `nil` if it is invalid.

@@ -43,33 +43,16 @@ struct SegmentScan {
         var watermark = ChunkIndex.Position.start
     }
 
-    enum Failure: Error {
-        case file(FileError), index(StoreError)
-
-        fileprivate static func onFiles<Value>(
-            _ work: () throws(FileError) -> Value
-        ) throws(Failure) -> Value {
-            do throws(FileError) { return try work() } catch { throw .file(error) }
-        }
-
-        fileprivate static func onIndex<Value>(
-            _ work: () throws(StoreError) -> Value
-        ) throws(Failure) -> Value {
-            do throws(StoreError) { return try work() } catch { throw .index(error) }
-        }
-    }
-
-    func run() throws(Failure) -> Findings {
+    /// - Throws: `FileError` or `StoreError`.
+    func run() throws -> Findings {
         var findings = Findings()
         if self.bypassesPageCache {
             // The last process may have stopped at a corrupt block. The caller then rebuilds.
-            try Failure.onIndex { () throws(StoreError) in try self.index.verify() }
+            try self.index.verify()
         }
-        var numbers = try Failure.onFiles { () throws(FileError) in try self.files.numbers() }
-        var usages = try Failure.onIndex { () throws(StoreError) in try self.index.usages() }
-        findings.watermark = try Failure.onIndex { () throws(StoreError) in
-            try self.index.watermark()
-        }
+        var numbers = try self.files.numbers()
+        var usages = try self.index.usages()
+        findings.watermark = try self.index.watermark()
         findings.nextSegment = max(numbers.last ?? 0, findings.watermark.segment) + 1
         // A disk that went back in time lacks the newest segments, and the end of its last one.
         let last = usages.last { $0.segment == numbers.last && !$0.isRemoving }
@@ -79,12 +62,12 @@ struct SegmentScan {
         }
         if try self.isTruncated(end ?? findings.watermark, of: numbers) {
             findings.hasLostChunks = true
-            try Failure.onIndex { () throws(StoreError) in try self.index.removeAll() }
+            try self.index.removeAll()
             findings.watermark = .start
             usages = []
         }
         findings.isRebuild = findings.watermark == .start && !numbers.isEmpty
-        findings.totals = try Failure.onIndex { () throws(StoreError) in try self.index.totals() }
+        findings.totals = try self.index.totals()
         let lost = Set(usages.filter { !$0.isRemoving }.map(\.segment)).subtracting(numbers)
         if !lost.isEmpty { try self.forget(lost, &findings) }
         for usage in usages where usage.isRemoving {
@@ -98,72 +81,55 @@ struct SegmentScan {
             try self.scan(number, from: start, into: &findings)
         }
         if findings.records + findings.tombstones + findings.torn > 0 {
-            _ = try Failure.onIndex { () throws(StoreError) in try self.index.flush() }
+            _ = try self.index.flush()
         }
-        findings.sparse = try Failure.onIndex { () throws(StoreError) in
-            try self.index.usages().filter(\.isSparse)
-        }
+        findings.sparse = try self.index.usages().filter(\.isSparse)
         return findings
     }
 
     /// Returns whether the last written segment ends before the watermark.
     private func isTruncated(
         _ watermark: ChunkIndex.Position, of numbers: [UInt64]
-    ) throws(Failure) -> Bool {
+    ) throws -> Bool {
         guard numbers.contains(watermark.segment) else { return false }
-        return try Failure.onFiles { () throws(FileError) in
-            let size = try self.files.file(watermark.segment).sizeBytes()
-            return SegmentFormat.alignedUp(size) < watermark.offset
-        }
+        let size = try self.files.file(watermark.segment).sizeBytes()
+        return SegmentFormat.alignedUp(size) < watermark.offset
     }
 
     /// Drops the chunks of missing segments from the index.
-    private func forget(_ lost: Set<UInt64>, _ findings: inout Findings) throws(Failure) {
+    private func forget(_ lost: Set<UInt64>, _ findings: inout Findings) throws {
         findings.hasLostChunks = true
         var last: ChunkName?
         repeat {
             var edit = IndexEdit(self.index, totals: findings.totals)
-            last = try Failure.onIndex { () throws(StoreError) in
-                let locations = try self.index.locations(after: last, limit: Self.recordsPerBatch)
-                for (name, location) in locations where lost.contains(location.segment) {
-                    try edit.remove(name)
-                }
-                return locations.last?.name
+            let locations = try self.index.locations(after: last, limit: Self.recordsPerBatch)
+            for (name, location) in locations where lost.contains(location.segment) {
+                try edit.remove(name)
             }
+            last = locations.last?.name
             try self.write(&edit, &findings)
         } while last != nil
         for segment in lost.sorted() { try self.finishRemoving(segment, &findings) }
     }
 
     /// Completes the removal of a segment that a crash interrupted.
-    private func finishRemoving(
-        _ segment: UInt64, _ findings: inout Findings
-    ) throws(Failure) {
-        try Failure.onFiles { () throws(FileError) in try self.files.remove(segment) }
-        try Failure.onIndex { () throws(StoreError) in
-            var edit = IndexEdit(self.index, totals: findings.totals)
-            // Maintenance removes the rows of its dead records later.
-            edit.finishRemoval(segment, [])
-            try self.index.store.write(edit.finished(findings.watermark), .unlogged)
-        }
+    private func finishRemoving(_ segment: UInt64, _ findings: inout Findings) throws {
+        try self.files.remove(segment)
+        var edit = IndexEdit(self.index, totals: findings.totals)
+        // Maintenance removes the rows of its dead records later.
+        edit.finishRemoval(segment, [])
+        try self.index.store.write(edit.finished(findings.watermark), .unlogged)
     }
 
-    private func scan(
-        _ segment: UInt64, from start: UInt64, into findings: inout Findings
-    ) throws(Failure) {
-        var iterator = try Failure.onFiles { () throws(FileError) in
-            let iterator = try SegmentIterator(
-                segment, in: self.files, from: start, bypassesPageCache: self.bypassesPageCache)
-            // The segment is never appended to again, so release its preallocated space.
-            try iterator.file.truncate(to: SegmentFormat.alignedUp(iterator.sizeBytes))
-            try iterator.file.sync()
-            return iterator
-        }
+    private func scan(_ segment: UInt64, from start: UInt64, into findings: inout Findings) throws {
+        var iterator = try SegmentIterator(
+            segment, in: self.files, from: start, bypassesPageCache: self.bypassesPageCache)
+        // The segment is never appended to again, so release its preallocated space.
+        try iterator.file.truncate(to: SegmentFormat.alignedUp(iterator.sizeBytes))
+        try iterator.file.sync()
         var edit = IndexEdit(self.index, totals: findings.totals)
         var records = 0
-        while let (offset, header) = try Failure.onFiles({ () throws(FileError) in
-            try iterator.next()
-        }) {
+        while let (offset, header) = try iterator.next() {
             let position = ChunkIndex.Position(segment: segment, offset: offset)
             switch header {
             case .chunk(let record):
@@ -171,9 +137,7 @@ struct SegmentScan {
                 if isIntact { iterator.pass(header, at: offset) }
                 try self.take(record, at: position, isIntact: isIntact, &edit, &findings)
             case .tombstones(let tombstones):
-                try Failure.onIndex { () throws(StoreError) in
-                    try self.take(tombstones, at: position, &edit)
-                }
+                try self.take(tombstones, at: position, &edit)
                 findings.tombstones += tombstones.chunks.count
             }
             records += 1
@@ -184,12 +148,9 @@ struct SegmentScan {
         try self.write(&edit, &findings)
     }
 
-    private func write(_ edit: inout IndexEdit, _ findings: inout Findings) throws(Failure) {
+    private func write(_ edit: inout IndexEdit, _ findings: inout Findings) throws {
         guard !edit.isEmpty else { return }
-        let batch = edit.finished(findings.watermark)
-        try Failure.onIndex { () throws(StoreError) in
-            try self.index.store.write(batch, .unlogged)
-        }
+        try self.index.store.write(edit.finished(findings.watermark), .unlogged)
         findings.totals = edit.totals
         edit = IndexEdit(self.index, totals: edit.totals)
     }
@@ -197,7 +158,7 @@ struct SegmentScan {
     /// Returns whether every frame matches its checksum.
     private func isIntact(
         _ record: SegmentFormat.Record, _ position: ChunkIndex.Position
-    ) throws(Failure) -> Bool {
+    ) throws -> Bool {
         do throws(SegmentReader.Failure) {
             return try SegmentReader(files: self.files, bypassesPageCache: self.bypassesPageCache)
                 .isIntact(
@@ -206,7 +167,7 @@ struct SegmentScan {
             switch error {
             case .noRecord: return false
             case .file(.system) where self.bypassesPageCache: return false
-            case .file(let failure): throw .file(failure)
+            case .file(let failure): throw failure
             }
         }
     }
@@ -214,21 +175,19 @@ struct SegmentScan {
     private func take(
         _ record: SegmentFormat.Record, at position: ChunkIndex.Position, isIntact: Bool,
         _ edit: inout IndexEdit, _ findings: inout Findings
-    ) throws(Failure) {
+    ) throws {
         findings.records += isIntact ? 1 : 0
         findings.torn += isIntact ? 0 : 1
-        try Failure.onIndex { () throws(StoreError) in
-            let known = ScanDecision.Known(
-                try edit.location(of: record.name)?.position, beside: position)
-            switch ScanDecision.action(for: isIntact ? .intactRecord : .badRecord, known) {
-            case .insert, .supersede:
-                let location = ChunkIndex.Location(record, position.segment, position.offset)
-                try edit.insert(record.name, at: location)
-            case .markDead:
-                try edit.markDead(record.name, position, recordBytes: UInt64(record.recordBytes))
-            case .remove: try edit.remove(record.name)
-            case .keep: break
-            }
+        let known = ScanDecision.Known(
+            try edit.location(of: record.name)?.position, beside: position)
+        switch ScanDecision.action(for: isIntact ? .intactRecord : .badRecord, known) {
+        case .insert, .supersede:
+            let location = ChunkIndex.Location(record, position.segment, position.offset)
+            try edit.insert(record.name, at: location)
+        case .markDead:
+            try edit.markDead(record.name, position, recordBytes: UInt64(record.recordBytes))
+        case .remove: try edit.remove(record.name)
+        case .keep: break
         }
     }
 

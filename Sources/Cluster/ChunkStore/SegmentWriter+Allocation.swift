@@ -23,15 +23,8 @@ extension SegmentWriter {
         }
 
         /// Returns whether `bytes` are available. Chunks may not use the reserve.
-        mutating func holds(_ bytes: UInt64, for purpose: Purpose) throws(WriteError) -> Bool {
-            let free: UInt64
-            if let known = self.freeBytes {
-                free = known
-            } else {
-                free = try WriteError.onFiles { () throws(FileError) in
-                    try self.files.freeBytes()
-                }
-            }
+        mutating func holds(_ bytes: UInt64, for purpose: Purpose) throws -> Bool {
+            let free = try self.freeBytes ?? self.files.freeBytes()
             self.freeBytes = free
             let reserve = purpose == .chunk ? self.reserveBytes : 0
             return free >= reserve && free - reserve >= bytes
@@ -45,9 +38,9 @@ extension SegmentWriter {
     /// Ensures that a record of this size can be appended. Returns `false` if the disk is full.
     mutating func allocate(
         _ bytes: UInt64, for purpose: Purpose, _ space: inout FreeSpace, _ syncs: inout UInt64
-    ) throws(WriteError) -> Bool {
+    ) throws -> Bool {
         if let current = self.current, current.offset > 0,
-            current.offset + bytes > self.limits.segmentBytes || RarePath.earlySegmentEnd.isForced
+            current.offset + bytes > self.settings.segmentBytes || RarePath.earlySegmentEnd.isForced
         {
             try self.endSegment()
             syncs += 1
@@ -73,55 +66,48 @@ extension SegmentWriter {
     /// preallocation, then without.
     private func steps(to end: UInt64) -> [UInt64] {
         let step = min(max(end / 8, Self.minStepBytes), Self.maxStepBytes)
-        let ahead = min(end + step, self.limits.segmentBytes)
+        let ahead = min(end + step, self.settings.segmentBytes)
         return ahead > end ? [ahead, end] : [end]
     }
 
     private mutating func begin(
         _ bytes: UInt64, for purpose: Purpose, _ space: inout FreeSpace
-    ) throws(WriteError) -> Bool {
+    ) throws -> Bool {
         for allocated in self.steps(to: bytes) where try space.holds(allocated, for: purpose) {
             let number = self.nextSegment
             // Never reuse a number. Recovery deals with a half-created file.
             self.nextSegment += 1
-            do throws(FileError) {
+            do {
                 let file = try self.files.create(number, bytes: allocated)
                 space.take(allocated)
                 self.current = Current(number: number, file: file, allocatedBytes: allocated)
                 return true
-            } catch {
-                guard case .full = error else { throw .final("\(error)") }
-            }
+            } catch FileError.full { continue }
         }
         return false
     }
 
     private mutating func extend(
         _ bytes: UInt64, for purpose: Purpose, _ space: inout FreeSpace
-    ) throws(WriteError) -> Bool {
+    ) throws -> Bool {
         guard let current = self.current else { return false }
         for end in self.steps(to: current.offset + bytes) {
             let more = end - current.allocatedBytes
             guard try space.holds(more, for: purpose) else { continue }
-            do throws(FileError) {
+            do {
                 try current.file.preallocate(current.allocatedBytes..<end)
                 space.take(more)
                 self.current?.allocatedBytes = end
                 return true
-            } catch {
-                guard case .full = error else { throw .final("\(error)") }
-            }
+            } catch FileError.full { continue }
         }
         return false
     }
 
     /// Switches to the spare file, so that deletes can free space on a completely full disk.
-    private mutating func beginSpare() throws(WriteError) -> Bool {
+    private mutating func beginSpare() throws -> Bool {
         let number = self.nextSegment
-        let adopted = try WriteError.onFiles { () throws(FileError) in
-            try self.files.adoptSpare(number)
-        }
-        guard let adopted else { return false }
+        guard let adopted = try self.files.adoptSpare(number) else { return false }
         self.nextSegment += 1
         self.current = Current(
             number: number, file: adopted.file, allocatedBytes: adopted.bytes)

@@ -8,7 +8,7 @@ import Primitives
 struct SegmentWriter: Sendable {
     let files: SegmentFiles
     let index: ChunkIndex
-    let limits: Limits
+    let settings: ChunkStoreSettings
     let buffer = RecordBuffer()
     var nextSegment: UInt64
     /// The segment being written. Every process starts a new one.
@@ -19,12 +19,6 @@ struct SegmentWriter: Sendable {
     /// Index rows of durable records that did not fit on the disk. They are written before any new
     /// job, so that the index never skips a record.
     private var unwritten: (rows: WriteBatch, totals: ChunkIndex.Totals)?
-
-    struct Limits: Sendable {
-        var segmentBytes: UInt64
-        /// The free space that chunks may not use.
-        var reserveBytes: UInt64
-    }
 
     struct Current: Sendable {
         let number: UInt64
@@ -75,35 +69,13 @@ struct SegmentWriter: Sendable {
         var usages: [UInt64: SegmentUsage] = [:]
     }
 
-    enum Outcome: Sendable {
-        case done(Result)
-        /// The disk's contents are now uncertain.
-        case failed(String)
-    }
-
-    /// An error that leaves the disk's contents uncertain.
-    enum WriteError: Error {
-        case final(String)
-
-        static func onFiles<Value>(
-            _ work: () throws(FileError) -> Value
-        ) throws(WriteError) -> Value {
-            do throws(FileError) { return try work() } catch { throw .final("\(error)") }
-        }
-
-        static func onIndex<Value>(
-            _ work: () throws(StoreError) -> Value
-        ) throws(WriteError) -> Value {
-            do throws(StoreError) { return try work() } catch { throw .final("index: \(error)") }
-        }
-    }
-
     init(
-        files: SegmentFiles, index: ChunkIndex, limits: Limits, findings: SegmentScan.Findings
+        files: SegmentFiles, index: ChunkIndex, settings: ChunkStoreSettings,
+        findings: SegmentScan.Findings
     ) {
         self.files = files
         self.index = index
-        self.limits = limits
+        self.settings = settings
         self.nextSegment = findings.nextSegment
         self.end = findings.watermark
         self.totals = findings.totals
@@ -114,50 +86,43 @@ struct SegmentWriter: Sendable {
     }
 
     /// Writes a group of jobs, syncs once and updates the index. Blocking.
-    func commit(_ group: [Job]) -> Outcome {
+    ///
+    /// - Throws: `FileError` or `StoreError`, after which the disk's contents are uncertain.
+    func commit(_ group: [Job]) throws -> Result {
         var result = Result(writer: self)
-        do throws(WriteError) {
-            guard try result.writer.writeUnwritten() else {
-                result.answers = group.map { _ in .full }
-                return .done(result)
-            }
-            var edit = IndexEdit(self.index, totals: result.writer.totals)
-            var space = FreeSpace(files: self.files, reserveBytes: self.limits.reserveBytes)
-            for job in group {
-                result.answers.append(try result.perform(job, &edit, &space))
-            }
-            guard !edit.isEmpty else { return .done(result) }
-            // Without a current segment, all writes went to one that is already closed and synced.
-            if let current = result.writer.current, result.writer.end != self.end,
-                !PlantedBug.unsyncedChunk.isPlanted
-            {
-                try WriteError.onFiles { () throws(FileError) in try current.file.sync() }
-                result.syncs += 1
-            }
-            result.usages = edit.usages
-            result.writer.unwritten = (edit.finished(result.writer.end), edit.totals)
-            if try !result.writer.writeUnwritten(),
-                try !result.writer.writeUnwritten(afterReclaiming: edit.newlyDead)
-            {
-                // The records are durable and will be indexed later, but must not be acknowledged
-                // yet.
-                result.answers = result.answers.map { $0 == .done ? .full : $0 }
-            }
-            return .done(result)
-        } catch {
-            switch error {
-            case .final(let reason): return .failed(reason)
-            }
+        guard try result.writer.writeUnwritten() else {
+            result.answers = group.map { _ in .full }
+            return result
         }
+        var edit = IndexEdit(self.index, totals: result.writer.totals)
+        var space = FreeSpace(files: self.files, reserveBytes: self.settings.reserveBytes)
+        for job in group {
+            result.answers.append(try result.perform(job, &edit, &space))
+        }
+        guard !edit.isEmpty else { return result }
+        // Without a current segment, all writes went to one that is already closed and synced.
+        if let current = result.writer.current, result.writer.end != self.end,
+            !PlantedBug.unsyncedChunk.isPlanted
+        {
+            try current.file.sync()
+            result.syncs += 1
+        }
+        result.usages = edit.usages
+        result.writer.unwritten = (edit.finished(result.writer.end), edit.totals)
+        if try !result.writer.writeUnwritten(),
+            try !result.writer.writeUnwritten(afterReclaiming: edit.newlyDead)
+        {
+            // The records are durable and will be indexed later, but must not be acknowledged
+            // yet.
+            result.answers = result.answers.map { $0 == .done ? .full : $0 }
+        }
+        return result
     }
 
     /// Writes the pending index rows. Returns `false` if the disk is full.
-    private mutating func writeUnwritten() throws(WriteError) -> Bool {
+    private mutating func writeUnwritten() throws -> Bool {
         guard let (rows, totals) = self.unwritten else { return true }
-        do throws(StoreError) { try self.index.store.write(rows, .unlogged) } catch {
-            guard case .full = error else { throw .final("index: \(error)") }
-            return false
-        }
+        do { try self.index.store.write(rows, .unlogged) } catch StoreError.full { return false }
         self.totals = totals
         self.unwritten = nil
         return true
@@ -167,70 +132,62 @@ struct SegmentWriter: Sendable {
     /// is safe because their tombstones are durable. Maintenance syncs the holes later.
     private mutating func writeUnwritten(
         afterReclaiming dead: [ChunkIndex.DeadRecord]
-    ) throws(WriteError) -> Bool {
+    ) throws -> Bool {
         guard !dead.isEmpty else { return false }
-        try WriteError.onFiles { () throws(FileError) in
-            for one in dead {
-                try self.files.file(one.position.segment).punchHole(one.range)
-            }
+        for one in dead {
+            try self.files.file(one.position.segment).punchHole(one.range)
         }
         return try self.writeUnwritten()
     }
 
     /// Truncates the current segment to its content, syncs it and flushes the index.
-    mutating func endSegment() throws(WriteError) {
+    mutating func endSegment() throws {
         if let current = self.current {
-            try WriteError.onFiles { () throws(FileError) in
-                try current.file.truncate(to: current.offset)
-                try current.file.sync()
-            }
-            _ = try WriteError.onIndex { () throws(StoreError) in try self.index.flush() }
+            try current.file.truncate(to: current.offset)
+            try current.file.sync()
+            _ = try self.index.flush()
         }
         self.current = nil
     }
 
-    /// Shuts the writer down. Returns a description of the error, if there was one.
-    mutating func close() -> String? {
-        do throws(WriteError) {
-            _ = try self.writeUnwritten()
-            try self.endSegment()
-            return nil
-        } catch {
-            switch error {
-            case .final(let reason): return reason
-            }
-        }
+    mutating func close() throws {
+        _ = try self.writeUnwritten()
+        try self.endSegment()
     }
 }
 
 // MARK: - Jobs
 
 extension SegmentWriter.Result {
-    fileprivate typealias Failure = SegmentWriter.WriteError
-
     fileprivate mutating func perform(
         _ job: SegmentWriter.Job, _ edit: inout IndexEdit, _ space: inout SegmentWriter.FreeSpace
-    ) throws(Failure) -> SegmentWriter.Answer {
+    ) throws -> SegmentWriter.Answer {
         switch job {
         case .put(let piece): return try self.put(piece, &edit, &space)
         case .delete(let names, let time): return try self.delete(names, time, &edit, &space)
         case .move(let batch): return try self.move(batch, &edit, &space)
-        case .reclaimed, .beginRemoval, .finishRemoval:
-            return try Failure.onIndex { () throws(StoreError) in try self.note(job, in: &edit) }
+        case .reclaimed(let dead): try edit.reclaimed(dead)
+        case .beginRemoval(let segment):
+            // Trust the usage row over what compaction saw. Also keep the current segment, which
+            // can look sparse while it is small.
+            guard segment != self.writer.current?.number,
+                try edit.usage(of: segment)?.liveBytes ?? 0 == 0
+            else { return .refused }
+            try edit.beginRemoval(segment)
+        case .finishRemoval(let segment, let gone): edit.finishRemoval(segment, gone)
         }
+        return .done
     }
 
     private mutating func put(
         _ piece: SegmentWriter.NewRecord, _ edit: inout IndexEdit,
         _ space: inout SegmentWriter.FreeSpace
-    ) throws(Failure) -> SegmentWriter.Answer {
+    ) throws -> SegmentWriter.Answer {
         let record = piece.record
         if let bad = self.writer.firstMismatch(in: piece) {
             return .checksumMismatch(frame: UInt16(bad))
         }
-        let known = try Failure.onIndex { () throws(StoreError) in
-            try edit.location(of: record.name)
-        }
+        let known = try edit.location(of: record.name)
         if let known, let answer = self.answer(again: record, at: known) { return answer }
         return try self.write(piece, &edit, &space)
     }
@@ -261,7 +218,7 @@ extension SegmentWriter.Result {
     private mutating func write(
         _ piece: SegmentWriter.NewRecord, _ edit: inout IndexEdit,
         _ space: inout SegmentWriter.FreeSpace
-    ) throws(Failure) -> SegmentWriter.Answer {
+    ) throws -> SegmentWriter.Answer {
         let bytes = UInt64(piece.record.recordBytes)
         guard try self.writer.allocate(bytes, for: .chunk, &space, &self.syncs) else {
             return .full
@@ -271,9 +228,7 @@ extension SegmentWriter.Result {
             if case .full = error { return .full }
             return .device("\(error)")
         }
-        try Failure.onIndex { () throws(StoreError) in
-            try edit.insert(piece.record.name, at: location)
-        }
+        try edit.insert(piece.record.name, at: location)
         return .done
     }
 
@@ -281,13 +236,11 @@ extension SegmentWriter.Result {
     private mutating func delete(
         _ names: [ChunkName], _ time: Timestamp, _ edit: inout IndexEdit,
         _ space: inout SegmentWriter.FreeSpace
-    ) throws(Failure) -> SegmentWriter.Answer {
+    ) throws -> SegmentWriter.Answer {
         var deleted: [SegmentFormat.Tombstones.Chunk] = []
-        try Failure.onIndex { () throws(StoreError) in
-            for name in names {
-                guard let location = try edit.location(of: name) else { continue }
-                deleted.append(.init(name: name, slot: location.slot))
-            }
+        for name in names {
+            guard let location = try edit.location(of: name) else { continue }
+            deleted.append(.init(name: name, slot: location.slot))
         }
         return try self.writeTombstones(deleted, time, &edit, &space)
     }
@@ -296,7 +249,7 @@ extension SegmentWriter.Result {
     private mutating func writeTombstones(
         _ chunks: [SegmentFormat.Tombstones.Chunk], _ time: Timestamp, _ edit: inout IndexEdit,
         _ space: inout SegmentWriter.FreeSpace
-    ) throws(Failure) -> SegmentWriter.Answer {
+    ) throws -> SegmentWriter.Answer {
         var rest = chunks[...]
         while !rest.isEmpty {
             let part = Array(rest.prefix(SegmentFormat.maxTombstones))
@@ -312,10 +265,8 @@ extension SegmentWriter.Result {
                 if case .full = error { return .full }
                 return .device("\(error)")
             }
-            try Failure.onIndex { () throws(StoreError) in
-                try edit.wroteTombstones(at: position)
-                for chunk in part { try edit.remove(chunk.name) }
-            }
+            try edit.wroteTombstones(at: position)
+            for chunk in part { try edit.remove(chunk.name) }
             self.tombstones += UInt64(part.count)
         }
         return .done
@@ -329,11 +280,9 @@ extension SegmentWriter.Result {
     private mutating func move(
         _ batch: SegmentCompaction.Batch, _ edit: inout IndexEdit,
         _ space: inout SegmentWriter.FreeSpace
-    ) throws(Failure) -> SegmentWriter.Answer {
+    ) throws -> SegmentWriter.Answer {
         for (piece, position) in batch.pieces {
-            let location = try Failure.onIndex { () throws(StoreError) in
-                try edit.location(of: piece.record.name)
-            }
+            let location = try edit.location(of: piece.record.name)
             // Skip a chunk that was deleted or rewritten since it was read.
             guard location?.position == position else { continue }
             if piece.usesDirectIO { _ = self.writer.buffer.stage(piece.record, piece.body) }
@@ -341,37 +290,12 @@ extension SegmentWriter.Result {
             guard answer == .done else { return answer }
         }
         for tombstones in batch.tombstones {
-            var needed: [SegmentFormat.Tombstones.Chunk] = []
-            try Failure.onIndex { () throws(StoreError) in
-                for chunk in tombstones.chunks {
-                    guard
-                        try edit.location(of: chunk.name) == nil,
-                        try self.writer.index.hasDeadRecord(of: chunk.name, besides: batch.segment)
-                    else { continue }
-                    needed.append(chunk)
-                }
+            let needed = try tombstones.chunks.filter {
+                try edit.location(of: $0.name) == nil
+                    && self.writer.index.hasDeadRecord(of: $0.name, besides: batch.segment)
             }
             let answer = try self.writeTombstones(needed, tombstones.deletedAt, &edit, &space)
             guard answer == .done else { return answer }
-        }
-        return .done
-    }
-
-    /// Performs a job that changes only the index.
-    private func note(
-        _ job: SegmentWriter.Job, in edit: inout IndexEdit
-    ) throws(StoreError) -> SegmentWriter.Answer {
-        switch job {
-        case .reclaimed(let dead): try edit.reclaimed(dead)
-        case .beginRemoval(let segment):
-            // Trust the usage row over what compaction saw. Also keep the current segment, which
-            // can look sparse while it is small.
-            guard segment != self.writer.current?.number,
-                try edit.usage(of: segment)?.liveBytes ?? 0 == 0
-            else { return .refused }
-            try edit.beginRemoval(segment)
-        case .finishRemoval(let segment, let gone): edit.finishRemoval(segment, gone)
-        case .put, .delete, .move: brokenInvariant("the job changes only the index")
         }
         return .done
     }

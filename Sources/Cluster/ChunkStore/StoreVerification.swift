@@ -14,8 +14,6 @@ package struct StoreVerification {
         case notAStore(directory: String)
         /// A running node holds the lock.
         case inUse(directory: String)
-        case file(FileError)
-        case index(StoreError)
     }
 
     private let files: SegmentFiles
@@ -34,29 +32,22 @@ package struct StoreVerification {
     ///   - index: The directory of its index, if that is elsewhere.
     ///   - openIndex: Opens an ordered store read-only.
     ///   - progress: Called before each segment with its position and the total.
-    /// - Throws: `Failure` if the store cannot be locked or read. Corruption is reported, not
-    ///   thrown.
+    /// - Throws: `Failure`, `FileError` or `StoreError`. Corruption is reported, not thrown.
     package static func run(
         _ directory: String, index: String? = nil, _ fileSystem: any FileSystem,
         openIndex: (String, StoreOptions) throws(StoreError) -> any OrderedStore,
         progress: (_ segment: Int, _ of: Int) -> Void = { _, _ in }
-    ) throws(Failure) -> StoreReport {
-        let segments = try Failure.onFiles { () throws(FileError) in
-            try fileSystem.status(directory + "/segments")
-        }
-        guard segments?.isDirectory == true else { throw .notAStore(directory: directory) }
+    ) throws -> StoreReport {
+        let segments = try fileSystem.status(directory + "/segments")
+        guard segments?.isDirectory == true else { throw Failure.notAStore(directory: directory) }
         let path = index ?? directory + "/index"
         let lock = try Self.lock(directory, fileSystem)
         defer { lock?.close() }
-        let hasIndex = try Failure.onFiles { () throws(FileError) in
-            guard try fileSystem.status(path) != nil else { return false }
-            return try !fileSystem.list(path).isEmpty
-        }
-        let store = try Failure.onIndex { () throws(StoreError) in
+        let hasIndex = try fileSystem.status(path) != nil && !fileSystem.list(path).isEmpty
+        let store =
             hasIndex
-                ? try openIndex(path, ChunkIndex.options)
-                : try MemoryStoreFactory().open("index", ChunkIndex.options)
-        }
+            ? try openIndex(path, ChunkIndex.options)
+            : try MemoryStoreFactory().open("index", ChunkIndex.options)
         defer { store.close() }
         var verification = try StoreVerification(
             SegmentFiles(
@@ -69,33 +60,26 @@ package struct StoreVerification {
     }
 
     /// Takes the store's lock. Returns `nil` if no node has created the lock file.
-    private static func lock(
-        _ directory: String, _ files: any FileSystem
-    ) throws(Failure) -> (any File)? {
+    private static func lock(_ directory: String, _ files: any FileSystem) throws -> (any File)? {
         let path = directory + "/lock"
-        let lock = try Failure.onFiles { () throws(FileError) -> (any File)? in
-            try files.status(path) == nil ? nil : try files.open(path, .read)
-        }
-        guard let lock else { return nil }
-        let isFree = try Failure.onFiles { () throws(FileError) in try lock.tryLock() }
-        if isFree { return lock }
+        guard try files.status(path) != nil else { return nil }
+        let lock = try files.open(path, .read)
+        if try lock.tryLock() { return lock }
         lock.close()
-        throw .inUse(directory: directory)
+        throw Failure.inUse(directory: directory)
     }
 
-    private init(_ files: SegmentFiles, _ index: ChunkIndex) throws(Failure) {
+    private init(_ files: SegmentFiles, _ index: ChunkIndex) throws {
         self.files = files
         self.index = index
-        self.watermark = try Failure.onIndex { () throws(StoreError) in try index.watermark() }
+        self.watermark = try index.watermark()
     }
 
     /// Checks the records after the watermark first, because they override index rows.
-    private mutating func checkSegments(_ progress: (Int, Int) -> Void) throws(Failure) {
-        let numbers = try Failure.onFiles { () throws(FileError) in try self.files.numbers() }
-        let (index, watermark) = (self.index, self.watermark)
-        let known = try Failure.onIndex { () throws(StoreError) in
-            Set(try index.usages().filter { !$0.isRemoving }.map(\.segment))
-        }
+    private mutating func checkSegments(_ progress: (Int, Int) -> Void) throws {
+        let numbers = try self.files.numbers()
+        let watermark = self.watermark
+        let known = Set(try self.index.usages().filter { !$0.isRemoving }.map(\.segment))
         let after = numbers.filter { !known.contains($0) || $0 >= watermark.segment }
         let before = numbers.filter { known.contains($0) && $0 <= watermark.segment }
         self.report.segments = numbers.count
@@ -112,34 +96,14 @@ package struct StoreVerification {
     }
 }
 
-extension StoreVerification.Failure {
-    fileprivate static func onFiles<Value>(
-        _ work: () throws(FileError) -> Value
-    ) throws(Self) -> Value {
-        do throws(FileError) { return try work() } catch { throw .file(error) }
-    }
-
-    fileprivate static func onIndex<Value>(
-        _ work: () throws(StoreError) -> Value
-    ) throws(Self) -> Value {
-        do throws(StoreError) { return try work() } catch { throw .index(error) }
-    }
-}
-
 // MARK: - After the watermark
 
 extension StoreVerification {
     /// Treats unindexed records as recovery will.
-    private mutating func checkAfterWatermark(_ segment: UInt64, from start: UInt64) throws(Failure)
-    {
-        let files = self.files
-        var iterator = try Failure.onFiles { () throws(FileError) in
-            try SegmentIterator(segment, in: files, from: start)
-        }
+    private mutating func checkAfterWatermark(_ segment: UInt64, from start: UInt64) throws {
+        var iterator = try SegmentIterator(segment, in: self.files, from: start)
         var torn: (name: ChunkName, position: ChunkIndex.Position, frames: [Int])?
-        while let (offset, header) = try Failure.onFiles({ () throws(FileError) in
-            try iterator.next()
-        }) {
+        while let (offset, header) = try iterator.next() {
             if let bad = torn { self.report.addBad(bad.name, bad.position, frames: bad.frames) }
             torn = nil
             let position = ChunkIndex.Position(segment: segment, offset: offset)
@@ -176,10 +140,9 @@ extension StoreVerification {
 
     private func known(
         _ name: ChunkName, beside position: ChunkIndex.Position
-    ) throws(Failure) -> ScanDecision.Known {
+    ) throws -> ScanDecision.Known {
         if let later = self.later[name] { return ScanDecision.Known(later, beside: position) }
-        let index = self.index
-        let location = try Failure.onIndex { () throws(StoreError) in try index.location(of: name) }
+        let location = try self.index.location(of: name)
         return ScanDecision.Known(location?.position, beside: position)
     }
 
@@ -195,7 +158,7 @@ extension StoreVerification {
 
     private func badFrames(
         of record: SegmentFormat.Record, at position: ChunkIndex.Position
-    ) throws(Failure) -> [Int] {
+    ) throws -> [Int] {
         let location = ChunkIndex.Location(record, position.segment, position.offset)
         do throws(SegmentReader.Failure) {
             let lengths = try SegmentReader(files: self.files)
@@ -204,7 +167,7 @@ extension StoreVerification {
         } catch {
             switch error {
             case .noRecord: return Array(record.frames.indices)
-            case .file(let failure): throw .file(failure)
+            case .file(let failure): throw failure
             }
         }
     }
@@ -214,26 +177,16 @@ extension StoreVerification {
 
 extension StoreVerification {
     /// Checks that every indexed record has a row, live or dead.
-    private mutating func checkBeforeWatermark(_ segment: UInt64, upTo end: UInt64) throws(Failure)
-    {
-        let (files, index) = (self.files, self.index)
-        var iterator = try Failure.onFiles { () throws(FileError) in
-            try SegmentIterator(segment, in: files)
-        }
-        while let (offset, header) = try Failure.onFiles({ () throws(FileError) in
-            try iterator.next()
-        }),
-            offset < end
-        {
+    private mutating func checkBeforeWatermark(_ segment: UInt64, upTo end: UInt64) throws {
+        var iterator = try SegmentIterator(segment, in: self.files)
+        while let (offset, header) = try iterator.next(), offset < end {
             iterator.pass(header, at: offset)
             let position = ChunkIndex.Position(segment: segment, offset: offset)
             switch header {
             case .tombstones(let tombstones):
                 self.report.tombstones += tombstones.chunks.count
                 for chunk in tombstones.chunks {
-                    let location = try Failure.onIndex { () throws(StoreError) in
-                        try index.location(of: chunk.name)
-                    }
+                    let location = try self.index.location(of: chunk.name)
                     // The chunk was deleted but is still indexed.
                     if let location, location.position < position { self.report.rowsSurplus += 1 }
                 }
@@ -246,11 +199,8 @@ extension StoreVerification {
 
     private mutating func take(
         _ record: SegmentFormat.Record, at position: ChunkIndex.Position
-    ) throws(Failure) {
-        let index = self.index
-        let location = try Failure.onIndex { () throws(StoreError) in
-            try index.location(of: record.name)
-        }
+    ) throws {
+        let location = try self.index.location(of: record.name)
         if location?.position == position {
             self.rowsSeen += 1
             guard self.later[record.name] == nil else {
@@ -262,24 +212,19 @@ extension StoreVerification {
             if !bad.isEmpty { self.report.addBad(record.name, position, frames: bad) }
             return
         }
-        let isKnown = try Failure.onIndex { () throws(StoreError) in
-            try index.hasDeadRecord(of: record.name, at: position)
-        }
+        let isKnown = try self.index.hasDeadRecord(of: record.name, at: position)
         if isKnown { self.report.dead += 1 } else { self.report.rowsMissing += 1 }
     }
 
     /// Counts the index rows, and lists those without a record if the count is off.
-    private mutating func findSurplusRows() throws(Failure) {
-        let (index, reader) = (self.index, SegmentReader(files: self.files))
+    private mutating func findSurplusRows() throws {
+        let reader = SegmentReader(files: self.files)
         let page = 1000
         for isNaming in [false, true] {
             var last: ChunkName?
             var rows = 0
             repeat {
-                let after = last
-                let locations = try Failure.onIndex { () throws(StoreError) in
-                    try index.locations(after: after, limit: page)
-                }
+                let locations = try self.index.locations(after: last, limit: page)
                 rows += locations.count
                 last = locations.count == page ? locations.last?.name : nil
                 guard isNaming else { continue }
@@ -295,14 +240,14 @@ extension StoreVerification {
 
     private static func recordExists(
         _ name: ChunkName, _ location: ChunkIndex.Location, _ reader: SegmentReader
-    ) throws(Failure) -> Bool {
+    ) throws -> Bool {
         do throws(SegmentReader.Failure) {
             _ = try reader.frames(0..<0, of: name, at: location)
             return true
         } catch {
             switch error {
             case .noRecord, .file(.notFound): return false
-            case .file(let failure): throw .file(failure)
+            case .file(let failure): throw failure
             }
         }
     }

@@ -62,20 +62,18 @@ enum VerifyCommand {
         _ path: String, index: String?, _ options: ParsedOptions, _ files: any FileSystem
     ) throws -> Bool {
         let report: StoreReport
-        do throws(StoreVerification.Failure) {
+        do {
             let factory = RocksStoreFactory()
             let bar = VerifyProgress(isQuiet: options.flag("quiet") || options.flag("json"))
             defer { bar.end() }
             report = try StoreVerification.run(
                 path, index: index, files, openIndex: factory.openReadOnly, progress: bar.show)
-        } catch {
+        } catch let error as StoreVerification.Failure {
             switch error {
             case .notAStore: throw CommandError.usage("no chunk store found in \(path)")
             case .inUse: throw CommandError.usage("\(path) is in use; stop the node first")
-            case .file(let failure): throw CommandError.failed("\(failure)")
-            case .index(let failure): throw CommandError.failed("index: \(failure)")
             }
-        }
+        } catch { throw CommandError.failed("\(error)") }
         let text = options.flag("json") ? report.json : report.table
         return Terminal.write(text, to: .output) && report.isIntact
     }

@@ -120,13 +120,11 @@ struct VerificationTests {
             let factory = SimulatedStoreFactory(machine.node)
             await #expect(throws: StoreVerification.Failure.inUse(directory: "/chunks")) {
                 try await machine.node.environment.blocking(.disk) {
-                    () throws(StoreVerification.Failure) in
                     _ = try StoreVerification.run("/chunks", files, openIndex: factory.open)
                 }
             }
             await #expect(throws: StoreVerification.Failure.notAStore(directory: "/other")) {
                 try await machine.node.environment.blocking(.disk) {
-                    () throws(StoreVerification.Failure) in
                     _ = try StoreVerification.run("/other", files, openIndex: factory.open)
                 }
             }

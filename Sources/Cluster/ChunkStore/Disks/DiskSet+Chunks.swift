@@ -152,10 +152,6 @@ extension DiskSet {
         if let failure { throw failure }
     }
 
-    package func maintenanceFinished() async {
-        for disk in self.onlineDisks { await disk.run { await $0.maintenanceFinished() } }
-    }
-
     // MARK: Reading
 
     private enum Quality { case missing, bad, intact }
