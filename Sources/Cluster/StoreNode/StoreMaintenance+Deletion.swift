@@ -18,8 +18,7 @@ extension StoreMaintenance {
     private static let maxBackoff = Duration.seconds(30)
 
     /// Durably deletes those of a group's records that may go now, and returns the ones to confirm.
-    func delete(_ keys: [ChunkKey], in group: GroupID) async throws(MaintenanceError) -> [ChunkKey]
-    {
+    func delete(_ keys: [ChunkKey], in group: GroupID) async throws -> [ChunkKey] {
         let plans = zip(keys, try await self.query(ChunkStatesQuery(keys), in: group)).map {
             ($0, GarbagePlan.deletion($1, fragment: $0.name.fragment, on: self.node))
         }
@@ -41,9 +40,7 @@ extension StoreMaintenance {
             $1 == .keep || $1 != .postpone && !doubtful.contains($0.with(nil))
         }
         let names = done.filter { $0.1 != .keep }.map { $0.0.name }
-        do throws(ChunkStoreError) {
-            if !names.isEmpty { try await self.store.delete(names) }
-        } catch { throw .store(error) }
+        if !names.isEmpty { try await self.store.delete(names) }
         self.counters.deleted.add(UInt64(names.count))
         return done.map { $0.0 }
     }
@@ -70,7 +67,7 @@ extension StoreMaintenance {
 
     /// Answers `StoreCallKind.hasRecords`, and reports the records that turn out to be lost.
     func lookUp(_ batch: HoldingsBatch) async -> [UInt8] {
-        do throws(MaintenanceError) {
+        do {
             let lost = Set(try await self.missing(among: batch.chunks))
             // The caller isn't trusted, so only the group decides whether these are losses.
             let keys = Array(lost.sorted().prefix(CatalogLimits.chunksPerSweep))

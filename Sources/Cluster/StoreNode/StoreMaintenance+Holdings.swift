@@ -25,7 +25,7 @@ extension StoreMaintenance {
 
     /// Reports the missing chunks of a leader's batch, and returns whether that succeeded.
     func check(_ batch: HoldingsBatch) async -> Bool {
-        do throws(MaintenanceError) {
+        do {
             let lost = try await self.missing(among: batch.chunks)
             if self.store.hasUnreportedLosses { return false }
             guard lost.count < Self.massLoss else {
@@ -63,7 +63,7 @@ extension StoreMaintenance {
             rest = []
             for (group, start) in groups {
                 var after = start
-                do throws(MaintenanceError) {
+                do {
                     repeat {
                         if Task.isCancelled { return }
                         let list = HoldingsQuery(
@@ -92,14 +92,12 @@ extension StoreMaintenance {
         }
     }
 
-    func missing(among chunks: [ChunkKey]) async throws(MaintenanceError) -> [ChunkKey] {
-        do throws(ChunkStoreError) {
-            let missing = try await self.store.missing(among: chunks.map(\.name))
-            return chunks.filter { missing.contains($0.name) }
-        } catch { throw .store(error) }
+    func missing(among chunks: [ChunkKey]) async throws -> [ChunkKey] {
+        let missing = try await self.store.missing(among: chunks.map(\.name))
+        return chunks.filter { missing.contains($0.name) }
     }
 
-    private func report(lost chunks: [ChunkKey], in group: GroupID) async throws(MaintenanceError) {
+    private func report(lost chunks: [ChunkKey], in group: GroupID) async throws {
         guard !chunks.isEmpty else { return }
         let outcome = try await self.propose(
             ReportBadCopy(chunks: chunks, node: self.node), in: group)
@@ -116,10 +114,8 @@ extension StoreMaintenance {
     }
 
     /// Reports that this store's copy of a chunk is corrupt or missing.
-    func reportBadCopy(_ chunk: ChunkKey) async throws(MaintenanceError) {
-        do throws(ClusterError) {
-            _ = try await self.cluster.submitIdempotent(
-                ReportBadCopy(chunk: chunk, node: self.node), deadline: self.deadline)
-        } catch { throw .cluster(error) }
+    func reportBadCopy(_ chunk: ChunkKey) async throws {
+        _ = try await self.cluster.submitIdempotent(
+            ReportBadCopy(chunk: chunk, node: self.node), deadline: self.deadline)
     }
 }

@@ -23,8 +23,8 @@ extension StoreMaintenance {
 
     func save(_ progress: some WireMessage, of job: String) async {
         let (files, path) = (self.environment.files, "\(self.store.directory)/\(job)")
-        do throws(FileError) {
-            try await self.environment.blocking(.disk) { () throws(FileError) in
+        do {
+            try await self.environment.blocking(.disk) {
                 try files.replace(path, with: Self.contents(for: progress.encoded))
             }
         } catch {

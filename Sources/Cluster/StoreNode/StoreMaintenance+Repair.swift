@@ -78,7 +78,7 @@ extension StoreMaintenance {
         // confirmations of unwanted ones.
         let list = PendingCopiesQuery(
             node: self.node, after: after, limit: self.settings.copiesPerPage)
-        do throws(MaintenanceError) {
+        do {
             let page = try await self.query(list, in: group, .leaderLocal)
             pass.listed(page, of: group, isLive: self.cluster.isLive)
         } catch {
@@ -101,7 +101,7 @@ extension StoreMaintenance {
                 evidence.merge(done.attempt.evidence) { $1 }
                 return false
             }
-            do throws(MaintenanceError) {
+            do {
                 let confirm = ConfirmCopies(
                     node: self.node, asOf: page.asOf, chunks: chunks.sorted(), evidence: evidence)
                 let verdicts = try await self.propose(confirm, in: page.group).verdicts

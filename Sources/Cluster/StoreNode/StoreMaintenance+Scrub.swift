@@ -138,7 +138,7 @@ extension StoreMaintenance {
 
     /// Returns whether the catalog relies on this store's copy. Any other copy is not repaired but
     /// deleted, hours later, and would fail every scrub until then.
-    private func isInUse(_ chunk: ChunkKey) async throws(MaintenanceError) -> Bool {
+    private func isInUse(_ chunk: ChunkKey) async throws -> Bool {
         guard let group = self.cluster.group(owning: chunk.slot) else { return true }
         return switch try await self.query(ChunkStatesQuery([chunk]), in: group).first {
         case .present(let row):

@@ -125,7 +125,7 @@ package final class StoreMaintenance: Sendable {
             var pending: [GroupID] = []
             var hasWork: [GroupID: Bool] = [:]
             for group in self.cluster.dataGroups {
-                do throws(MaintenanceError) {
+                do {
                     guard try await self.mustAsk(group, &hasWork) else { continue }
                     let (deleted, hasPendingCopies) = try await self.deleteWhatIsDue(in: group)
                     if deleted > 0 || hasPendingCopies { isQuiet = false }
@@ -142,16 +142,14 @@ package final class StoreMaintenance: Sendable {
 
     /// Returns whether a group needs a query. Its leader answers for all of its groups at once.
     private func mustAsk(_ group: GroupID, _ hasWork: inout [GroupID: Bool])
-        async throws(MaintenanceError) -> Bool
+        async throws -> Bool
     {
         if self.holdings.withLock({ $0.isDue(group, at: self.environment.now) }) { return true }
         if let known = hasWork[group] { return known }
         let isFull = await self.store.hasLessSpace(than: self.settings.lowSpaceBytes)
-        do throws(ClusterError) {
-            let work = try await self.cluster.work(
-                StoreWorkCall(group: group, isDiskFull: isFull), deadline: self.deadline)
-            hasWork.merge(work.hasWork) { $1 }
-        } catch { throw .cluster(error) }
+        let work = try await self.cluster.work(
+            StoreWorkCall(group: group, isDiskFull: isFull), deadline: self.deadline)
+        hasWork.merge(work.hasWork) { $1 }
         return hasWork[group] ?? true
     }
 
@@ -159,7 +157,7 @@ package final class StoreMaintenance: Sendable {
     /// pending copies for this node.
     private func deleteWhatIsDue(
         in group: GroupID
-    ) async throws(MaintenanceError) -> (deleted: Int, hasPendingCopies: Bool) {
+    ) async throws -> (deleted: Int, hasPendingCopies: Bool) {
         var after: ChunkKey?
         var count = 0
         var hasPendingCopies = false
@@ -180,7 +178,7 @@ package final class StoreMaintenance: Sendable {
 
     private func deletions(
         in group: GroupID, after: ChunkKey?
-    ) async throws(MaintenanceError) -> DeletionPage {
+    ) async throws -> DeletionPage {
         let list = DeletionsQuery(
             node: self.node, after: after, limit: self.settings.chunksPerDeletion,
             isDiskFull: await self.store.hasLessSpace(than: self.settings.lowSpaceBytes),
@@ -210,8 +208,9 @@ package final class StoreMaintenance: Sendable {
         var (after, savedAt) = (saved.after, self.environment.now)
         var surplus = 0
         while true {
-            do throws(MaintenanceError) {
-                let rows = try await self.inventory(after: after)
+            do {
+                let rows = try await self.store.inventory(
+                    after: after, limit: self.settings.chunksPerStep)
                 guard let last = rows.last else { break }
                 surplus += try await self.examine(rows)
                 after = last.name
@@ -231,15 +230,8 @@ package final class StoreMaintenance: Sendable {
         return true
     }
 
-    private func inventory(after: ChunkName?) async throws(MaintenanceError) -> [InventoryRow] {
-        do throws(ChunkStoreError) {
-            return try await self.store.inventory(
-                after: after, limit: self.settings.chunksPerStep)
-        } catch { throw .store(error) }
-    }
-
     /// Looks up chunks and reports the orphaned ones. Returns the number of surplus copies.
-    private func examine(_ rows: [InventoryRow]) async throws(MaintenanceError) -> Int {
+    private func examine(_ rows: [InventoryRow]) async throws -> Int {
         // Ages cannot be trusted while cluster time is unknown.
         guard let now = self.cluster.clock.verdict.boundedTime else { return 0 }
         var byGroup: [GroupID: [InventoryRow]] = [:]
@@ -252,9 +244,8 @@ package final class StoreMaintenance: Sendable {
             let held = byGroup[group] ?? []
             let keys = held.map { ChunkKey(slot: $0.slot, name: $0.name) }
             let states = try await self.query(ChunkStatesQuery(keys), in: group)
-            guard states.count == keys.count
-            else {
-                throw .answer("wrong number of chunk states")
+            guard states.count == keys.count else {
+                throw ClusterError.unavailable("wrong number of chunk states")
             }
             let answering = await self.otherHolders(of: keys, states)
             var orphaned: [ChunkKey] = []
@@ -303,7 +294,7 @@ package final class StoreMaintenance: Sendable {
         }
     }
 
-    private func mark(_ chunks: [ChunkKey], in group: GroupID) async throws(MaintenanceError) {
+    private func mark(_ chunks: [ChunkKey], in group: GroupID) async throws {
         guard !chunks.isEmpty else { return }
         let mark = MarkChunksForDeletion(holder: self.node, chunks: chunks)
         let verdicts = try await self.propose(mark, in: group).verdicts
@@ -312,44 +303,18 @@ package final class StoreMaintenance: Sendable {
 
     // MARK: The groups
 
-    enum MaintenanceError: Error {
-        case cluster(ClusterError)
-        case answer(String)
-        case store(ChunkStoreError)
-    }
-
     func query<Q: Query>(
         _ query: Q, in group: GroupID, _ freshness: Freshness = .linearizable
-    ) async throws(MaintenanceError) -> Q.Answer {
-        let result: QueryResult<Q.Answer>
-        do throws(ClusterError) {
-            result = try await self.cluster.query(
-                query, in: group, freshness: freshness, deadline: self.deadline)
-        } catch { throw .cluster(error) }
-        guard let answer = result.found else { throw .answer("no result from group \(group)") }
+    ) async throws -> Q.Answer {
+        let result = try await self.cluster.query(
+            query, in: group, freshness: freshness, deadline: self.deadline)
+        guard let answer = result.found else {
+            throw ClusterError.unavailable("no result from group \(group)")
+        }
         return answer
     }
 
-    func propose<C: Command>(
-        _ command: C, in group: GroupID
-    ) async throws(MaintenanceError) -> C.Outcome {
-        let result: Result<C.Outcome, CommandRefusal>
-        do throws(ClusterError) {
-            result = try await self.cluster.propose(command, in: group, deadline: self.deadline)
-        } catch { throw .cluster(error) }
-        switch result {
-        case .success(let outcome): return outcome
-        case .failure(let refusal): throw .answer("\(refusal)")
-        }
-    }
-}
-
-extension StoreMaintenance.MaintenanceError: CustomStringConvertible {
-    var description: String {
-        switch self {
-        case .cluster(let error): "\(error)"
-        case .answer(let reason): reason
-        case .store(let error): "\(error)"
-        }
+    func propose<C: Command>(_ command: C, in group: GroupID) async throws -> C.Outcome {
+        try await self.cluster.propose(command, in: group, deadline: self.deadline).get()
     }
 }
