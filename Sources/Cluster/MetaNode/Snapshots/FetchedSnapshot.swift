@@ -26,22 +26,16 @@ struct FetchedSnapshot: Sendable {
             state = try GroupState(
                 opening: self.group, self.generation, self.settings, self.stores, self.files)
         } catch { throw .store(.corrupt("\(error)")) }
-        let applied: AppliedPosition?
-        do throws(RaftLogTables.Failure) { applied = try state.durablePosition() } catch {
-            throw .log(error)
-        }
-        guard let applied,
-            LogPosition(term: applied.term, index: applied.index) == self.manifest.anchor.position
-        else {
-            state.store.close()
-            throw .otherState
-        }
-        do throws(RaftLogTables.Failure) {
+        do {
+            guard let applied = try state.durablePosition(),
+                LogPosition(term: applied.term, index: applied.index)
+                    == self.manifest.anchor.position
+            else { throw SnapshotError.otherState }
             let first = self.settings.firstConfiguration(of: self.group)
             return (state, applied, try state.configuration() ?? first)
         } catch {
             state.store.close()
-            throw .log(error)
+            throw (error as? RaftLogTables.Failure).map { .log($0) } ?? .otherState
         }
     }
 
