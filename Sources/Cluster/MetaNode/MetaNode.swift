@@ -158,7 +158,9 @@ package actor MetaNode {
     ) async throws(MetaError) -> MetaNode {
         let opened = try await environment.blocking(.metadata) {
             () throws(MetaError) -> OpenedMeta in
-            try OpenedMeta(settings, stores: stores, environment.files)
+            do { return try OpenedMeta(settings, stores: stores, environment.files) } catch {
+                throw MetaError(error)
+            }
         }
         let services = MetaServices(
             environment: environment, loop: loop, stores: stores, peers: peers, secrets: secrets,

@@ -318,7 +318,7 @@ struct GroupScenarioTests {
             }
             #expect(world.process(machine)?.meta.states.groups == [.system])
             let added = try await world.ask(machine) { process -> [GroupID] in
-                do throws(MetaError) { try await process.meta.addGroup(Self.group) } catch {
+                do { try await process.meta.addGroup(Self.group) } catch {
                     Issue.record(error)
                 }
                 return process.meta.states.groups

@@ -100,12 +100,6 @@ package final class DutyReports: Sendable {
         self.outboxes.withLock { $0[group] = outbox }
     }
 
-    func recounted(_ result: RecountResult) {
-        self.recount.recounts.add()
-        self.recount.corrected.add(UInt64(result.corrected))
-        self.recount.lost.add(UInt64(result.lost))
-    }
-
     /// Updates a group's progress and the gauges. Pass `nil` when the leadership ends.
     func noteRepairs(_ result: RepairProgress?, of group: GroupID) {
         let count = self.repairs.withLock { repairs in

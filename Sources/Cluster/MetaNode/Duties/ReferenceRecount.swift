@@ -36,11 +36,8 @@ struct ReferenceRecount: LeaderDuty {
         self.lead = lead
     }
 
-    private enum RecountError: Error {
-        /// The state was replaced or fenced, or the node is stopping.
-        case over
-        case store(StoreError)
-    }
+    /// The state was replaced or fenced, or the node is stopping.
+    private struct Interrupted: Error {}
 
     /// Returns the time until the group's next turn. Each group has its own offset in the period.
     func defaultPause() -> Duration {
@@ -56,42 +53,37 @@ struct ReferenceRecount: LeaderDuty {
             return nil
         }
         defer { lead.reports.recounting.withLock { _ = $0.remove(lead.group) } }
-        do throws(RecountError) {
-            if let state = lead.state { lead.reports.recounted(try await self.recount(state)) }
+        do {
+            if let state = lead.state { try await self.recount(state) }
             _ = await lead.isLeading(after: (lead.now - began) * Self.restFactor)
         } catch {
-            if case .store(let failure) = error { throw failure }
+            if let failure = error as? StoreError { throw failure }
         }
         return nil
     }
 
-    private func recount(_ state: GroupState) async throws(RecountError) -> RecountResult {
+    private func recount(_ state: GroupState) async throws {
         let view = CatalogView(state.store.snapshot())
-        let asOf: LogIndex
-        do throws(StoreError) {
-            asOf = try await self.lead.blocking { () throws(StoreError) in
-                try view.applied()?.index ?? .zero
-            }
-        } catch { throw .store(error) }
+        let asOf = try await self.lead.blocking { () throws(StoreError) in
+            try view.applied()?.index ?? .zero
+        }
         let sums = try await self.scan(view, of: state, ReferenceSums())
-        var result = RecountResult(
-            asOf: asOf, chunks: sums.chunks, references: sums.references)
         var corrections: [CorrectReferences.Correction] = []
         for part in sums.differing where corrections.count < Self.correctionsPerRecount {
             corrections += try await self.differences(in: part, view, of: state)
         }
         corrections = Array(corrections.prefix(Self.correctionsPerRecount))
-        guard !corrections.isEmpty else { return result }
-        let verdicts = await self.correct(corrections, asOf: asOf)
-        result.corrected = verdicts.count { $0 == .done }
-        result.lost = verdicts.count { $0 == .lost }
-        return result
+        let verdicts = corrections.isEmpty ? [] : await self.correct(corrections, asOf: asOf)
+        let counters = self.lead.reports.recount
+        counters.recounts.add()
+        counters.corrected.add(UInt64(verdicts.count { $0 == .done }))
+        counters.lost.add(UInt64(verdicts.count { $0 == .lost }))
     }
 
     /// Recounts a partition's chunks, narrowing it until the tally fits in memory.
     private func differences(
         in part: ReferencePart, _ view: CatalogView, of state: GroupState
-    ) async throws(RecountError) -> [CorrectReferences.Correction] {
+    ) async throws -> [CorrectReferences.Correction] {
         var part = part
         while true {
             let tally = try await self.scan(
@@ -103,27 +95,23 @@ struct ReferenceRecount: LeaderDuty {
 
     private func scan<Count: ReferenceCounting & Sendable>(
         _ view: CatalogView, of state: GroupState, _ count: Count
-    ) async throws(RecountError) -> Count {
+    ) async throws -> Count {
         var scan = ReferenceScan()
         var count = count
         while !scan.isFinished {
             let (place, before) = (scan, count)
-            do throws(StoreError) {
-                (scan, count) = try await self.lead.blocking {
-                    () throws(StoreError) -> (ReferenceScan, Count) in
-                    var (scan, count) = (place, before)
-                    try scan.step(over: view, limit: Self.rowsPerStep, into: &count)
-                    return (scan, count)
-                }
-            } catch { throw .store(error) }
-            let (meta, pause) = (self.lead.meta, self.lead.settings.sweep.recountPause)
-            if !scan.isFinished, await !meta.isStopped {
-                do { try await meta.loop.sleep(for: pause) } catch { throw .over }
+            (scan, count) = try await self.lead.blocking {
+                () throws(StoreError) -> (ReferenceScan, Count) in
+                var (scan, count) = (place, before)
+                try scan.step(over: view, limit: Self.rowsPerStep, into: &count)
+                return (scan, count)
             }
+            let (meta, pause) = (self.lead.meta, self.lead.settings.sweep.recountPause)
+            if !scan.isFinished, await !meta.isStopped { try await meta.loop.sleep(for: pause) }
             // The feed identifies the state even if the replica was removed and added again.
             guard await !meta.isStopped, !meta.isFenced(state.group),
                 self.lead.state?.feed === state.feed
-            else { throw .over }
+            else { throw Interrupted() }
         }
         return count
     }
@@ -158,18 +146,6 @@ struct ReferenceRecount: LeaderDuty {
         }
         return verdicts
     }
-}
-
-/// The result of a group's last complete recount.
-@Memberwise package struct RecountResult: Equatable, Sendable {
-    /// The applied index of the recounted state.
-    package let asOf: LogIndex
-    package let chunks: UInt64
-    package let references: UInt64
-    /// The number of chunks whose count was corrected.
-    package var corrected = 0
-    /// The number of referenced chunks whose deletion had been authorized. Must be 0.
-    package var lost = 0
 }
 
 /// The metrics of the reference recount.

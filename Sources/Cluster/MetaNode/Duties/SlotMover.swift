@@ -20,11 +20,8 @@ struct SlotMover: LeaderDuty {
 
     private enum MoveError: Error, CustomStringConvertible {
         case over
-        case store(StoreError)
-        case cluster(ClusterError)
         case noSuchMove
-        case refused(CommandResult)
-        case unanswered
+        case refused(any Sendable)
         /// Concurrent writes exceeded what `SlotWatch` records, or what may be sent while no group
         /// owns the slots.
         case overrun
@@ -32,11 +29,8 @@ struct SlotMover: LeaderDuty {
         var description: String {
             switch self {
             case .over: "this node is no longer the leader"
-            case .store(let error): "\(error)"
-            case .cluster(let error): "\(error)"
             case .noSuchMove: "the move no longer exists"
             case .refused(let result): "a command was refused: \(result)"
-            case .unanswered: "the outcome of a command is unknown"
             case .overrun: "rows changed faster than they could be copied"
             }
         }
@@ -51,12 +45,11 @@ struct SlotMover: LeaderDuty {
         self.isInDoubt = false
         guard let move = await self.nextMove() else { return nil }
         self.isInDoubt = true
-        do throws(MoveError) { try await self.perform(move) } catch {
-            switch error {
+        do {
+            try await self.perform(move)
+        } catch MoveError.over, MoveError.noSuchMove {
             // The local group table may predate the end of the move.
-            case .over, .noSuchMove: return nil
-            case .store, .cluster, .refused, .unanswered, .overrun: break
-            }
+        } catch {
             self.lead.reports.slotMoves.attemptsFailed.add()
             self.lead.logger.warning(
                 "slot move failed; will retry",
@@ -74,7 +67,7 @@ struct SlotMover: LeaderDuty {
         return table.moves.first { $0.from == self.lead.group }
     }
 
-    private func perform(_ move: SlotMove) async throws(MoveError) {
+    private func perform(_ move: SlotMove) async throws {
         var move = move
         if move.stage == .moving {
             if try await !self.hasAdopted(move) {
@@ -96,7 +89,7 @@ struct SlotMover: LeaderDuty {
 
     // MARK: Group 0
 
-    private func begin(_ move: SlotMove) async throws(MoveError) -> SlotMove {
+    private func begin(_ move: SlotMove) async throws -> SlotMove {
         let begun = try await self.advance(move, .begin(after: move.attempt))
         self.lead.logger.info(
             "moving slots",
@@ -108,25 +101,23 @@ struct SlotMover: LeaderDuty {
         return begun
     }
 
-    private func advance(
-        _ move: SlotMove, _ step: AdvanceSlotMove.Step
-    ) async throws(MoveError) -> SlotMove {
+    private func advance(_ move: SlotMove, _ step: AdvanceSlotMove.Step) async throws -> SlotMove {
         let result = try await self.propose(AdvanceSlotMove(id: move.id, step: step), in: .system)
-        if result == .noSuchSlotMove { throw .noSuchMove }
+        if result == .noSuchSlotMove { throw MoveError.noSuchMove }
         guard case .slotMoves(let moves) = result, let advanced = moves.first else {
-            throw .refused(CommandResult(result))
+            throw MoveError.refused(result)
         }
         return advanced
     }
 
     // MARK: An attempt
 
-    private func attempt(_ move: SlotMove) async throws(MoveError) {
+    private func attempt(_ move: SlotMove) async throws {
         // Fence the target first, so that it adopts no rows of an earlier attempt.
         var isClear = try await self.clear(move)
         try await self.retain(move)
         while !isClear { isClear = try await self.clear(move) }
-        guard let state = self.lead.state else { throw .over }
+        guard let state = self.lead.state else { throw MoveError.over }
         let ticket = state.watch.begin(move.slots)
         defer { state.watch.end(ticket) }
         var copy = SlotCopy(of: move.slots)
@@ -152,7 +143,7 @@ struct SlotMover: LeaderDuty {
         while true {
             let rows = try await self.read(&copy, state, ticket)
             if rows.isEmpty || PlantedBug.loseRowsInSlotMove.isPlanted { break }
-            guard gapBytes < self.settings.gapBytes else { throw .overrun }
+            guard gapBytes < self.settings.gapBytes else { throw MoveError.overrun }
             gapBytes += Self.sizeBytes(of: rows)
             try await self.importBatch(
                 rows, of: move, &batch, isAfterRelease: true,
@@ -171,31 +162,27 @@ struct SlotMover: LeaderDuty {
     /// snapshot contains them.
     private func read(
         _ copy: inout SlotCopy, _ state: GroupState, _ ticket: SlotWatch.Ticket
-    ) async throws(MoveError) -> [ImportedRow] {
-        guard await self.lead.isLeading else { throw .over }
-        guard let written = state.watch.take(ticket) else { throw .overrun }
+    ) async throws -> [ImportedRow] {
+        guard await self.lead.isLeading else { throw MoveError.over }
+        guard let written = state.watch.take(ticket) else { throw MoveError.overrun }
         let before = copy
         let limit = self.settings.pieceBytes
-        let batchRows: [ImportedRow]
-        do throws(StoreError) {
-            let (after, rows) = try await self.lead.blocking {
-                () throws(StoreError) -> (SlotCopy, [ImportedRow]) in
-                var copy = before
-                let rows = try copy.nextBatch(
-                    over: state.store.snapshot(), written: written, limitBytes: limit)
-                return (copy, rows)
-            }
-            copy = after
-            batchRows = rows
-        } catch { throw .store(error) }
-        guard !copy.isOverrun else { throw .overrun }
-        return batchRows
+        let (after, rows) = try await self.lead.blocking {
+            () throws(StoreError) -> (SlotCopy, [ImportedRow]) in
+            var copy = before
+            let rows = try copy.nextBatch(
+                over: state.store.snapshot(), written: written, limitBytes: limit)
+            return (copy, rows)
+        }
+        copy = after
+        guard !copy.isOverrun else { throw MoveError.overrun }
+        return rows
     }
 
     /// Sends a batch, then sleeps to keep the rate limit.
     private func copy(
         _ rows: [ImportedRow], of move: SlotMove, _ batch: inout UInt64
-    ) async throws(MoveError) {
+    ) async throws {
         let began = self.lead.now
         try await self.importBatch(
             rows, of: move, &batch, isAfterRelease: false, timeout: self.settings.timeout)
@@ -203,7 +190,7 @@ struct SlotMover: LeaderDuty {
             Int64(Self.sizeBytes(of: rows)) * 1_000_000_000 / Int64(self.settings.bytesPerSecond))
         let rest = share - (self.lead.now - began)
         guard rest > .zero else { return }
-        guard await self.lead.isLeading(after: rest) else { throw .over }
+        guard await self.lead.isLeading(after: rest) else { throw MoveError.over }
     }
 
     private static func sizeBytes(of rows: [ImportedRow]) -> Int {
@@ -212,111 +199,95 @@ struct SlotMover: LeaderDuty {
 
     // MARK: The new group
 
-    private func hasAdopted(_ move: SlotMove) async throws(MoveError) -> Bool {
-        do throws(ClusterError) {
-            // One command adopts all slots of a move.
-            let answer = try await self.cluster.query(
-                SlotQuery(of: move.slots.first), in: move.to, freshness: .linearizable,
-                deadline: self.lead.now + self.settings.timeout)
-            if case .owned = answer.found { return true }
-            return false
-        } catch { throw .cluster(error) }
+    private func hasAdopted(_ move: SlotMove) async throws -> Bool {
+        // One command adopts all slots of a move.
+        let answer = try await self.cluster.query(
+            SlotQuery(of: move.slots.first), in: move.to, freshness: .linearizable,
+            deadline: self.lead.now + self.settings.timeout)
+        if case .owned = answer.found { return true }
+        return false
     }
 
-    private func clear(_ move: SlotMove) async throws(MoveError) -> Bool {
+    private func clear(_ move: SlotMove) async throws -> Bool {
         let result = try await self.propose(
             ClearImport(slots: move.slots, epoch: move.adoption), in: move.to)
-        guard case .rowsErased(let isDone) = result else { throw .refused(CommandResult(result)) }
+        guard case .rowsErased(let isDone) = result else { throw MoveError.refused(result) }
         return isDone
     }
 
     private func importBatch(
         _ rows: [ImportedRow], of move: SlotMove, _ batch: inout UInt64, isAfterRelease: Bool,
         timeout: Duration
-    ) async throws(MoveError) {
+    ) async throws {
         let command = ImportRows(
             slots: move.slots, epoch: move.adoption, batch: batch,
             isAfterRelease: isAfterRelease, rows: rows)
         let result = try await self.propose(command, in: move.to, timeout: timeout)
         guard result == .rowsImported(batches: batch + 1) else {
-            throw .refused(CommandResult(result))
+            throw MoveError.refused(result)
         }
         batch += 1
         self.lead.reports.slotMoves.rows.add(UInt64(rows.count))
     }
 
-    private func adopt(_ move: SlotMove, above floor: UInt64) async throws(MoveError) {
-        let found: (GroupClock, BackupHold?)?
-        do throws(StoreError) {
-            found = try await self.lead.read { (view) throws(StoreError) in
-                (try view.clock(), try view.backupHold())
-            }
-        } catch { throw .unanswered }
-        guard let (clock, hold) = found else { throw .over }
+    private func adopt(_ move: SlotMove, above floor: UInt64) async throws {
+        let found = try await self.lead.read { (view) throws(StoreError) in
+            (try view.clock(), try view.backupHold())
+        }
+        guard let (clock, hold) = found else { throw MoveError.over }
         let result = try await self.propose(
             AdoptSlots(
                 slots: move.slots, epoch: move.adoption, versionFloor: floor, clock: clock,
                 hold: hold),
             in: move.to, timeout: self.settings.gapTimeout)
-        guard result == .slotsAdopted(move.adoption) else { throw .refused(CommandResult(result)) }
+        guard result == .slotsAdopted(move.adoption) else { throw MoveError.refused(result) }
     }
 
     // MARK: The old group
 
-    private func retain(_ move: SlotMove) async throws(MoveError) {
+    private func retain(_ move: SlotMove) async throws {
         let result = try await self.proposeLocally(
             RetainSlots(slots: move.slots, epoch: move.attempt))
-        guard result == .slotsRetained(move.attempt) else { throw .refused(CommandResult(result)) }
+        guard result == .slotsRetained(move.attempt) else { throw MoveError.refused(result) }
     }
 
-    private func release(_ move: SlotMove) async throws(MoveError) -> UInt64 {
+    private func release(_ move: SlotMove) async throws -> UInt64 {
         let result = try await self.proposeLocally(
             ReleaseSlots(slots: move.slots, epoch: move.adoption))
         guard case .slotsReleased(_, let floor) = result else {
-            throw .refused(CommandResult(result))
+            throw MoveError.refused(result)
         }
         return floor
     }
 
-    private func dropRows(_ move: SlotMove) async throws(MoveError) {
+    private func dropRows(_ move: SlotMove) async throws {
         while true {
             let result = try await self.proposeLocally(
                 DropRows(slots: move.slots, epoch: move.adoption))
             guard case .rowsErased(let isDone) = result else {
-                throw .refused(CommandResult(result))
+                throw MoveError.refused(result)
             }
             if isDone { return }
-            guard await self.lead.isLeading(after: self.settings.dropPause) else { throw .over }
+            guard await self.lead.isLeading(after: self.settings.dropPause) else {
+                throw MoveError.over
+            }
         }
     }
 
     // MARK: Commands
 
     /// Proposes a command that only the group's own leader may propose.
-    private func proposeLocally<C: Command>(
-        _ command: C
-    ) async throws(MoveError) -> C.Outcome {
-        guard await self.lead.isLeading else { throw .over }
+    private func proposeLocally<C: Command>(_ command: C) async throws -> C.Outcome {
+        guard await self.lead.isLeading else { throw MoveError.over }
         // Slots that an earlier attempt released are unavailable until this one takes them back.
-        let results = await self.lead.propose([AnyCommand(command)], isUrgent: true)
-        guard let result = results?.first else { throw .unanswered }
-        do throws(CommandRefusal) { return try result.outcome(of: C.self) } catch {
-            throw .refused(CommandResult(error))
-        }
+        return try await self.lead.submit(command)
     }
 
     private func propose<C: Command>(
         _ command: C, in group: GroupID, timeout: Duration? = nil
-    ) async throws(MoveError) -> C.Outcome {
-        guard await self.lead.isLeading else { throw .over }
+    ) async throws -> C.Outcome {
+        guard await self.lead.isLeading else { throw MoveError.over }
         let deadline = self.lead.now + (timeout ?? self.settings.timeout)
-        let result: Result<C.Outcome, CommandRefusal>
-        do throws(ClusterError) {
-            result = try await self.cluster.propose(command, in: group, deadline: deadline)
-        } catch { throw .cluster(error) }
-        switch result {
-        case .success(let outcome): return outcome
-        case .failure(let refusal): throw .refused(CommandResult(refusal))
-        }
+        return try await self.cluster.propose(command, in: group, deadline: deadline).get()
     }
 }

@@ -21,8 +21,8 @@ extension MetaNode {
     /// Starts the group's replica from disk, or an empty one. Does nothing if it is running.
     ///
     /// - Parameter founders: The first voters, if group 0 has just confirmed that the group is new.
-    /// - Throws: `MetaError` if the replica is damaged beyond recovery or cannot be opened.
-    package func addGroup(_ group: GroupID, founders: [NodeID] = []) async throws(MetaError) {
+    /// - Throws: If the replica is damaged beyond recovery or cannot be opened.
+    package func addGroup(_ group: GroupID, founders: [NodeID] = []) async throws {
         guard !self.isStopped, self.groups[group] == nil,
             self.replicaChanges.opening.insert(group).inserted
         else { return }
@@ -35,7 +35,6 @@ extension MetaNode {
         let (tables, settings, stores) = (self.tables, self.settings, self.stores)
         let files = self.environment.files
         var opened = try await self.environment.blocking(.metadata) {
-            () throws(MetaError) -> OpenedMeta.Group in
             try OpenedMeta.Group(group, tables, settings, stores, files)
         }
         guard !self.isStopped else { return }
@@ -151,21 +150,17 @@ extension MetaNode {
         let path =
             "\(self.settings.directory)/\(GroupState.directory(of: state.group, state.generation))"
         for _ in 0..<Self.retirementAttempts {
-            let outcome = await self.environment.blocking(.metadata) {
-                () -> Result<Bool, FileError> in
-                guard state.store.closeIfUnused() else { return .success(false) }
-                do throws(FileError) {
+            do {
+                let isRemoved = try await self.environment.blocking(.metadata) {
+                    guard state.store.closeIfUnused() else { return false }
                     try self.environment.files.removeTree(path)
-                    return .success(true)
-                } catch { return .failure(error) }
-            }
-            switch outcome {
-            case .success(true): return
-            case .success(false): break
-            case .failure(let failure):
+                    return true
+                }
+                if isRemoved { return }
+            } catch {
                 return self.logger.warning(
                     "cannot remove an old state; will retry at the next start",
-                    ["directory": path, "reason": "\(failure)"])
+                    ["directory": path, "reason": "\(error)"])
             }
             do { try await self.loop.sleep(for: Self.retirementPause) } catch { return }
         }

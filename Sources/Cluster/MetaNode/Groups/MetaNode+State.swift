@@ -83,22 +83,19 @@ extension MetaNode {
         let state = driver.state
         let tables = self.tables
         self.loop.spawn {
-            let outcome = await self.environment.blocking(.metadata) {
-                state.makeDurable(applied: applied, bounds, tables)
-            }
-            switch outcome {
-            case .success(let anchor):
+            do throws(RaftLogTables.Failure) {
+                let anchor = try await self.environment.blocking(.metadata) {
+                    () throws(RaftLogTables.Failure) in
+                    try state.makeDurable(applied: applied, bounds, tables)
+                }
                 self.post(.flushed(group, truncate: anchor))
-            case .failure(.store(.full)):
-                await self.postponeFlush(of: group, flushedBytes)
-            case .failure(.store(let error)):
-                await self.end(.writeFailed("the state of group \(group)", error))
-            case .failure(.damaged(let group, let reason)):
-                await self.end(
-                    MetaExit(
-                        status: MetaSettings.damagedStatus,
-                        reason: "group \(group): \(reason); the next start recovers it from the "
-                            + "other nodes"))
+            } catch {
+                switch error {
+                case .store(.full): await self.postponeFlush(of: group, flushedBytes)
+                case .store(let error):
+                    await self.end(.writeFailed("the state of group \(group)", error))
+                case .damaged: await self.end(.damaged("\(error)"))
+                }
             }
         }
     }
@@ -137,13 +134,11 @@ extension MetaNode {
         self.logQueue.reclaimableBytes = 0
         let store = self.tables.store
         self.loop.spawn {
-            let failure = await self.environment.blocking(.metadata) { () -> StoreError? in
-                do throws(StoreError) {
+            do throws(StoreError) {
+                try await self.environment.blocking(.metadata) { () throws(StoreError) in
                     try store.reclaim()
-                    return nil
-                } catch { return error }
-            }
-            if let failure { await self.end(.writeFailed("the Raft log", failure)) }
+                }
+            } catch { await self.end(.writeFailed("the Raft log", error)) }
             await self.reclaimed()
         }
     }

@@ -60,13 +60,11 @@ extension MetaNode {
         self.loop.spawn {
             defer { for change in changed { change.resume(returning: true) } }
             guard !synced.isEmpty else { return self.post(.written(finished)) }
-            let failure = await self.environment.blocking(.log) { () -> StoreError? in
-                do throws(StoreError) {
+            do throws(StoreError) {
+                try await self.environment.blocking(.log) { () throws(StoreError) in
                     try store.write(synced, PlantedBug.unsyncedLog.isPlanted ? .buffered : .synced)
-                    return nil
-                } catch { return error }
-            }
-            if let failure { await self.end(.writeFailed("the Raft log", failure)) }
+                }
+            } catch { await self.end(.writeFailed("the Raft log", error)) }
             self.post(.written(finished))
         }
     }
@@ -83,9 +81,7 @@ extension MetaNode {
                 self.post(.loaded(group, entries))
             } catch {
                 switch error {
-                case .damaged(let group, let reason):
-                    await self.stop(for: .damaged("group \(group): \(reason)"))
-                case .store(.corrupt(let reason)):
+                case .damaged(_, let reason), .store(.corrupt(let reason)):
                     // A retry would fail too, and the follower would never catch up.
                     await self.stop(for: .damaged("group \(group): \(reason)"))
                 case .store(let failure):

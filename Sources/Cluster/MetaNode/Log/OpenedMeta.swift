@@ -36,10 +36,8 @@ extension OpenedMeta.Group {
     init(
         _ group: GroupID, _ tables: RaftLogTables, _ settings: MetaSettings,
         _ stores: any StoreFactory, _ files: any FileSystem
-    ) throws(MetaError) {
-        let row = try MetaError.of { () throws(RaftLogTables.Failure) in
-            try tables.metadata(of: group)
-        }
+    ) throws {
+        let row = try tables.metadata(of: group)
         let generation = row?.stateGeneration ?? 0
         // A re-added replica starts without a state. Its directory can only hold one that was never
         // installed.
@@ -54,9 +52,9 @@ extension OpenedMeta.Group {
         do throws(StoreError) {
             restored = try tables.restore(
                 group, applied: found.applied, stateError: found.error)
-        } catch { throw .store("group \(group): \(error)") }
+        } catch { throw MetaError.store("group \(group): \(error)") }
         guard restored.finding.verdict != .dead else {
-            throw .damaged("group \(group): \(restored.finding)")
+            throw MetaError.damaged("group \(group): \(restored.finding)")
         }
         if restored.metadata.stateGeneration != generation {
             // An uninstalled snapshot may occupy the new generation's directory. Remove it before
@@ -65,19 +63,15 @@ extension OpenedMeta.Group {
         }
         do throws(StoreError) {
             if !restored.repairs.isEmpty { try tables.store.write(restored.repairs, .synced) }
-        } catch { throw .store("group \(group): \(error)") }
+        } catch { throw MetaError.store("group \(group): \(error)") }
         var metadata = restored.metadata
         // The replica's first write persists this.
         metadata.isRemoved = false
         let (state, applied) = try found.resolved(
             on: group, metadata.stateGeneration, settings, stores, files)
         openStore = state.store
-        let members = try MetaError.of { () throws(RaftLogTables.Failure) in
-            try state.configuration() ?? settings.firstConfiguration(of: group)
-        }
-        let position = try MetaError.of { () throws(RaftLogTables.Failure) in
-            try state.durablePosition() ?? .start
-        }
+        let members = try state.configuration() ?? settings.firstConfiguration(of: group)
+        let position = try state.durablePosition() ?? .start
         self.init(
             state: state, metadata: metadata, log: restored.log, applied: applied,
             members: members, finding: restored.finding, isStoreCorrupt: restored.isStoreCorrupt,
@@ -98,17 +92,13 @@ private struct FoundState {
     init(
         _ group: GroupID, _ generation: UInt64, _ settings: MetaSettings,
         _ stores: any StoreFactory, _ files: any FileSystem
-    ) throws(MetaError) {
+    ) throws {
         let state: GroupState
-        do throws(MetaError) {
+        do {
             state = try GroupState(opening: group, generation, settings, stores, files)
-        } catch {
-            switch error {
-            case .damaged(let reason):
-                (self.state, self.applied, self.error) = (nil, .zero, reason)
-                return
-            case .store: throw error
-            }
+        } catch MetaError.damaged(let reason) {
+            (self.state, self.applied, self.error) = (nil, .zero, reason)
+            return
         }
         do throws(RaftLogTables.Failure) {
             let applied = try state.durablyApplied()
@@ -129,7 +119,7 @@ private struct FoundState {
                 (self.state, self.applied, self.error) = (state, .zero, reason)
             case .store(let failure):
                 state.store.close()
-                throw .store("group \(group): \(failure)")
+                throw MetaError.store("group \(group): \(failure)")
             }
         }
     }
@@ -139,7 +129,7 @@ private struct FoundState {
     func resolved(
         on group: GroupID, _ generation: UInt64, _ settings: MetaSettings,
         _ stores: any StoreFactory, _ files: any FileSystem
-    ) throws(MetaError) -> (GroupState, LogIndex) {
+    ) throws -> (GroupState, LogIndex) {
         if let state = self.state, state.generation == generation { return (state, self.applied) }
         self.state?.store.close()
         if self.error != nil { try Self.setAside(group, before: generation, settings, files) }
@@ -148,28 +138,24 @@ private struct FoundState {
 
     static func clear(
         _ group: GroupID, _ generation: UInt64, _ settings: MetaSettings, _ files: any FileSystem
-    ) throws(MetaError) {
+    ) throws {
         let path = "\(settings.directory)/\(GroupState.directory(of: group, generation))"
-        do throws(FileError) {
-            guard try files.status(path) != nil else { return }
-            try files.removeTree(path)
-            try files.syncDirectory(settings.directory + "/state")
-        } catch { throw .store("\(error)") }
+        guard try files.status(path) != nil else { return }
+        try files.removeTree(path)
+        try files.syncDirectory(settings.directory + "/state")
     }
 
     private static func setAside(
         _ group: GroupID, before generation: UInt64, _ settings: MetaSettings,
         _ files: any FileSystem
-    ) throws(MetaError) {
+    ) throws {
         let name = GroupState.name(of: group, generation - 1)
         let aside = settings.directory + "/damaged"
-        do throws(FileError) {
-            try files.makeDirectoryDurably(aside)
-            try files.removeTree("\(aside)/\(name)")
-            try files.rename("\(settings.directory)/state/\(name)", to: "\(aside)/\(name)")
-            try files.syncDirectory(aside)
-            try files.syncDirectory(settings.directory + "/state")
-        } catch { throw .store("\(error)") }
+        try files.makeDirectoryDurably(aside)
+        try files.removeTree("\(aside)/\(name)")
+        try files.rename("\(settings.directory)/state/\(name)", to: "\(aside)/\(name)")
+        try files.syncDirectory(aside)
+        try files.syncDirectory(settings.directory + "/state")
     }
 }
 
@@ -178,7 +164,7 @@ extension GroupState {
     init(
         opening group: GroupID, _ generation: UInt64, _ settings: MetaSettings,
         _ stores: any StoreFactory, _ files: any FileSystem
-    ) throws(MetaError) {
+    ) throws {
         let store = try OpenedMeta.open(
             "\(settings.directory)/\(Self.directory(of: group, generation))", Self.options,
             stores, files)
@@ -203,40 +189,34 @@ package enum MetaError: Error, Equatable, Sendable, CustomStringConvertible {
         }
     }
 
-    fileprivate static func of<Value>(
-        _ body: () throws(RaftLogTables.Failure) -> Value
-    ) throws(MetaError) -> Value {
-        do throws(RaftLogTables.Failure) { return try body() } catch {
-            switch error {
-            case .store(let failure): throw .store("\(failure)")
-            case .damaged(let group, let reason): throw .damaged("group \(group): \(reason)")
-            }
+    /// Classifies an error from opening the stores.
+    init(_ error: any Error) {
+        switch error {
+        case let error as MetaError: self = error
+        case RaftLogTables.Failure.damaged: self = .damaged("\(error)")
+        default: self = .store("\(error)")
         }
     }
 }
 
 extension OpenedMeta {
     /// Opens `raft/` and `state/<group>-<generation>/`, and verifies every log. Blocking.
-    init(
-        _ settings: MetaSettings, stores: any StoreFactory, _ files: any FileSystem
-    ) throws(MetaError) {
+    init(_ settings: MetaSettings, stores: any StoreFactory, _ files: any FileSystem) throws {
         self.ballast = Ballast(
             files: files, directory: settings.directory, bytes: settings.disk.ballastBytes)
-        do throws(FileError) {
-            try files.makeDirectoryDurably(settings.directory)
-            // Do this first, because opening the stores needs free space.
-            self.disk = try DiskSpaceRule(settings.disk, self.ballast)
-        } catch { throw .store("\(error)") }
+        try files.makeDirectoryDurably(settings.directory)
+        // Do this first, because opening the stores needs free space.
+        self.disk = try DiskSpaceRule(settings.disk, self.ballast)
         let directory = RaftLogDirectory(settings.directory, stores, files)
         let tables = try directory.open()
         // Everything read from here on is treated as durable. But after a crash between a write and
         // its sync, the data may be only in the page cache, and after a failed sync it may never be
         // written (Rebello et al., ATC '20). RocksDB's recovery rewrites its log into new, synced
         // tables; this flush covers the rest.
-        do throws(StoreError) { try tables.store.flush() } catch { throw .store("raft: \(error)") }
-        let allMetadata = try MetaError.of { () throws(RaftLogTables.Failure) in
-            try tables.allMetadata()
+        do throws(StoreError) { try tables.store.flush() } catch {
+            throw MetaError.store("raft: \(error)")
         }
+        let allMetadata = try tables.allMetadata()
         // Replicas that were added or removed have metadata rows. A founding voter also has
         // replicas without one. A node that joined later learns its replicas from group 0.
         let first = settings.voters.contains(settings.node) ? settings.groups : []
@@ -257,15 +237,13 @@ extension OpenedMeta {
     private static func openGroups(
         _ ids: Set<GroupID>, _ tables: RaftLogTables, _ settings: MetaSettings,
         _ stores: any StoreFactory, _ files: any FileSystem
-    ) throws(MetaError) -> [Group] {
-        let groups = try ids.sorted().map { id throws(MetaError) in
-            try Group(id, tables, settings, stores, files)
-        }
+    ) throws -> [Group] {
+        let groups = try ids.sorted().map { try Group($0, tables, settings, stores, files) }
         guard !settings.isAfterDiskFailure, groups.contains(where: { !$0.finding.isHealthy })
         else { return groups }
         var thorough = settings
         thorough.isAfterDiskFailure = true
-        return try groups.map { group throws(MetaError) in
+        return try groups.map { group in
             guard group.finding.isHealthy else { return group }
             group.state.store.close()
             return try Group(group.state.group, tables, thorough, stores, files)
@@ -276,19 +254,17 @@ extension OpenedMeta {
     /// for the next generation is kept, so that its transfer can resume.
     private static func removeLeftovers(
         besides states: [GroupState], _ settings: MetaSettings, _ files: any FileSystem
-    ) throws(MetaError) {
+    ) throws {
         let named = Set(states.map { GroupState.name(of: $0.group, $0.generation) })
         let coming = Set(states.map { GroupState.name(of: $0.group, $0.generation + 1) })
-        do throws(FileError) {
-            try files.removeTree("\(settings.directory)/\(SnapshotDirectories.outgoing)")
-            for (name, kept) in [("state", named), (SnapshotDirectories.incoming, coming)] {
-                let directory = "\(settings.directory)/\(name)"
-                guard try files.status(directory) != nil else { continue }
-                for name in try files.list(directory) where !kept.contains(name) {
-                    try files.removeTree("\(directory)/\(name)")
-                }
+        try files.removeTree("\(settings.directory)/\(SnapshotDirectories.outgoing)")
+        for (name, kept) in [("state", named), (SnapshotDirectories.incoming, coming)] {
+            let directory = "\(settings.directory)/\(name)"
+            guard try files.status(directory) != nil else { continue }
+            for name in try files.list(directory) where !kept.contains(name) {
+                try files.removeTree("\(directory)/\(name)")
             }
-        } catch { throw .store("\(error)") }
+        }
     }
 
     /// Logs and counts the replicas that were found damaged.
@@ -304,17 +280,13 @@ extension OpenedMeta {
     static func open(
         _ directory: String, _ options: StoreOptions, _ stores: any StoreFactory,
         _ files: any FileSystem
-    ) throws(MetaError) -> any OrderedStore {
+    ) throws -> any OrderedStore {
         // Without a durable directory entry, a power failure would lose even synced data.
-        do throws(FileError) { try files.makeDirectoryDurably(directory) } catch {
-            throw .store("\(error)")
-        }
+        try files.makeDirectoryDurably(directory)
         do throws(StoreError) { return try stores.open(directory, options) } catch {
             switch error {
-            case .corrupt(let reason): throw .damaged("\(directory): \(reason)")
-            case .device(let reason), .full(let reason), .misuse(let reason):
-                throw .store("\(directory): \(reason)")
-            case .aborted: throw .store("\(directory): \(error)")
+            case .corrupt(let reason): throw MetaError.damaged("\(directory): \(reason)")
+            case .device, .full, .misuse, .aborted: throw MetaError.store("\(directory): \(error)")
             }
         }
     }
@@ -357,15 +329,11 @@ extension GroupState {
     ///   ahead, but the replica still needs those entries.
     func makeDurable(
         applied: LogIndex, _ bounds: TruncationBounds, _ tables: RaftLogTables
-    ) -> Result<LogAnchor?, RaftLogTables.Failure> {
-        do throws(RaftLogTables.Failure) {
-            do throws(StoreError) { try self.store.flush() } catch { throw .store(error) }
-            let durable = try self.durablyApplied()
-            let last = bounds.lastTruncatable(durable: min(durable, applied))
-            guard last > .zero else { return .success(nil) }
-            return .success(try tables.anchor(of: last, in: self.group))
-        } catch {
-            return .failure(error)
-        }
+    ) throws(RaftLogTables.Failure) -> LogAnchor? {
+        do throws(StoreError) { try self.store.flush() } catch { throw .store(error) }
+        let durable = try self.durablyApplied()
+        let last = bounds.lastTruncatable(durable: min(durable, applied))
+        guard last > .zero else { return nil }
+        return try tables.anchor(of: last, in: self.group)
     }
 }

@@ -17,16 +17,14 @@ import Primitives
     private var newPath: String { self.directory + "/raft.new" }
 
     /// Opens the store without verifying its content. Blocking.
-    func open() throws(MetaError) -> RaftLogTables {
-        do throws(FileError) {
-            if try self.files.status(self.newPath) != nil {
-                if try self.files.status(self.path) == nil {
-                    try self.renameIntoPlace()
-                } else {
-                    try self.files.removeTree(self.newPath)
-                }
+    func open() throws -> RaftLogTables {
+        if try self.files.status(self.newPath) != nil {
+            if try self.files.status(self.path) == nil {
+                try self.renameIntoPlace()
+            } else {
+                try self.files.removeTree(self.newPath)
             }
-        } catch { throw .store("\(error)") }
+        }
         return RaftLogTables(
             store: try OpenedMeta.open(self.path, RaftLogTables.options, self.stores, self.files))
     }
@@ -35,10 +33,8 @@ import Primitives
     func salvage(
         of groups: [OpenedMeta.Group], _ allMetadata: [GroupID: RaftLogTables.Metadata],
         from tables: RaftLogTables
-    ) throws(MetaError) -> (RaftLogTables, [OpenedMeta.Group]) {
-        do throws(FileError) { try self.files.removeTree(self.newPath) } catch {
-            throw .store("\(error)")
-        }
+    ) throws -> (RaftLogTables, [OpenedMeta.Group]) {
+        try self.files.removeTree(self.newPath)
         let new = RaftLogTables(
             store: try OpenedMeta.open(
                 self.newPath, RaftLogTables.options, self.stores, self.files))
@@ -49,17 +45,15 @@ import Primitives
             for (group, metadata) in allMetadata.sorted(by: { $0.key < $1.key })
             where metadata.isRemoved { RaftLogTables.put(metadata, of: group, to: &batch) }
             if !batch.isEmpty { try new.store.write(batch, .synced) }
-        } catch { throw .store("\(self.newPath): \(error)") }
+        } catch { throw MetaError.store("\(self.newPath): \(error)") }
         new.store.close()
         tables.store.close()
-        do throws(FileError) {
-            let aside = self.directory + "/damaged"
-            try self.files.makeDirectoryDurably(aside)
-            try self.files.removeTree(aside + "/raft")
-            try self.files.rename(self.path, to: aside + "/raft")
-            try self.files.syncDirectory(aside)
-            try self.renameIntoPlace()
-        } catch { throw .store("\(error)") }
+        let aside = self.directory + "/damaged"
+        try self.files.makeDirectoryDurably(aside)
+        try self.files.removeTree(aside + "/raft")
+        try self.files.rename(self.path, to: aside + "/raft")
+        try self.files.syncDirectory(aside)
+        try self.renameIntoPlace()
         return (try self.open(), moved)
     }
 

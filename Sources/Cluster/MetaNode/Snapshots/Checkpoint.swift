@@ -2,7 +2,6 @@ import ClusterClient
 import Consensus
 import IORuntime
 import OrderedStorage
-import PeerTransport
 import Primitives
 
 /// A point-in-time copy of a state in `outgoing/`. All calls block.
@@ -16,49 +15,30 @@ struct Checkpoint: Sendable {
     let directory: String
 
     /// Creates the checkpoint and returns its last entry.
-    func make() throws(SnapshotError) -> LogAnchor {
-        let anchor: LogAnchor?
-        do throws(RaftLogTables.Failure) {
-            anchor =
-                self.applied == self.truncated.index
-                ? self.truncated
-                : try self.tables.anchor(of: self.applied, in: self.state.group)
-        } catch { throw .log(error) }
-        guard let anchor else { throw .noAnchor(self.applied) }
-        do throws(FileError) {
-            let parent = self.directory.lastByteIndex(of: "/").map { self.directory[..<$0] }
-            try self.files.makeDirectoryDurably(String(parent ?? "."))
-        } catch { throw .file(error) }
-        do throws(StoreError) { try self.state.store.checkpoint(into: self.directory) } catch {
-            throw .store(error)
-        }
+    func make() throws -> LogAnchor {
+        let anchor =
+            self.applied == self.truncated.index
+            ? self.truncated
+            : try self.tables.anchor(of: self.applied, in: self.state.group)
+        guard let anchor else { throw SnapshotError.noAnchor(self.applied) }
+        let parent = self.directory.lastByteIndex(of: "/").map { self.directory[..<$0] }
+        try self.files.makeDirectoryDurably(String(parent ?? "."))
+        try self.state.store.checkpoint(into: self.directory)
         return anchor
     }
 
-    func names() throws(SnapshotError) -> [String] {
-        do throws(FileError) { return try self.files.list(self.directory) } catch {
-            throw .file(error)
-        }
-    }
+    func names() throws -> [String] { try self.files.list(self.directory) }
 
     /// Reads a file to compute its size and checksum.
-    func file(_ name: String) throws(SnapshotError) -> SnapshotManifest.File {
-        do throws(FileError) {
-            let (size, checksum) = try self.files.checksum(of: "\(self.directory)/\(name)")
-            return SnapshotManifest.File(name: name, sizeBytes: size, checksum: checksum)
-        } catch { throw .file(error) }
+    func file(_ name: String) throws -> SnapshotManifest.File {
+        let (size, checksum) = try self.files.checksum(of: "\(self.directory)/\(name)")
+        return SnapshotManifest.File(name: name, sizeBytes: size, checksum: checksum)
     }
 }
 
 /// An error from creating, fetching or installing a snapshot.
 enum SnapshotError: Error, Equatable, Sendable {
-    case store(StoreError)
-    case file(FileError)
-    case log(RaftLogTables.Failure)
     case noAnchor(LogIndex)
-    /// The sender refused, or stayed unreachable.
-    case call(CallError)
-    case malformed(FormatError)
     case otherState
     /// A file's checksum is still wrong after it was fetched again.
     case checksum(file: String)
@@ -70,12 +50,7 @@ enum SnapshotError: Error, Equatable, Sendable {
 extension SnapshotError: CustomStringConvertible {
     var description: String {
         switch self {
-        case .store(let error): "\(error)"
-        case .file(let error): "\(error)"
-        case .log(let error): "\(error)"
         case .noAnchor(let index): "entry \(index) is not in the log"
-        case .call(let error): "\(error)"
-        case .malformed(let error): "malformed response: \(error)"
         case .otherState: "the snapshot does not match the offer"
         case .checksum(let file): "checksum mismatch in \(file)"
         case .fenced: "the replica is fenced"

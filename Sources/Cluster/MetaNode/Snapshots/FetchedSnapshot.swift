@@ -19,13 +19,10 @@ struct FetchedSnapshot: Sendable {
     }
 
     /// Moves and opens the state. Returns it with its applied position and members. Blocking.
-    func open() throws(SnapshotError) -> (GroupState, AppliedPosition, Configuration) {
+    func open() throws -> (GroupState, AppliedPosition, Configuration) {
         try self.moveToPlace()
-        let state: GroupState
-        do throws(MetaError) {
-            state = try GroupState(
-                opening: self.group, self.generation, self.settings, self.stores, self.files)
-        } catch { throw .store(.corrupt("\(error)")) }
+        let state = try GroupState(
+            opening: self.group, self.generation, self.settings, self.stores, self.files)
         do {
             guard let applied = try state.durablePosition(),
                 LogPosition(term: applied.term, index: applied.index)
@@ -35,20 +32,18 @@ struct FetchedSnapshot: Sendable {
             return (state, applied, try state.configuration() ?? first)
         } catch {
             state.store.close()
-            throw (error as? RaftLogTables.Failure).map { .log($0) } ?? .otherState
+            throw error
         }
     }
 
-    private func moveToPlace() throws(SnapshotError) {
+    private func moveToPlace() throws {
         let name = GroupState.name(of: self.group, self.generation)
         let incoming = "\(self.settings.directory)/\(SnapshotDirectories.incoming)"
-        do throws(FileError) {
-            // An earlier attempt may have left a state here.
-            try self.files.removeTree(self.place)
-            try self.files.rename("\(incoming)/\(name)", to: self.place)
-            try self.files.syncDirectory("\(self.settings.directory)/state")
-            try self.files.syncDirectory(incoming)
-        } catch { throw .file(error) }
+        // An earlier attempt may have left a state here.
+        try self.files.removeTree(self.place)
+        try self.files.rename("\(incoming)/\(name)", to: self.place)
+        try self.files.syncDirectory("\(self.settings.directory)/state")
+        try self.files.syncDirectory(incoming)
     }
 }
 

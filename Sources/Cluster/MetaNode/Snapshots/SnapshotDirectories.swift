@@ -30,15 +30,11 @@ struct SnapshotDirectories: Sendable {
     /// Removes a snapshot's directory, and logs a failure.
     func discard(_ directory: String) async {
         let files = self.environment.files
-        let failure = await self.environment.blocking(.disk) { () -> FileError? in
-            do throws(FileError) {
-                try files.removeTree(directory)
-                return nil
-            } catch { return error }
+        do { try await self.environment.blocking(.disk) { try files.removeTree(directory) } } catch
+        {
+            self.logger.warning(
+                "cannot remove snapshot files; will retry at the next start",
+                ["directory": directory, "reason": "\(error)"])
         }
-        guard let failure else { return }
-        self.logger.warning(
-            "cannot remove snapshot files; will retry at the next start",
-            ["directory": directory, "reason": "\(failure)"])
     }
 }

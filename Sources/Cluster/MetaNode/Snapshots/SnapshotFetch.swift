@@ -1,3 +1,4 @@
+import ChunkProtocol
 import ClusterClient
 import Consensus
 import IORuntime
@@ -42,34 +43,31 @@ struct SnapshotFetch: Sendable {
     }
 
     /// Returns once every file is complete, verified and durable.
-    mutating func run() async throws(SnapshotError) -> SnapshotManifest {
+    mutating func run() async throws -> SnapshotManifest {
         let manifest = try await self.manifest()
         try await self.prepare(for: manifest)
         for position in manifest.files.indices { try await self.fetch(position, of: manifest) }
         let directory = self.directory
-        try await self.onDisk { (files) throws(FileError) in try files.syncDirectory(directory) }
+        try await self.onDisk { files in try files.syncDirectory(directory) }
         return manifest
     }
 
-    private func manifest() async throws(SnapshotError) -> SnapshotManifest {
+    private func manifest() async throws -> SnapshotManifest {
         let request = SnapshotManifestRequest(
             group: self.group, snapshot: self.offered.offer.snapshot)
         let response = try await self.call(
             PeerRequest(kind: MetaCallKind.snapshotManifest, head: request.encoded))
-        let manifest: SnapshotManifest
-        do throws(FormatError) {
-            manifest = try SnapshotManifest(decoding: response.fittedMessage)
-        } catch { throw .malformed(error) }
-        guard manifest.anchor == self.offered.offer.anchor else { throw .otherState }
+        let manifest = try SnapshotManifest(decoding: response.fittedMessage)
+        guard manifest.anchor == self.offered.offer.anchor else { throw SnapshotError.otherState }
         return manifest
     }
 
     /// Creates the directory, and removes the files that cannot belong to this snapshot.
-    private func prepare(for manifest: SnapshotManifest) async throws(SnapshotError) {
+    private func prepare(for manifest: SnapshotManifest) async throws {
         let directory = self.directory
         let sizes = Dictionary(
             uniqueKeysWithValues: manifest.files.map { ($0.name, $0.sizeBytes) })
-        try await self.onDisk { (files) throws(FileError) in
+        try await self.onDisk { files in
             try files.makeDirectoryDurably(directory)
             for name in try files.list(directory) {
                 let path = "\(directory)/\(name)"
@@ -85,21 +83,18 @@ struct SnapshotFetch: Sendable {
 
     // MARK: Files
 
-    private mutating func fetch(
-        _ position: Int, of manifest: SnapshotManifest
-    ) async throws(SnapshotError) {
+    private mutating func fetch(_ position: Int, of manifest: SnapshotManifest) async throws {
         let file = manifest.files[position]
         let path = "\(self.directory)/\(file.name)"
         for _ in 0..<SnapshotLimits.fileAttempts {
-            var (size, checksum) = try await self.onDisk {
-                (files) throws(FileError) -> (UInt64, UInt32) in
+            var (size, checksum) = try await self.onDisk { files -> (UInt64, UInt32) in
                 try files.status(path) == nil ? (0, 0) : try files.checksum(of: path)
             }
             self.counters.bytesResumed.add(size)
             while size < file.sizeBytes {
                 let bytes = try await self.piece(position, at: size, of: file)
                 let offset = size
-                try await self.onDisk { (files) throws(FileError) in
+                try await self.onDisk { files in
                     let file = try files.open(path, .openOrCreate)
                     defer { file.close() }
                     try file.write(bytes, at: offset)
@@ -108,7 +103,7 @@ struct SnapshotFetch: Sendable {
                 size += UInt64(bytes.count)
             }
             let isComplete = size == file.sizeBytes && checksum == file.checksum
-            try await self.onDisk { (files) throws(FileError) in
+            try await self.onDisk { files in
                 guard isComplete else { return try files.remove(path) }
                 let file = try files.open(path, .openOrCreate)
                 defer { file.close() }
@@ -116,12 +111,12 @@ struct SnapshotFetch: Sendable {
             }
             if isComplete { return }
         }
-        throw .checksum(file: file.name)
+        throw SnapshotError.checksum(file: file.name)
     }
 
     private mutating func piece(
         _ position: Int, at offset: UInt64, of file: SnapshotManifest.File
-    ) async throws(SnapshotError) -> [UInt8] {
+    ) async throws -> [UInt8] {
         let count = min(UInt64(self.settings.pieceBytes), file.sizeBytes - offset)
         try await self.keepRate(Int(count))
         let request = SnapshotPieceRequest(
@@ -129,26 +124,24 @@ struct SnapshotFetch: Sendable {
             offset: offset, count: UInt32(count))
         let response = try await self.call(
             PeerRequest(kind: MetaCallKind.snapshotPiece, head: request.encoded))
-        let bytes = response.body.count == 1 ? response.body[0] : Array(response.body.joined())
-        do throws(FormatError) {
-            var head = ByteReader(response.head)
-            let recorded: UInt32 = try head.read()
-            let computed = CRC32C.of(bytes)
-            guard recorded == computed else {
-                throw .checksumMismatch(recorded: recorded, computed: computed)
-            }
-            guard bytes.count == Int(count) else { throw .truncated(offset: bytes.count) }
-        } catch { throw .malformed(error) }
+        let bytes = response.body.concatenated
+        var head = ByteReader(response.head)
+        let recorded: UInt32 = try head.read()
+        let computed = CRC32C.of(bytes)
+        guard recorded == computed else {
+            throw FormatError.checksumMismatch(recorded: recorded, computed: computed)
+        }
+        guard bytes.count == Int(count) else { throw FormatError.truncated(offset: bytes.count) }
         self.counters.piecesReceived.add()
         self.counters.bytesReceived.add(count)
         return bytes
     }
 
     /// Sleeps to keep the rate limit. Idle time does not allow a later burst.
-    private mutating func keepRate(_ count: Int) async throws(SnapshotError) {
+    private mutating func keepRate(_ count: Int) async throws {
         let now = self.environment.now
         if self.nextPiece > now {
-            do { try await self.loop.sleep(for: self.nextPiece - now) } catch { throw .stopped }
+            try await self.loop.sleep(for: self.nextPiece - now)
         }
         let time = Int64(count) * 1_000_000_000 / Int64(max(self.settings.bytesPerSecond, 1))
         self.nextPiece = max(self.nextPiece, now) + .nanoseconds(time)
@@ -157,7 +150,7 @@ struct SnapshotFetch: Sendable {
     // MARK: Calls and files
 
     /// Calls the sender, retrying for a bounded time while it is unreachable.
-    private func call(_ request: PeerRequest) async throws(SnapshotError) -> PeerResponse {
+    private func call(_ request: PeerRequest) async throws -> PeerResponse {
         var attempt = 1
         while true {
             if let reason = await self.abortReason() { throw reason }
@@ -168,26 +161,20 @@ struct SnapshotFetch: Sendable {
             } catch {
                 switch error {
                 case .refused, .malformed, .tooLarge, .responseTooLarge, .shuttingDown, .cancelled:
-                    throw .call(error)
+                    throw error
                 case .unreachable, .deadlineExceeded, .connectionLost, .overloaded:
-                    guard attempt < SnapshotLimits.callAttempts else { throw .call(error) }
+                    guard attempt < SnapshotLimits.callAttempts else { throw error }
                 }
             }
             attempt += 1
-            do { try await self.loop.sleep(for: SnapshotLimits.callPause) } catch {
-                throw .stopped
-            }
+            try await self.loop.sleep(for: SnapshotLimits.callPause)
         }
     }
 
     private func onDisk<Value: Sendable>(
-        _ work: @escaping @Sendable (any FileSystem) throws(FileError) -> Value
-    ) async throws(SnapshotError) -> Value {
+        _ work: @escaping @Sendable (any FileSystem) throws -> Value
+    ) async throws -> Value {
         let files = self.environment.files
-        do throws(FileError) {
-            return try await self.environment.blocking(.disk) { () throws(FileError) in
-                try work(files)
-            }
-        } catch { throw .file(error) }
+        return try await self.environment.blocking(.disk) { try work(files) }
     }
 }

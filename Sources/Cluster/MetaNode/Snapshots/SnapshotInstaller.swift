@@ -84,7 +84,7 @@ final class SnapshotInstaller {
                     "group": "\(group)", "through": "\(current.offered.offer.anchor)",
                     "from": "\(current.offered.from)",
                 ])
-            do throws(SnapshotError) {
+            do {
                 var fetch = SnapshotFetch(
                     group, current.offered, into: self.directories.incoming(group, generation),
                     meta, abortReason: { [meta] in await Self.reasonToEndFetch(on: meta) })
@@ -109,19 +109,18 @@ final class SnapshotInstaller {
     /// Handles a failed attempt, and returns whether to fetch a newer snapshot at once. Fetched
     /// files are kept for the next attempt unless the disk is full.
     private func shouldRetry(
-        after error: SnapshotError, _ group: GroupID, _ generation: UInt64,
+        after error: any Error, _ group: GroupID, _ generation: UInt64,
         on meta: isolated MetaNode
     ) async -> Bool {
         switch error {
-        case .stopped: return false
-        case .superseded:
+        case SnapshotError.stopped, is CancellationError: return false
+        case SnapshotError.superseded:
             guard let newer = self.inProgress?.newer else { return false }
             self.inProgress = Fetched(group: group, offered: newer)
             return true
-        case .store(.full), .file(.full):
+        case StoreError.full, FileError.full:
             await self.directories.discard(self.directories.incoming(group, generation))
-        case .store, .file, .log, .noAnchor, .call, .malformed, .otherState, .checksum, .fenced:
-            break
+        default: break
         }
         self.counters.failed.add()
         meta.groups[group]?.snapshotResumes =
@@ -136,14 +135,14 @@ final class SnapshotInstaller {
     private func install(
         _ manifest: SnapshotManifest, in group: GroupID, as generation: UInt64,
         on meta: isolated MetaNode
-    ) async throws(SnapshotError) {
+    ) async throws {
         let fetched = FetchedSnapshot(
             group: group, generation: generation, manifest: manifest, settings: self.settings,
             stores: self.services.stores, files: self.environment.files)
         let (state, position, members): (GroupState, AppliedPosition, Configuration)
-        do throws(SnapshotError) {
+        do {
             (state, position, members) = try await self.environment.blocking(.metadata) {
-                () throws(SnapshotError) in try fetched.open()
+                try fetched.open()
             }
         } catch {
             await self.directories.discard(fetched.place)
@@ -151,7 +150,7 @@ final class SnapshotInstaller {
         }
         guard let driver = await meta.halt(group) else {
             await meta.removeWhenUnused(state)
-            throw .stopped
+            throw SnapshotError.stopped
         }
         guard driver.metadata.stateGeneration + 1 == generation,
             let exchange = await self.exchange(of: driver, at: manifest.anchor, meta.tables)
@@ -165,7 +164,7 @@ final class SnapshotInstaller {
             return await meta.removeWhenUnused(state)
         }
         guard await meta.changeRows(of: group, exchange.rows) else {
-            throw .stopped
+            throw SnapshotError.stopped
         }
         let former = driver.state
         driver.resume(from: exchange, with: state, members, self.settings, self.environment)

@@ -102,26 +102,23 @@ final class SnapshotRegistry: Sendable {
         }
         let path = "\(held.directory)/\(files[Int(request.file)].name)"
         let fileSystem = self.environment.files
-        let outcome = await self.environment.blocking(.disk) {
-            () -> Result<[UInt8], FileError> in
-            do throws(FileError) {
+        do {
+            let bytes = try await self.environment.blocking(.disk) {
                 let file = try fileSystem.open(path, .read)
                 defer { file.close() }
-                return .success(try file.read(Int(request.count), at: request.offset))
-            } catch { return .failure(error) }
-        }
-        switch outcome {
-        case .success(let bytes) where bytes.count == Int(request.count):
+                return try file.read(Int(request.count), at: request.offset)
+            }
+            guard bytes.count == Int(request.count) else {
+                return .refused(
+                    code: SnapshotFormat.Refusal.unreadable, message: "\(path) is truncated")
+            }
             self.counters.piecesSent.add()
             self.counters.bytesSent.add(UInt64(bytes.count))
             var head = ByteWriter()
             head.write(CRC32C.of(bytes))
             return .response(PeerResponse(head: head.bytes, body: [bytes]))
-        case .success:
-            return .refused(
-                code: SnapshotFormat.Refusal.unreadable, message: "\(path) is truncated")
-        case .failure(let failure):
-            return .refused(code: SnapshotFormat.Refusal.unreadable, message: "\(failure)")
+        } catch {
+            return .refused(code: SnapshotFormat.Refusal.unreadable, message: "\(error)")
         }
     }
 

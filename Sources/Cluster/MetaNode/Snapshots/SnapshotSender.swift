@@ -119,23 +119,17 @@ final class SnapshotSender: Sendable {
         _ checkpoint: Checkpoint, as id: SnapshotID, on meta: isolated MetaNode
     ) async {
         let group = checkpoint.state.group
-        do throws(SnapshotError) {
-            let anchor = try await self.environment.blocking(.metadata) {
-                () throws(SnapshotError) in try checkpoint.make()
-            }
+        do {
+            let anchor = try await self.environment.blocking(.metadata) { try checkpoint.make() }
             // The checkpoint is immutable now.
             self.copied(group, on: meta)
             var files: [SnapshotManifest.File] = []
-            for name in try await self.environment.blocking(
-                .disk,
-                throwing: { () throws(SnapshotError) in try checkpoint.names() })
-            {
+            let names = try await self.environment.blocking(.disk) { try checkpoint.names() }
+            for name in names {
                 files.append(
-                    try await self.environment.blocking(.disk) {
-                        () throws(SnapshotError) in try checkpoint.file(name)
-                    })
+                    try await self.environment.blocking(.disk) { try checkpoint.file(name) })
             }
-            guard !meta.isFenced(group) else { throw .fenced }
+            guard !meta.isFenced(group) else { throw SnapshotError.fenced }
             let snapshot = HeldSnapshot(
                 group: group, id: id, manifest: SnapshotManifest(anchor: anchor, files: files),
                 directory: checkpoint.directory, keptUntil: self.registry.nextExpiry)

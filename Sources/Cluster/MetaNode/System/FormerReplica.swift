@@ -84,17 +84,11 @@ extension MayLeaveRequest {
             !members.members.contains(peer)
         else { return MayLeaveResponse(members: nil) }
         let state = driver.state
-        let isDurable = await meta.environment.blocking(.metadata) { () -> Bool in
-            do throws(StoreError) {
-                try state.store.flush()
-                return true
-            } catch {
-                // The caller keeps its replica, which is harmless.
-                return false
-            }
+        do { try await meta.environment.blocking(.metadata) { try state.store.flush() } } catch {
+            // The caller keeps its replica, which is harmless.
+            return MayLeaveResponse(members: nil)
         }
-        let isCertain = isDurable && driver.certainMembers == members
-        return MayLeaveResponse(members: isCertain ? members : nil)
+        return MayLeaveResponse(members: driver.certainMembers == members ? members : nil)
     }
 }
 

@@ -149,7 +149,7 @@ extension MetaNode {
     }
 
     func beginReplica(of group: GroupID, founders: [NodeID] = []) async {
-        do throws(MetaError) { try await self.addGroup(group, founders: founders) } catch {
+        do { try await self.addGroup(group, founders: founders) } catch {
             self.logger.error(
                 "cannot start a replica", ["group": "\(group)", "reason": "\(error)"])
         }
