@@ -50,20 +50,12 @@ package struct ClockFollower: Sendable {
 
     private func ask(_ voter: NodeID) async {
         let asked = self.environment.now
-        do throws(CallError) {
-            let response = try await self.peers.call(
-                voter, PeerRequest(kind: MetaCallKind.clock, head: []),
-                deadline: asked + Self.callTimeout)
-            let answered = self.environment.now
-            do throws(FormatError) {
-                let answer = try ClockResponse(decoding: response.head)
-                self.clock.heard(
-                    from: voter, wall: answer.wall, roundTrip: answered - asked, at: answered)
-            } catch {
-                // Ignore a malformed reading.
-                return
-            }
-        } catch { return }
+        let answer = await self.peers.ask(
+            voter, PeerRequest(kind: MetaCallKind.clock, head: []), for: ClockResponse.self,
+            deadline: asked + Self.callTimeout)
+        guard let answer else { return }
+        let answered = self.environment.now
+        self.clock.heard(from: voter, wall: answer.wall, roundTrip: answered - asked, at: answered)
     }
 }
 

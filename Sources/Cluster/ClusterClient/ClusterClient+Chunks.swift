@@ -34,14 +34,8 @@ extension ClusterClient {
 
     /// Returns a store's status, or `nil` if it does not answer by the deadline.
     package func storeStatus(of node: NodeID, by deadline: Instant) async -> StoreStatus? {
-        let response: PeerResponse
-        do throws(CallError) {
-            response = try await self.peers.call(
-                node, PeerRequest(kind: StoreCallKind.status, head: []), deadline: deadline)
-        } catch { return nil }
-        do throws(FormatError) { return try StoreStatus(decoding: response.head) } catch {
-            return nil
-        }
+        let request = PeerRequest(kind: StoreCallKind.status, head: [])
+        return await self.peers.ask(node, request, for: StoreStatus.self, deadline: deadline)
     }
 
     /// Returns whether a node responds by the deadline, whatever its roles.

@@ -140,10 +140,9 @@ package struct HealthMonitor: Sendable {
         let (node, request) = (
             NodeID(member.id), PeerRequest(kind: NodeCallKind.report, head: head)
         )
-        guard let response = try? await self.cluster.peers.call(node, request, deadline: deadline),
-            let answer = try? ReportResponse(decoding: response.fittedMessage),
-            answer.report.node == member.id
-        else { return nil }
+        let answer = await self.cluster.peers.ask(
+            node, request, for: ReportResponse.self, deadline: deadline)
+        guard let answer, answer.report.node == member.id else { return nil }
         var report = answer.report
         if let cache = answer.cache, node != self.cluster.node {
             self.cluster.record(CacheReportMessage(node: node, report: cache))

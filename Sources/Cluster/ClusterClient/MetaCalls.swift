@@ -192,3 +192,15 @@ package enum Freshness: UInt8, WireMessage {
     /// What the tenant was charged, in rows.
     @Limit(Int.max) package private(set) var cost: Int = 0
 }
+
+extension Peers {
+    /// Calls a peer and decodes its response. Returns `nil` if either fails.
+    package func ask<Response: WireMessage>(
+        _ node: NodeID, _ request: PeerRequest, for type: Response.Type, deadline: Instant
+    ) async -> Response? {
+        do {
+            let response = try await self.call(node, request, deadline: deadline)
+            return try Response(decoding: response.fittedMessage)
+        } catch { return nil }
+    }
+}

@@ -97,13 +97,10 @@ struct MasterKeyRotation: Sendable {
     private func holds(_ node: NodeID, _ key: MasterKeyID) async -> Bool {
         if node == self.meta.node { return self.secrets.masterKeys[key] != nil }
         let request = PeerRequest(kind: MetaCallKind.heldMasterKeys, head: [])
-        do throws(CallError) {
-            let response = try await self.meta.peers.call(
-                node, request, lane: .control, deadline: self.environment.now + Self.callTimeout)
-            do throws(FormatError) {
-                return try HeldMasterKeys(decoding: response.head).ids.contains(key)
-            } catch { return false }
-        } catch { return false }
+        let held = await self.meta.peers.ask(
+            node, request, for: HeldMasterKeys.self,
+            deadline: self.environment.now + Self.callTimeout)
+        return held?.ids.contains(key) ?? false
     }
 
     // MARK: Rewrapping

@@ -66,14 +66,10 @@ struct FormerReplica: Sendable {
     private func members(by voter: NodeID, _ services: MetaServices) async -> Configuration? {
         let request = PeerRequest(
             kind: MetaCallKind.mayLeave, head: MayLeaveRequest(group: self.group).encoded)
-        let response: PeerResponse
-        do throws(CallError) {
-            response = try await services.peers.call(
-                voter, request, deadline: services.environment.now + Self.callTimeout)
-        } catch { return nil }
-        do throws(FormatError) {
-            return try MayLeaveResponse(decoding: response.head).members
-        } catch { return nil }
+        let deadline = services.environment.now + Self.callTimeout
+        let response = await services.peers.ask(
+            voter, request, for: MayLeaveResponse.self, deadline: deadline)
+        return response?.members
     }
 }
 

@@ -63,11 +63,9 @@ struct GroupGrowth: LeaderDuty {
         return await withTaskGroup(of: (NodeID, GroupSizes?).self) { group in
             for node in nodes where node.roles.contains(.meta) && !node.isRemoved {
                 group.addTask {
-                    do {
-                        let response = try await lead.meta.peers.call(
-                            node.id, request, deadline: deadline)
-                        return (node.id, try GroupSizes(decoding: response.fittedMessage))
-                    } catch { return (node.id, nil) }
+                    let sizes = await lead.meta.peers.ask(
+                        node.id, request, for: GroupSizes.self, deadline: deadline)
+                    return (node.id, sizes)
                 }
             }
             return await group.reduce(into: [:]) { $0[$1.0] = $1.1 }
