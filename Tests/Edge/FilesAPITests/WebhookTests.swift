@@ -237,7 +237,8 @@ extension FakeServer {
     }
 
     @Test func `users whose receivers hang can't take all slots`() throws {
-        let (slots, drive) = (WebhookSlots(), try #require(BucketName("crew")))
+        let slots = DeliverySlots<WebhookID, UserName>(maxPerHolder: Webhook.maxPerUser)
+        let drive = try #require(BucketName("crew"))
         func take(_ count: UInt64, as user: UInt64) throws -> Int {
             let name = try #require(UserName("user\(user)"))
             return (0..<count).count { slots.take(WebhookID(user * 100 + $0, in: drive), of: name) }

@@ -1,18 +1,21 @@
-import Catalog
 import IORuntime
 import Primitives
 import Synchronization
 
-/// The webhooks or event queues that a group's leader is serving, each in one task. No holder, who
-/// is a user or a target, can take all slots.
+/// The webhooks, event queues or mails that a group's leader is serving, each in one task. No
+/// holder, who is a user or a target, can take all slots.
 package final class DeliverySlots<ID: Hashable & Sendable, Holder: Equatable & Sendable>: Sendable {
-    private let capacity = 64
+    private let capacity: Int
     /// Further slots, for holders who have none.
-    private let reserve = 64
+    private let reserve: Int
     private let maxPerHolder: Int
     private let holders = Mutex<[ID: Holder]>([:])
 
-    package init(maxPerHolder: Int = Webhook.maxPerUser) { self.maxPerHolder = maxPerHolder }
+    package init(capacity: Int = 64, reserve: Int = 64, maxPerHolder: Int) {
+        (self.capacity, self.reserve, self.maxPerHolder) = (capacity, reserve, maxPerHolder)
+    }
+
+    func contains(_ id: ID) -> Bool { self.holders.withLock { $0[id] != nil } }
 
     /// Starts a task for each item that gets a slot.
     func start<Item: Sendable>(

@@ -20,7 +20,7 @@ struct WebhookDispatch: LeaderDuty {
     private static let errorPause: Duration = .milliseconds(500)
 
     private let lead: LeaderContext
-    private let slots = WebhookSlots()
+    private let slots = DeliverySlots<WebhookID, UserName>(maxPerHolder: Webhook.maxPerUser)
     private var last: (id: WebhookID, creator: UserName)?
 
     init(_ lead: LeaderContext) { self.lead = lead }
@@ -60,8 +60,7 @@ struct WebhookDispatch: LeaderDuty {
     /// Makes at most one attempt, and returns whether more may be due.
     private func advance(_ id: WebhookID, of creator: UserName) async throws -> Bool {
         let deadline = self.lead.now + Self.lookupTimeout
-        let meta = self.lead.meta
-        let settings = try await meta.config.unlock(.webhooks, on: meta, deadline: deadline)
+        let settings = try await self.lead.unlock(.webhooks, deadline: deadline)
         let user = try await self.lead.cluster.query(UserQuery(creator), deadline: deadline).found
         let advance = AdvanceWebhook(
             id, for: Subject(creator, teams: user?.teams ?? []),
@@ -94,5 +93,3 @@ struct WebhookDispatch: LeaderDuty {
             .post(message.body, id: WebhookMessage.name(message.id), at: self.lead.time)
     }
 }
-
-package typealias WebhookSlots = DeliverySlots<WebhookID, UserName>

@@ -16,6 +16,8 @@ struct MailDelivery: LeaderDuty {
     static let name = "mail delivery"
     private let lead: LeaderContext
     private let attempts = Attempts()
+    /// The connections to the mail server. Each user has one at a time.
+    private let slots = DeliverySlots<UInt64, UserName>(capacity: 4, reserve: 0, maxPerHolder: 1)
     /// How long notifications wait to be read, and when that setting was read.
     private var delay: (span: Duration, read: Instant)?
 
@@ -23,7 +25,6 @@ struct MailDelivery: LeaderDuty {
     private static let busyPause: Duration = .milliseconds(100)
     /// Keeps reading a long outbox to a small share of the time.
     private static let pausePerMail: Duration = .microseconds(50)
-    private static let maxConnections = 4
     private static let timeout: Duration = .seconds(30)
     private static let settingsLifetime: Duration = .seconds(5)
     private static let removalsPerEntry = 100
@@ -54,8 +55,9 @@ struct MailDelivery: LeaderDuty {
         lead.reports.noteOutbox(report, of: lead.group)
         var pause = Self.pause
         for (_, mails) in due where !self.attempts.isPostponed(mails[0], at: lead.now) {
+            guard !self.slots.contains(mails[0].id) else { continue }
             pause = Self.busyPause
-            guard self.attempts.begin(mails[0], limit: Self.maxConnections) else { continue }
+            guard self.slots.take(mails[0].id, of: mails[0].user) else { continue }
             lead.spawn { [duty = self] in await duty.attempt(mails) }
         }
         return pause + scanPause
@@ -125,7 +127,8 @@ struct MailDelivery: LeaderDuty {
             }
         }
         if failure == nil, !(await self.remove(mails)) { failure = "Can't update the outbox" }
-        self.attempts.end(first, failure: failure, at: lead.now)
+        if let failure { self.attempts.failed(first, failure, at: lead.now) }
+        self.slots.release(first.id)
     }
 
     /// Returns `false` if the message is no longer wanted or allowed, or if mail is off.
@@ -151,11 +154,9 @@ struct MailDelivery: LeaderDuty {
     }
 }
 
-/// The attempts of one leadership. The next leader simply tries everything again.
+/// The failures of one leadership. The next leader simply tries everything again.
 private final class Attempts: Sendable {
     private struct State {
-        /// Each user has one attempt at a time.
-        var running: [UserName: UInt64] = [:]
         var retries: [UInt64: DeliveryRetry] = [:]
         var lastError: String?
         /// The mails that were given up since the last success, and when the last one was.
@@ -167,25 +168,13 @@ private final class Attempts: Sendable {
 
     private let state = Mutex(State())
 
-    /// Returns whether a mail is being sent, or waits for its retry.
+    /// Returns whether a mail waits for its retry.
     func isPostponed(_ mail: QueuedMail, at now: Instant) -> Bool {
-        self.state.withLock {
-            $0.running[mail.user] == mail.id || $0.retries[mail.id].map { $0.time > now } == true
-        }
+        self.state.withLock { $0.retries[mail.id].map { $0.time > now } ?? false }
     }
 
-    func begin(_ mail: QueuedMail, limit: Int) -> Bool {
+    func failed(_ mail: QueuedMail, _ failure: String, at now: Instant) {
         self.state.withLock { state in
-            guard state.running.count < limit, state.running[mail.user] == nil else { return false }
-            state.running[mail.user] = mail.id
-            return true
-        }
-    }
-
-    func end(_ mail: QueuedMail, failure: String?, at now: Instant) {
-        self.state.withLock { state in
-            state.running[mail.user] = nil
-            guard let failure else { return }
             state.retries[mail.id] = DeliveryRetry(
                 after: state.retries[mail.id], pauses: Self.retryPauses, at: now)
             state.lastError = failure
