@@ -138,6 +138,14 @@ final class ConversionPlanTests {
         #expect(try self.group.ledger.count.copiesPending == 1)
     }
 
+    @Test func `a lost fragment doesn't count as saved space`() throws {
+        try self.settle()
+        let (key, row) = try self.rows[0]
+        let node = row[Self.ids[4]].holders[0]
+        try self.group.apply(AnyCommand(ReportBadCopy(chunk: key.with(Self.ids[4]), node: node)))
+        #expect(try self.group.ledger.count.codedDiskBytes == 60)
+    }
+
     @Test func `conversions are limited in number, and wait for repairs`() throws {
         self.settings.maxConversions = 3
         try self.plan()

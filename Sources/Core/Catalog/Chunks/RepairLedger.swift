@@ -41,7 +41,8 @@ import Wire
     /// The number of chunks whose fragments count, and the size of one whole copy of each.
     public var chunksCoded: UInt64 = 0
     public var bytesCoded: UInt64 = 0
-    /// The disk space of all fragments, and of the copies that coded chunks still have.
+    /// The disk space of all fragments, and of the copies that coded chunks still have. A lost
+    /// fragment counts too, because repair will need its space again.
     public var codedDiskBytes: UInt64 = 0
 
     public init() {}
@@ -61,6 +62,10 @@ import Wire
         for record in row.verifiedCoding == nil ? row.fragments : row.records {
             let count = UInt64(record.holders.count + record.pendingDeletions.count)
             self.codedDiskBytes += count * row.sizeBytes(of: record.fragment)
+        }
+        for record in row.keptRecords where record.fragment != nil && record.holders.isEmpty {
+            guard record.pendingDeletions.isEmpty else { continue }
+            self.codedDiskBytes += row.sizeBytes(of: record.fragment)
         }
         for record in row.shortRecords {
             guard row.margin >= 0 else {
