@@ -78,11 +78,6 @@ extension ClusterClient {
 
 /// The cache nodes, as an edge knows them from its cached records and from recent reports.
 extension ClusterClient {
-    /// The sites of all cache nodes that weren't removed.
-    package var cacheSites: [CacheSite] {
-        self.state.withLock { $0.index.cacheNodes }.compactMap(\.cacheSite)
-    }
-
     /// Returns a cache node's site, or `nil` if the node is unknown or was removed.
     package func cacheSite(of node: NodeID) -> CacheSite? {
         self.state.withLock { $0.index.cacheNodes.first { $0.id == node }?.cacheSite }

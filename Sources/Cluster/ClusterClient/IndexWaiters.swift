@@ -26,8 +26,6 @@ package final class IndexWaiters: Sendable {
     /// The highest index reached, or `nil` if none is known yet.
     package var reached: LogIndex? { self.state.withLock { $0.reached } }
 
-    package var count: Int { self.state.withLock { $0.waiting.count } }
-
     /// Advances to `index` and resumes its waiters. A lower index is ignored.
     package func reached(_ index: LogIndex) {
         let done = self.state.withLock { state -> [Waiter] in

@@ -83,10 +83,9 @@ package actor MetaNode {
     nonisolated var secrets: MetaSecrets { self.services.secrets }
     package nonisolated var config: MetaConfig { self.services.config }
     nonisolated var cluster: ClusterClient { self.services.cluster }
-    package nonisolated var clock: ClockView { self.services.clock }
+    package nonisolated var clock: ClockView { self.cluster.clock }
     nonisolated var logger: Logger { self.services.logger }
 
-    nonisolated func layout() -> Layout? { self.services.layout() }
     nonisolated func groupTable() -> GroupTable? { self.services.groupTable() }
 
     // MARK: The inbox
@@ -107,7 +106,6 @@ package actor MetaNode {
         case lost(NodeID)
         case gone(NodeID)
         case input(GroupID, RaftInput)
-        case transfer(GroupID, to: NodeID)
         case standForElection
     }
 
@@ -145,15 +143,13 @@ package actor MetaNode {
     ///
     /// - Parameters:
     ///   - cluster: The client for calls to other groups.
-    ///   - layout: Returns the latest known layout, if any.
     ///   - groupTable: Returns the latest known group table, if any.
     /// - Throws: `MetaError.damaged` if a replica cannot recover, or `.store` after an I/O error.
     package static func open(
         _ settings: MetaSettings, in environment: any Environment, loop: any EventLoop,
         stores: any StoreFactory, peers: any Peers, secrets: MetaSecrets,
         end: @escaping FatalExit, cluster: ClusterClient, config: MetaConfig = MetaConfig(),
-        layout: @escaping @Sendable () -> Layout?,
-        groupTable: @escaping @Sendable () -> GroupTable? = { nil }, clock: ClockView,
+        groupTable: @escaping @Sendable () -> GroupTable? = { nil },
         registry: MetricsRegistry, logger: Logger
     ) async throws(MetaError) -> MetaNode {
         let opened = try await environment.blocking(.metadata) {
@@ -164,9 +160,8 @@ package actor MetaNode {
         }
         let services = MetaServices(
             environment: environment, loop: loop, stores: stores, peers: peers, secrets: secrets,
-            end: end, cluster: cluster, layout: layout, groupTable: groupTable, clock: clock,
-            logger: logger, queries: QueryLanes(searchIndexBytes: settings.searchIndexBytes),
-            config: config)
+            end: end, cluster: cluster, groupTable: groupTable, logger: logger,
+            queries: QueryLanes(searchIndexBytes: settings.searchIndexBytes), config: config)
         let node = MetaNode(opened, settings, services, registry)
         opened.reportDamage(to: node.counters, logger)
         await node.countRecovering()
@@ -316,8 +311,6 @@ package actor MetaNode {
         case .gone(let node):
             for group in self.groupOrder { self.step(group, .forgetLeader(node)) }
         case .input(let group, let input): self.step(group, input)
-        case .transfer(let group, let node):
-            self.step(group, .transferLeadership(to: node))
         case .standForElection:
             for group in self.groupOrder
             where self.preferredLeader(of: group) == self.node
@@ -352,7 +345,7 @@ package actor MetaNode {
         case .propose(let proposals): Evaluator.refuse(proposals, .notLeader(hint: nil))
         case .read(_, _, _, let answer): answer.resume(returning: .failure(.notLeader(hint: nil)))
         case .tick, .envelope, .giveUp, .written, .applied, .loaded, .flushed, .lost, .gone,
-            .evaluated, .input, .transfer, .standForElection:
+            .evaluated, .input, .standForElection:
             break
         }
     }
@@ -460,7 +453,7 @@ package actor MetaNode {
     package func replicaReports() -> [NodeReport.Replica] {
         self.groupOrder.compactMap { id in
             var report: NodeReport.Replica? = self.groups[id].map {
-                .init(id, $0, self.dutyReports.repairs(of: id), self.layout())
+                .init(id, $0, self.dutyReports.repairs(of: id), self.cluster.layout)
             }
             report?.outbox = self.dutyReports.outbox(of: id)
             report?.events = self.dutyReports.eventBacklogs.withLock { $0[id] }

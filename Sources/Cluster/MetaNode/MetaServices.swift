@@ -3,7 +3,6 @@ import ClusterClient
 import IORuntime
 import OrderedStorage
 import PeerTransport
-import Placement
 import Telemetry
 
 /// A meta node's dependencies within its process.
@@ -16,11 +15,8 @@ struct MetaServices: Sendable {
     let end: FatalExit
     /// The client for calls to other groups.
     let cluster: ClusterClient
-    /// Returns the latest known layout, if any.
-    let layout: @Sendable () -> Layout?
     /// Returns the latest known group table, if any.
     let groupTable: @Sendable () -> GroupTable?
-    let clock: ClockView
     let logger: Logger
     let queries: QueryLanes
     let config: MetaConfig

@@ -206,6 +206,6 @@ extension NodeReport.MasterKeys {
         self.active = keys.system.wrapping?.description
         self.former = keys.system.former.map(\.description)
         self.retired = keys.system.retired.map(\.description)
-        self.secretsWaiting = keys.waiting.reduce(0) { $0 &+ $1.secrets }
+        self.secretsWaiting = keys.secretsWaiting
     }
 }

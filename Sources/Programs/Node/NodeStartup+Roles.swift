@@ -51,10 +51,8 @@ extension NodeStartup {
             return try await MetaNode.open(
                 settings, in: self.environment, loop: self.loop, stores: self.stores,
                 peers: peers, secrets: MetaSecrets(keys), end: self.end,
-                cluster: cluster, config: config,
-                layout: { cluster.layout }, groupTable: { cluster.groupTable },
-                clock: cluster.clock, registry: self.registry,
-                logger: self.logger.component("meta"))
+                cluster: cluster, config: config, groupTable: { cluster.groupTable },
+                registry: self.registry, logger: self.logger.component("meta"))
         } catch {
             switch error {
             case .damaged(let reason): throw NodeError.damaged(directory: directory, reason: reason)

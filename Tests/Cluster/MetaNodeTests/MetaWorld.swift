@@ -143,9 +143,7 @@ final class MetaWorld: Sendable {
             peers: connections, secrets: MetaSecrets(MasterKeyRing(self.masterKey)),
             end: { await environment.terminate(status: $0, reason: $1) },
             cluster: client,
-            layout: { client.layout },
             groupTable: { [followsTable] in followsTable ? client.groupTable : nil },
-            clock: client.clock,
             registry: MetricsRegistry(),
             logger: Logger(
                 component: "meta", clock: { environment.wallClock },

@@ -52,7 +52,7 @@ struct MasterKeyScenarioTests {
             try await testbed.allJoin()
             try await testbed.until("the old key is retired") { $0.system.retired == [old] }
             let report = try await testbed.report(1)
-            #expect(report.waiting.allSatisfy { $0.secrets == 0 })
+            #expect(report.secretsWaiting == 0)
             #expect(report.system.former == [])
 
             // Signatures, buckets and objects all work after a restart without the old key.

@@ -36,9 +36,7 @@ protocol LeaderDuty: Sendable {
 
 extension LeaderDuty {
     func end() async {}
-}
 
-extension LeaderDuty {
     /// Runs the duty until the leadership ends or the node stops.
     fileprivate static func perform(_ lead: LeaderContext) async {
         var duty = Self(lead)
@@ -105,7 +103,7 @@ struct LeaderContext: Sendable {
     /// The clocks by which to judge ages, or `nil` while they are unknown.
     var reading: ClockReading? { get async { await self.meta.clockReading(of: self.group) } }
     /// The latest known layout, if any.
-    var layout: Layout? { self.meta.layout() }
+    var layout: Layout? { self.cluster.layout }
     /// The group's state, or `nil` if the replica was removed.
     var state: GroupState? { self.meta.states[self.group] }
     /// The current grace period before unreferenced chunks are deleted.

@@ -30,8 +30,6 @@ package struct PlacementPlan: Sendable {
     /// Likewise. It stays as it was while conversions must wait.
     package private(set) var conversionScan: ConversionScan?
     package let ledger: RepairLedger
-    /// The log time at which the oldest under-replicated chunk lost a copy.
-    package let underReplicatedSince: Timestamp?
 
     private let layout: Layout
     private let applied: AppliedPosition
@@ -53,7 +51,6 @@ package struct PlacementPlan: Sendable {
     ) throws(StoreError) {
         self.conversionScan = conversionScan
         self.ledger = try view.repairLedger()
-        self.underReplicatedSince = try view.underReplicatedSince()
         self.layout = layout
         self.applied = try view.applied() ?? .start
         self.limit = settings.chunksPerCommand

@@ -50,7 +50,7 @@ struct Placer: LeaderDuty {
         }
         guard let plan = found else { return nil }
         try await self.sampleZones(after: plan, by: layout)
-        self.note(plan, at: time)
+        self.note(plan)
         if !plan.operations.isEmpty, await self.lead.propose(plan.operations) == nil { return nil }
         self.scan = plan.scan
         if let converting, plan.conversionScan == nil {
@@ -112,12 +112,11 @@ struct Placer: LeaderDuty {
         self.inOneZone = (found ?? [], self.lead.now)
     }
 
-    private mutating func note(_ plan: PlacementPlan, at time: Timestamp) {
+    private mutating func note(_ plan: PlacementPlan) {
         self.repairRate.observe(plan.ledger.bytesMade, at: self.lead.now)
         self.lead.reports.noteRepairs(
             RepairProgress(
                 ledger: plan.ledger, isCounting: plan.isCounting,
-                oldest: plan.underReplicatedSince.map { max(.zero, time - $0) },
                 bytesPerSecond: self.repairRate.bytesPerSecond,
                 holdersInOneZone: self.inOneZone?.holders ?? []),
             of: self.lead.group)
@@ -129,8 +128,6 @@ struct Placer: LeaderDuty {
     package let ledger: RepairLedger
     /// Whether the scan for the latest layout is incomplete, so more copies may be pending.
     package let isCounting: Bool
-    /// The age of the oldest missing copy.
-    package let oldest: Duration?
     /// The recent repair rate.
     package let bytesPerSecond: UInt64
     /// One holder of each sampled chunk whose copies are all in one zone.

@@ -72,7 +72,7 @@ extension MetaNode {
             for group in self.groupOrder where self.leads(group) {
                 let successor = self.groups[group]?.successor { $0.state == .replicate }
                 guard let successor else { continue }
-                self.post(.transfer(group, to: successor))
+                self.post(.input(group, .transferLeadership(to: successor)))
                 isDone = false
             }
             if isDone { return }
@@ -88,7 +88,7 @@ extension MetaNode {
                 driver.agreement.finding(of: $0.node) != .same
             })
         else { return false }
-        self.post(.transfer(driver.group, to: successor))
+        self.post(.input(driver.group, .transferLeadership(to: successor)))
         return true
     }
 
@@ -104,7 +104,7 @@ extension MetaNode {
             self.logger.warning(
                 "transferring leadership because of \(reason)",
                 ["group": "\(driver.group)", "to": "\(successor)"])
-            self.post(.transfer(driver.group, to: successor))
+            self.post(.input(driver.group, .transferLeadership(to: successor)))
             return true
         }
         guard driver.replica.role == .leader else { return false }
@@ -148,6 +148,6 @@ extension MetaNode {
         self.logger.info(
             "transferring leadership to the preferred leader",
             ["group": "\(driver.group)", "to": "\(preferred)"])
-        self.post(.transfer(driver.group, to: preferred))
+        self.post(.input(driver.group, .transferLeadership(to: preferred)))
     }
 }

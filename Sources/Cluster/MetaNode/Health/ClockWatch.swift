@@ -20,7 +20,7 @@ final class ClockWatch {
     private(set) var isOff = false
 
     init(_ services: MetaServices) {
-        self.clock = services.clock
+        self.clock = services.cluster.clock
         self.environment = services.environment
         self.logger = services.logger
     }

@@ -68,18 +68,13 @@ extension RaftLogTables {
             self.isRemoval = false
         }
 
-        /// Creates a reset that discards the state and a log that ended at `end`.
-        package init(rebuilding hardState: HardState, from end: LogPosition) {
-            self.init(removing: hardState, endingAt: end, isRemoval: false)
-        }
-
-        /// Creates a reset that removes the replica. It keeps the vote and the log's end, so that a
-        /// re-added replica recovers before it votes.
-        package init(removing hardState: HardState, endingAt last: LogPosition) {
-            self.init(removing: hardState, endingAt: last, isRemoval: true)
-        }
-
-        private init(removing hardState: HardState, endingAt last: LogPosition, isRemoval: Bool) {
+        /// Creates a reset that discards the state and the log. It keeps the vote and the log's
+        /// end, so that the replica recovers before it votes, also if it is added again.
+        ///
+        /// - Parameter isRemoval: `false` if the replica stays on this node, and is rebuilt.
+        package init(
+            removing hardState: HardState, endingAt last: LogPosition, isRemoval: Bool = true
+        ) {
             self.hardState = HardState(
                 term: hardState.term, vote: hardState.vote, commit: .zero,
                 recoveryTarget: max(last, hardState.recoveryTarget ?? .zero))

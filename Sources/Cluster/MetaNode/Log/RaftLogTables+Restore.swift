@@ -49,7 +49,9 @@ extension RaftLogTables {
             Self.put(repaired, of: group, to: &repairs)
         case .stateAheadOfLog, .stateBehindLog, .stateUnreadable(_, isLogComplete: false):
             Self.addReset(
-                Reset(rebuilding: metadata.hardState, from: metadata.last.position),
+                Reset(
+                    removing: metadata.hardState, endingAt: metadata.last.position, isRemoval: false
+                ),
                 of: group, &repaired, to: &repairs)
             log = .empty
         }

@@ -66,11 +66,8 @@ struct MailComposer {
         let secret = BearerToken(
             purpose == .confirmation ? .confirmation : .invitation, in: mail.user.slot,
             random: Array(random.prefix(BearerToken.randomBytes)))
-        guard let hash = TokenHash(sha256: SHA256.hash(Array(secret.text.utf8))),
-            let results = await self.lead.propose(
-                [AnyCommand(IssueMailToken(hash, for: mail))], isUrgent: true),
-            let outcome = results[0].read(as: IssueMailToken.Outcome.self)
-        else { throw MailRelay.Problem(description: "Can't store the token of a mail") }
+        let outcome = try await self.lead.submit(
+            IssueMailToken(TokenHash(hashing: secret.text), for: mail))
         return outcome == .tokenIssued ? text.token(purpose, secret) : nil
     }
 

@@ -21,14 +21,13 @@ package struct LocalMasterKeys: Sendable {
 
     /// Returns the state of key rotation according to the local replicas.
     package func report() async -> MasterKeyReport {
-        var waiting: [MasterKeyReport.Waiting] = []
+        var waiting: UInt64 = 0
         for group in self.meta.states.groups {
-            let keys = await self.known(of: group)
-            waiting.append(.init(group: group, secrets: keys.secretsUnderOlderKeys))
+            waiting &+= await self.known(of: group).secretsUnderOlderKeys
         }
         return MasterKeyReport(
             held: self.secrets.masterKeys.ids, system: await self.known(of: .system),
-            waiting: waiting)
+            secretsWaiting: waiting)
     }
 
     /// Returns the local replica's key state, or an empty one if it cannot be read.

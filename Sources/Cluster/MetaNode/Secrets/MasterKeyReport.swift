@@ -8,11 +8,6 @@ import Primitives
     package var held: [MasterKeyID]
     /// The key state of group 0.
     package var system: MasterKeys
-    /// The number of secrets still wrapped by older keys, for each local group.
-    package var waiting: [Waiting]
-
-    @Memberwise package struct Waiting: Equatable, Sendable {
-        package let group: GroupID
-        package let secrets: UInt64
-    }
+    /// The number of secrets still wrapped by older keys, in all local groups.
+    package var secretsWaiting: UInt64
 }

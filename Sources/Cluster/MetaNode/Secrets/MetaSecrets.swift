@@ -92,8 +92,8 @@ package final class MetaSecrets: Sendable {
         if let step = TOTP(secret: secret).step(of: code, at: time) {
             return .code(step: step)
         }
-        let hash = TokenHash(sha256: SHA256.hash(Array(code.lowercased().utf8)))
-        return hash.flatMap { factor.recoveryCodes.contains($0) ? .recoveryCode($0) : nil }
+        let hash = TokenHash(hashing: code.lowercased())
+        return factor.recoveryCodes.contains(hash) ? .recoveryCode(hash) : nil
     }
 
     func key(of bucket: Bucket) throws(UnwrapError) -> [UInt8] {
@@ -174,13 +174,9 @@ package final class MetaSecrets: Sendable {
     func rewrap(
         _ secret: StoredSecret, under wrapping: MasterKeyID, randomness: (Int) -> [UInt8]
     ) throws(UnwrapError) -> RewrappedSecret {
-        let ring = self.masterKeys
         let context = Context.of(secret.place)
-        let plain = try ring.unwrap(secret.envelope, context: context)
-        guard let master = ring[wrapping] else { throw .keyMissing(wrapping) }
-        let nonce = randomness(MasterKey.nonceSizeBytes)
-        return RewrappedSecret(
-            place: secret.place, old: secret.envelope,
-            new: master.wrap(plain, context: context, nonce: nonce))
+        let plain = try self.masterKeys.unwrap(secret.envelope, context: context)
+        let new = try self.wrap(plain, context: context, under: wrapping, randomness: randomness)
+        return RewrappedSecret(place: secret.place, old: secret.envelope, new: new)
     }
 }

@@ -32,7 +32,7 @@ struct ProviderSignIn {
         self.groups = claims.groups(in: provider.settings.values["groups_claim"])
         self.record = IdentityClaim.SignIn(
             nonce: TokenHash(hashing: flow.hash("nonce")),
-            attempt: provider.meta.environment.randomBytes(8).reduce(0) { $0 << 8 | UInt64($1) },
+            attempt: provider.meta.environment.randomNumber(),
             session: claims.session.map { provider.id("sid", $0) })
     }
 

@@ -95,7 +95,7 @@ extension MetaNode {
                 "transferring leadership before leaving the group",
                 ["group": "\(driver.group)", "to": "\(successor)"])
             driver.membership.stepResumes = now + Self.handOverPause
-            self.post(.transfer(driver.group, to: successor))
+            self.post(.input(driver.group, .transferLeadership(to: successor)))
         }
         return true
     }

@@ -91,7 +91,7 @@ final class SystemPlanner {
     private func markZones(
         of records: [NodeRecord], unheard: Set<NodeID>, on meta: isolated MetaNode
     ) {
-        guard !self.isMarkingZones, let layout = self.services.layout() else { return }
+        guard !self.isMarkingZones, let layout = self.cluster.layout else { return }
         let heard = self.seen(within: self.settings.placement.absenceTimeout)
         // A new leader keeps its predecessor's decision until it hears from the zone.
         let absent = unheard.union(Set(records.filter(\.isZoneDown).map(\.id)).subtracting(heard))
@@ -151,7 +151,7 @@ final class SystemPlanner {
 
     private func planLayout(without overdue: Set<NodeID>, _ meta: MetaNode) async {
         let records = self.cluster.nodes
-        guard let layout = self.services.layout(), !records.isEmpty else { return }
+        guard let layout = self.cluster.layout, !records.isEmpty else { return }
         let diskBytes = await self.capacities(of: records, in: layout, meta)
         let now = self.environment.now
         let wanted = LayoutPlan.nodes(

@@ -43,9 +43,8 @@ struct UserCommandCalls: Sendable {
 
     /// Verifies a token. Returns `nil` if it is invalid, or its session is restricted.
     func proof(by text: String) async throws(ClusterError) -> VerifiedCredential? {
-        guard let secret = BearerToken(text),
-            let token = TokenHash(sha256: SHA256.hash(Array(text.utf8)))
-        else { return nil }
+        guard let secret = BearerToken(text) else { return nil }
+        let token = TokenHash(hashing: text)
         let environment = self.meta.environment
         if secret.kind == .confirmation {
             let found = try await self.meta.cluster.query(
