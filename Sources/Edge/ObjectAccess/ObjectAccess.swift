@@ -44,7 +44,7 @@ package final class ObjectAccess: ObjectStore {
         self.blocks = BlockReader(
             settings, environment: environment, registry: registry, logger: logger,
             timeout: cluster.settings.callTimeout)
-        self.buckets = Buckets(settings, environment: environment, metadata: self.metadata)
+        self.buckets = Buckets(environment: environment, metadata: self.metadata)
         self.bodies = BodyWriter(
             settings, environment: environment, buckets: self.buckets,
             chunkReader: self.chunkReader, counters: self.counters)
@@ -154,10 +154,6 @@ package struct ObjectAccessSettings: Sendable, Equatable {
     /// How long a stored chunk may stay uncommitted before its upload fails. It must be shorter
     /// than `MaintenanceSettings.orphanGrace`, after which stores delete such chunks.
     package var uploadLifetime: Duration = .seconds(5 * 3_600)
-    /// How long buckets are cached, and so how stale their permissions can be.
-    package var bucketLifetime: Duration = .seconds(1)
-    /// The maximum number of cached buckets.
-    package var maxBuckets = 10_000
 
     package init() {}
 }

@@ -80,7 +80,8 @@ package final class SignedURLScopes: Sendable {
         maxNegativeEntries: 0)
     private let scopes = TTLCache<BucketName, SignedURLScope>(
         lifetime: SignedURLScopes.lifetime, maxStaleAge: SignedURLScopes.maxStaleAge,
-        maxEntries: SignedURLScopes.maxBuckets, maxNegativeEntries: 0)
+        maxEntries: SignedURLScopes.maxBuckets,
+        sizeBytes: { $0.bucket.memoryBytes + 16 * $0.revoked.count })
 
     package init(environment: any Environment, source: any SignedURLScopeSource) {
         self.environment = environment

@@ -43,6 +43,23 @@ struct TTLCacheLoadTests {
         simulator.discard()
     }
 
+    @Test func `large values are evicted long before the cache has too many`() {
+        self.run { world in
+            let cache = Cache(lifetime: .seconds(1), maxEntries: 100, sizeBytes: { $0 << 20 })
+            func load(_ key: String, mebibytes: Int) async throws {
+                _ = try await cache.value(
+                    key, in: world.environment, deadline: world.loop.now, bypassCache: true
+                ) { mebibytes }
+            }
+            for key in ["a", "b", "b", "b"] { try await load(key, mebibytes: 8) }
+            cache.forget("b")
+            try await load("c", mebibytes: 8)
+            #expect(cache.lastValue("a") == 8)
+            try await load("c", mebibytes: 9)
+            #expect(cache.lastValue("a") == nil && cache.lastValue("c") == 9)
+        }
+    }
+
     @Test func `a tenant doesn't wait for the load of another`() {
         self.run { world in
             async let greedy = TenantContext(.user("greedy")).run {

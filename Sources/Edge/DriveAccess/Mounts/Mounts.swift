@@ -44,19 +44,14 @@ package struct MountList: Equatable, Sendable {
 /// Mounts shares and team drives in the root of each user's own drive, the only place where sync
 /// clients look.
 package final class Mounts: Sendable {
-    private static let lifetime: Duration = .seconds(1)
-    private static let maxUsers = 10_000
     /// The number of attempts to assign names while others change them concurrently.
     private static let maxAttempts = 10
 
     private let drives: DriveAccess
-    private let known: TTLCache<UserName, MountList>
+    private let known = TTLCache<UserName, MountList>(
+        lifetime: .seconds(1), maxEntries: 10_000, sizeBytes: { 512 * $0.items.count })
 
-    package init(_ drives: DriveAccess) {
-        self.drives = drives
-        self.known = TTLCache(
-            lifetime: Self.lifetime, maxEntries: Self.maxUsers, maxNegativeEntries: 0)
-    }
+    package init(_ drives: DriveAccess) { self.drives = drives }
 
     /// Returns the mounts that the user has accepted. Their items may have been deleted since.
     ///

@@ -112,7 +112,7 @@ package struct BucketHandle {
     }
 
     /// Revokes one signed URL. This takes effect immediately on this edge, and within
-    /// `bucketLifetime` on every edge that can reach metadata.
+    /// a second on every edge that can reach metadata.
     ///
     /// - Throws: `.noSuchBucket` if the bucket doesn't exist.
     package func revoke(_ url: RevokedURL) async throws -> URLRevocation {

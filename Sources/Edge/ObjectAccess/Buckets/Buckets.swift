@@ -3,6 +3,14 @@ import ClusterClient
 import Cryptography
 import IORuntime
 import Primitives
+import Wire
+
+extension Bucket {
+    /// The approximate memory footprint, including the parsed policy.
+    package var memoryBytes: Int {
+        4 * self.encoded.count + 16 * (self.settings.policy?.utf8.count ?? 0)
+    }
+}
 
 /// A bucket and its unwrapped key, which an edge keeps only in memory.
 package final class OpenBucket: Sendable {
@@ -24,8 +32,10 @@ package final class OpenBucket: Sendable {
 package struct Buckets: Sendable {
     let environment: any Environment
     var metadata: Metadata
-    /// Recently used buckets. Their keys may be used only for authorized requests.
-    let known: TTLCache<BucketName, OpenBucket>
+    /// Recently used buckets. Their keys may be used only for authorized requests. Missing buckets
+    /// aren't cached, because every edge must see a new one immediately.
+    let known = TTLCache<BucketName, OpenBucket>(
+        lifetime: .seconds(1), maxEntries: 10_000, sizeBytes: { $0.bucket.memoryBytes })
     /// CORS rules by bucket. They grant no access, so stale rules are harmless and are served
     /// without a time limit. Otherwise every response would wait for metadata during an outage.
     let crossOrigin = TTLCache<BucketName, [CrossOriginRule]>(
@@ -34,21 +44,11 @@ package struct Buckets: Sendable {
         maxEntries: 512,
         // Any client can ask for buckets that don't exist.
         maxNegativeEntries: 10_000)
-    private let activeOwners = TTLCache<OwnerID, Bool>(
-        lifetime: .seconds(1), maxEntries: 10_000, maxNegativeEntries: 0)
-
-    init(_ settings: ObjectAccessSettings, environment: any Environment, metadata: Metadata) {
-        self.environment = environment
-        self.metadata = metadata
-        // No negative caching: every edge must see a new bucket immediately.
-        self.known = TTLCache(
-            lifetime: settings.bucketLifetime, maxEntries: settings.maxBuckets,
-            maxNegativeEntries: 0)
-    }
+    private let activeOwners = TTLCache<OwnerID, Bool>(lifetime: .seconds(1), maxEntries: 10_000)
 
     // MARK: Cached buckets
 
-    /// Returns the bucket and its key, cached for at most `bucketLifetime`.
+    /// Returns the bucket and its key, cached for at most a second.
     ///
     /// - Throws: `.noSuchBucket` if the bucket doesn't exist, or `.unavailable` if metadata doesn't
     ///   respond before the deadline.
@@ -106,12 +106,12 @@ package struct Buckets: Sendable {
         } == true
     }
 
-    /// Returns the bucket's owner, cached for at most `bucketLifetime`. Authorization relies on it.
+    /// Returns the bucket's owner, cached for at most a second. Authorization relies on it.
     package func owner(of name: BucketName, deadline: Instant) async throws -> OwnerID {
         try await self.cachedBucket(name, deadline: deadline).owner
     }
 
-    /// Returns the bucket, cached for at most `bucketLifetime`.
+    /// Returns the bucket, cached for at most a second.
     package func cachedBucket(_ name: BucketName, deadline: Instant) async throws -> Bucket {
         try await self.open(name, deadline: deadline).bucket
     }

@@ -27,8 +27,10 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
         @usableFromInline let loadedAt: Instant
         /// When the last load was attempted, even if it failed.
         @usableFromInline var attemptedAt: Instant
+        @usableFromInline let sizeBytes: Int
 
-        @usableFromInline init(value: Value?, loadedAt: Instant) {
+        @usableFromInline init(value: Value?, loadedAt: Instant, sizeBytes: Int) {
+            self.sizeBytes = sizeBytes
             self.value = value
             self.loadedAt = loadedAt
             self.attemptedAt = loadedAt
@@ -59,11 +61,17 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
     @usableFromInline struct State: Sendable {
         @usableFromInline var cached: [Key: Entry] = [:]
         @usableFromInline var negativeKeys: Set<Key> = []
+        @usableFromInline var sizeBytes = 0
         /// The loads in progress. A key has several if a caller couldn't join the earlier ones.
         @usableFromInline var loading: [Key: [Load]] = [:]
         @usableFromInline var loads: UInt64 = 0
 
         @usableFromInline init() {}
+
+        @inlinable mutating func remove(_ key: Key) {
+            self.sizeBytes -= self.cached.removeValue(forKey: key)?.sizeBytes ?? 0
+            self.negativeKeys.remove(key)
+        }
     }
 
     @usableFromInline enum Lookup {
@@ -72,11 +80,15 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
         case wait(load: UInt64, until: Instant)
     }
 
+    /// The total size of the values at which the cache is cleared.
+    @usableFromInline static var maxBytes: Int { 16 << 20 }
+
     @usableFromInline let lifetime: Duration
     @usableFromInline let refreshAge: Duration
     @usableFromInline let maxStaleAge: Duration
     @usableFromInline let maxEntries: Int
     @usableFromInline let maxNegativeEntries: Int
+    @usableFromInline let sizeBytes: @Sendable (Value) -> Int
     @usableFromInline let state = Mutex(State())
 
     /// Creates an empty cache.
@@ -88,10 +100,13 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
     ///   - maxEntries: The number of values at which the cache is cleared.
     ///   - maxNegativeEntries: The maximum number of missing keys to cache. Use 0 if a new value
     ///     must be visible immediately.
+    ///   - sizeBytes: Estimates a value's memory. Pass it if users can make values large.
     package init(
         lifetime: Duration, refreshAge: Duration? = nil, maxStaleAge: Duration = .zero,
-        maxEntries: Int, maxNegativeEntries: Int
+        maxEntries: Int, maxNegativeEntries: Int = 0,
+        sizeBytes: @escaping @Sendable (Value) -> Int = { _ in 0 }
     ) {
+        self.sizeBytes = sizeBytes
         self.lifetime = lifetime
         self.refreshAge = refreshAge ?? lifetime / 2
         self.maxStaleAge = max(lifetime, maxStaleAge)
@@ -249,10 +264,7 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
             for index in (state.loading[key] ?? []).indices {
                 state.loading[key]?[index].isOutdated = true
             }
-            guard let cached = state.cached[key], let value = cached.value, matches(value) else {
-                return
-            }
-            state.cached[key] = nil
+            if let value = state.cached[key]?.value, matches(value) { state.remove(key) }
         }
     }
 
@@ -339,14 +351,8 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
     @inlinable func store(
         _ key: Key, _ value: Value?, _ loadedAt: Instant, in state: inout State
     ) {
-        if value != nil, let index = state.cached.index(forKey: key),
-            state.cached.values[index].value != nil
-        {
-            state.cached.values[index] = Entry(value: value, loadedAt: loadedAt)
-            return
-        }
-        state.cached[key] = nil
-        state.negativeKeys.remove(key)
+        let sizeBytes = value.map(self.sizeBytes) ?? 0
+        state.remove(key)
         if value == nil {
             guard self.maxNegativeEntries > 0 else { return }
             if state.negativeKeys.count >= self.maxNegativeEntries {
@@ -354,11 +360,13 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
                 state.negativeKeys = []
             }
             state.negativeKeys.insert(key)
-        } else if state.cached.count - state.negativeKeys.count >= self.maxEntries {
-            state.cached.removeAll()
-            state.negativeKeys = []
+        } else if state.cached.count - state.negativeKeys.count >= self.maxEntries
+            || state.sizeBytes + sizeBytes > Self.maxBytes
+        {
+            (state.cached, state.negativeKeys, state.sizeBytes) = ([:], [], 0)
         }
-        state.cached[key] = Entry(value: value, loadedAt: loadedAt)
+        state.cached[key] = Entry(value: value, loadedAt: loadedAt, sizeBytes: sizeBytes)
+        state.sizeBytes += sizeBytes
     }
 }
 
