@@ -1,16 +1,17 @@
 import HTTPSyntax
 import Primitives
+import Wire
 
 /// Prevents stored content from running as script in the origin where users are signed in.
 ///
 /// `ObjectResponse` applies it to every response with stored content, in all APIs.
-package enum ContentPolicy: Sendable {
+@Wire package enum ContentPolicy: WireMessage {
     /// No restrictions. Used on a bucket's own host name, which is a separate origin.
-    case unrestricted
+    @Tag(0) case unrestricted
     /// Scripts run in an opaque origin. Used by S3 and signed URLs, which may serve web pages.
-    case isolatedScripts
+    @Tag(1) case isolatedScripts
     /// Scripts don't run. Used by the files API, WebDAV and share links.
-    case noScripts
+    @Tag(2) case noScripts
 
     /// The types that browsers only display, play or save. Their PDF and media viewers don't work
     /// in a sandbox.

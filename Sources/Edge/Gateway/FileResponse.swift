@@ -45,7 +45,9 @@ package enum FileResponse {
             mayCompress && (!isDownload || object.head.size <= Self.maxCompressedAttachmentBytes)
         if isDownload {
             response.overrides.append(
-                ("content-disposition", HeaderText.attachment(named: found.item.name.description)))
+                ObjectHeader(
+                    name: "content-disposition",
+                    value: HeaderText.attachment(named: found.item.name.description)))
         }
         var head = object.head
         var modified = head.modified
@@ -64,10 +66,11 @@ package enum FileResponse {
         } else if subject.link != nil, let own {
             // Only the link may allow caching, because that delays its expiry and its revocation.
             let control = own.mayStore ? "private, no-cache" : "no-store"
-            response.overrides.append(("cache-control", control))
+            response.overrides.append(ObjectHeader(name: "cache-control", value: control))
         } else if exchange.leaseDraft?.reuse == nil, own?.mayStore == true {
             // A file's own lifetime mustn't let shared caches keep what needs a credential.
-            response.overrides.append(("cache-control", "private, no-cache"))
+            response.overrides.append(
+                ObjectHeader(name: "cache-control", value: "private, no-cache"))
         }
         drives.requireReadPermission(to: DriveItem(found.item.number, in: drive), for: subject)
         try await response.serve(

@@ -3,11 +3,12 @@ import Compression
 import HTTPSyntax
 import ObjectAccess
 import Primitives
+import Wire
 
 /// Serves GET and HEAD of an object for all APIs, including conditional and range requests.
-package struct ObjectResponse: Sendable {
+@Wire package struct ObjectResponse: WireMessage {
     /// Headers that replace the stored ones, with lowercased names: S3's `response-…` parameters.
-    package var overrides: [(name: String, value: String)] = []
+    @Limit(16) package var overrides: [ObjectHeader] = []
     /// The seconds for which a browser may keep an object that has neither `Cache-Control` nor
     /// `Expires`, or `nil` to say nothing.
     package var defaultMaxAge: Int64?
@@ -18,19 +19,19 @@ package struct ObjectResponse: Sendable {
     /// Whether to send the stored checksums (`x-amz-checksum-mode: ENABLED`).
     package var includesChecksums = false
     /// The only version that the client may read, or `nil` for any.
-    package var onlyVersion: [UInt8]?
+    @Limit(Int.max) package var onlyVersion: [UInt8]?
     /// The requested version, or `nil` for the current one.
     package var version: VersionName?
     /// How stale the cached current version may be.
-    package var age = ReadAge.current
+    package var age: ReadAge = .current
 
     /// How to interpret a `Range` header.
-    package var ranges = RangeSupport.single
+    package var ranges: RangeSupport = .single
     /// The requested part of a multipart object, or `nil` for the whole object.
     package var part: PartNumber?
 
     /// What the content may do in a browser, unless the host names its bucket.
-    package var policy = ContentPolicy.isolatedScripts
+    package var policy: ContentPolicy = .isolatedScripts
     /// The server's time of the last change, if a client can choose the date in `Last-Modified`.
     package var changed: Timestamp?
 
@@ -326,8 +327,8 @@ package struct ObjectResponse: Sendable {
         for header in stored where !self.overrides.contains(where: { $0.name == header.name }) {
             headers.addChecked(header.name, header.value)
         }
-        for (name, value) in self.overrides where name != "content-type" {
-            headers.addChecked(name, value)
+        for header in self.overrides where header.name != "content-type" {
+            headers.addChecked(header.name, header.value)
         }
         guard let seconds = self.defaultMaxAge,
             !stored.contains(where: { $0.name == "cache-control" || $0.name == "expires" }),

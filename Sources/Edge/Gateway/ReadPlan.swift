@@ -1,13 +1,14 @@
 import Catalog
 import HTTPSyntax
 import Primitives
+import Wire
 
 /// How an API interprets the `Range` header.
-package enum RangeSupport: Sendable {
+@Wire package enum RangeSupport: WireMessage {
     /// Like Amazon S3: one range, also for HEAD. A request for several gets the whole object.
-    case single
+    @Tag(0) case single
     /// Like RFC 9110 §14.2: only for GET. Several ranges get a multipart response.
-    case several
+    @Tag(1) case several
 }
 
 /// The response to a GET or HEAD, as determined by its conditions and ranges (RFC 9110 §13.2.2,

@@ -1,26 +1,21 @@
+import Catalog
 import HTTPSyntax
 import Primitives
 
 /// The `response-…` parameters by which a signed URL replaces stored headers
 /// (Amazon S3 API Reference, GetObject).
 package enum ResponseOverrides {
-    private static let headers: [(parameter: String, header: String)] = [
-        ("response-cache-control", "cache-control"),
-        ("response-content-disposition", "content-disposition"),
-        ("response-content-encoding", "content-encoding"),
-        ("response-content-language", "content-language"),
-        ("response-content-type", "content-type"),
-        ("response-expires", "expires"),
-    ]
+    private static let headers = [
+        "cache-control", "content-disposition", "content-encoding", "content-language",
+        "content-type", "expires",
+    ].map { (parameter: "response-\($0)", header: $0) }
 
     /// Returns the headers that a query overrides, with lowercased names.
     ///
     /// - Throws: 400 if a value isn't valid in a header.
-    package static func read(
-        _ query: ArraySlice<UInt8>?
-    ) throws -> [(name: String, value: String)] {
+    package static func read(_ query: ArraySlice<UInt8>?) throws -> [ObjectHeader] {
         guard let query, !query.isEmpty else { return [] }
-        var overrides: [(name: String, value: String)] = []
+        var overrides: [ObjectHeader] = []
         for piece in QueryParameter.split(query) {
             guard let name = PercentCoding.decode(piece.name),
                 let known = self.headers.first(where: { $0.parameter.utf8.elementsEqual(name) }),
@@ -33,7 +28,7 @@ package enum ResponseOverrides {
             else {
                 throw Refusal(.invalidArgument, "\(known.parameter) is not a valid header value")
             }
-            overrides.append((known.header, value))
+            overrides.append(ObjectHeader(name: known.header, value: value))
         }
         return overrides
     }

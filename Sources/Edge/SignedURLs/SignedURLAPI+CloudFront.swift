@@ -107,7 +107,7 @@ extension SignedURLAPI {
     /// query, the client may set the file name, but can't have the object served as a web page.
     private static func overrides(
         _ query: ArraySlice<UInt8>?, _ coverage: CloudFrontClaim.QueryCoverage
-    ) throws -> [(name: String, value: String)] {
+    ) throws -> [ObjectHeader] {
         switch coverage {
         case .none: []
         case .byPattern:

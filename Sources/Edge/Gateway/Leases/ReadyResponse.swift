@@ -170,51 +170,26 @@ package final class ReadyResponse: Sendable {
 
     // MARK: Encoding
 
-    private static let policies: [ContentPolicy] = [.unrestricted, .isolatedScripts, .noScripts]
+    @Wire struct Encoded: WireMessage {
+        let head: ObjectHead
+        let settings: ObjectResponse
+        @Limit(Int.max) let apiHeaders: [UInt8]
+        @Limit(CatalogLimits.crossOriginRules) let crossOrigin: [CrossOriginRule]
+        let validity: Duration?
+    }
 
     func encode(into writer: inout ByteWriter) {
-        let settings = self.settings
-        self.head.encode(into: &writer)
-        writer.writeArray(settings.overrides) { writer, header in
-            ObjectHeader(name: header.name, value: header.value).encode(into: &writer)
-        }
-        writer.writeOptional(settings.defaultMaxAge) { $0.write($1) }
-        writer.write(settings.isPublic)
-        writer.write(settings.includesVersion)
-        writer.write(settings.includesChecksums)
-        writer.write(settings.mayCompress)
-        writer.write(settings.ranges == .several)
-        writer.write(UInt8(Self.policies.prefix { $0 != settings.policy }.count))
-        writer.writeOptional(settings.version) { $1.encode(into: &$0) }
-        writer.writeOptional(settings.changed) { $0.write($1.milliseconds) }
-        writer.writeBytes(self.apiHeaders.bytes)
-        writer.writeArray(self.crossOrigin) { $1.encode(into: &$0) }
-        writer.writeOptional(self.validity) { $1.encode(into: &$0) }
+        Encoded(
+            head: self.head, settings: self.settings, apiHeaders: self.apiHeaders.bytes,
+            crossOrigin: self.crossOrigin, validity: self.validity
+        ).encode(into: &writer)
     }
 
     convenience init(from reader: inout ByteReader) throws(FormatError) {
-        let head = try ObjectHead(from: &reader)
-        var settings = ObjectResponse()
-        settings.overrides = try reader.readArray(ObjectHeader.init(from:)).map {
-            ($0.name, $0.value)
-        }
-        settings.defaultMaxAge = try reader.readBool() ? try reader.read(Int64.self) : nil
-        settings.isPublic = try reader.readBool()
-        settings.includesVersion = try reader.readBool()
-        settings.includesChecksums = try reader.readBool()
-        settings.mayCompress = try reader.readBool()
-        settings.ranges = try reader.readBool() ? .several : .single
-        guard let policy = Self.policies.dropFirst(Int(try reader.read(UInt8.self))).first else {
-            throw .invalid(field: "content policy", offset: reader.offset)
-        }
-        settings.policy = policy
-        settings.version = try reader.readOptional(VersionName.init(from:))
-        settings.changed =
-            try reader.readBool() ? Timestamp(milliseconds: try reader.read()) : nil
+        let sent = try Encoded(from: &reader)
         self.init(
-            head, settings, apiHeaders: HeaderBlock(lines: try reader.readBytes()),
-            crossOrigin: try reader.readArray(CrossOriginRule.init(from:)),
-            validity: try reader.readBool() ? try Duration(from: &reader) : nil)
+            sent.head, sent.settings, apiHeaders: HeaderBlock(lines: sent.apiHeaders[...]),
+            crossOrigin: sent.crossOrigin, validity: sent.validity)
     }
 }
 

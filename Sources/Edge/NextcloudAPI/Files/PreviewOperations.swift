@@ -26,7 +26,7 @@ enum PreviewOperations {
             throw DAVProblem(.notFound, "No preview is available for this file")
         }
         var response = ObjectResponse()
-        response.overrides = [("cache-control", "private, no-cache")]
+        response.overrides = [ObjectHeader(name: "cache-control", value: "private, no-cache")]
         try await response.serve(thumbnail, in: drive, of: request.drives.objects, to: exchange)
         return true
     }

@@ -1,5 +1,6 @@
 import Catalog
 import Primitives
+import Wire
 
 /// The current version of a key.
 enum CurrentObject: Sendable {
@@ -56,10 +57,10 @@ enum CurrentObject: Sendable {
 }
 
 /// The staleness that a read tolerates.
-package enum ReadAge: Sendable {
+@Wire package enum ReadAge: WireMessage {
     /// The result includes every write that was acknowledged before the read began.
-    case current
+    @Tag(0) case current
     /// The result includes every write that was acknowledged more than
     /// `ObjectAccessSettings.boundedAge` ago.
-    case bounded
+    @Tag(1) case bounded
 }
