@@ -240,11 +240,12 @@ final class CacheResponder: HTTPResponder {
     }
 
     private func find(
-        _ exchange: APIExchange, _ site: CacheSite, coalesces: Bool = false
+        _ exchange: APIExchange, _ site: CacheSite, coalesces: Bool = false,
+        afterError: Bool = false
     ) -> LeaseFollower.Lookup {
         self.client.follower.find(
             ReuseKey(exchange.head), client: exchange.clientAddress, at: exchange.loop.now,
-            maxStaleness: site.maxStaleness, coalesces: coalesces)
+            maxStaleness: site.maxStaleness, coalesces: coalesces, afterError: afterError)
     }
 
     /// Presents a GET, unless an equal one brings a lease. Any other answer is for one client only.
@@ -273,9 +274,7 @@ final class CacheResponder: HTTPResponder {
     /// Returns the lease that serves a request which the cluster has failed to answer.
     private func fallback(for exchange: APIExchange) -> LeaseCache<ContentLease>.Found? {
         guard let site = self.client.origin.site,
-            case .found(let found) = self.client.follower.find(
-                ReuseKey(exchange.head), client: exchange.clientAddress, at: exchange.loop.now,
-                maxStaleness: site.maxStaleness, coalesces: false, afterError: true)
+            case .found(let found) = self.find(exchange, site, afterError: true)
         else { return nil }
         return found
     }

@@ -12,7 +12,7 @@ import SignedURLs
 import Synchronization
 
 /// Presents clients' requests to the edge, and takes in the leases that it answers with.
-final class LeaseClient: Sendable {
+@Memberwise final class LeaseClient: Sendable {
     /// The edge's answer to a request.
     enum Answer {
         case lease(ContentLease, LeaseUse.Source)
@@ -41,12 +41,6 @@ final class LeaseClient: Sendable {
     let blocks: BlockReader
     /// The labels whose content may be on its way with a lease, and who waits for it.
     private let arriving = Mutex<[UInt64: [OneShot<Bool>]]>([:])
-
-    init(origin: OriginClient, follower: LeaseFollower, blocks: BlockReader) {
-        self.origin = origin
-        self.follower = follower
-        self.blocks = blocks
-    }
 
     /// Sends a client's request to the edge. If the answer is a lease, it is cached with the bytes
     /// that came with it, as far as its conditions allow.

@@ -16,19 +16,11 @@ import Wire
 /// first that is ready. If none is, it stays, because its leases are valid only at that edge.
 package final class OriginClient: Sendable {
     /// What the client needs from the rest of the process.
-    package struct Delegate: Sendable {
+    @Memberwise package struct Delegate: Sendable {
         /// Returns the peer addresses of the edges.
-        let edges: @Sendable () -> [NodeID: SocketAddress]
+        package let edges: @Sendable () -> [NodeID: SocketAddress]
         /// Receives the edges' records whenever they change.
-        let edgesChanged: @Sendable ([NodeRecord]) -> Void
-
-        package init(
-            edges: @escaping @Sendable () -> [NodeID: SocketAddress],
-            edgesChanged: @escaping @Sendable ([NodeRecord]) -> Void
-        ) {
-            self.edges = edges
-            self.edgesChanged = edgesChanged
-        }
+        package let edgesChanged: @Sendable ([NodeRecord]) -> Void
     }
 
     /// A set of connections that no other kind of request uses.

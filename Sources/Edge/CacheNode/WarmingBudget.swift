@@ -5,7 +5,7 @@ import Synchronization
 
 /// Keeps a client from warming more than the disk tier holds, which would evict what it has just
 /// warmed. A client's requests count as one run until it pauses.
-final class WarmingBudget: Sendable {
+@Memberwise final class WarmingBudget: Sendable {
     private struct Run {
         /// A hash of each file that is counted in `sizeBytes`.
         var files: Set<UInt64> = []
@@ -25,12 +25,6 @@ final class WarmingBudget: Sendable {
     private let blocks: BlockReader
     private let environment: any Environment
     private let runs = Mutex<[String: Run]>([:])
-
-    init(directory: String?, blocks: BlockReader, environment: any Environment) {
-        self.directory = directory
-        self.blocks = blocks
-        self.environment = environment
-    }
 
     /// Returns the disk tier's size limit, or less if its file system is too small.
     func capacityBytes(on loop: any EventLoop) async -> UInt64 {

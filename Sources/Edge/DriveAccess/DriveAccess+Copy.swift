@@ -6,30 +6,19 @@ import Primitives
 /// Copying folders, and copying and moving between drives.
 extension DriveAccess {
     /// The source, target and options of a copy or move.
-    package struct Copy: Sendable {
-        package let source: ItemPath
-        package let sourceDrive: BucketName
-        package let target: ItemPath
-        package let targetDrive: BucketName
-        package let subject: Subject
+    @Memberwise package struct Copy: Sendable {
+        @Label("_") package let source: ItemPath
+        @Label("in") package let sourceDrive: BucketName
+        @Label("to") package let target: ItemPath
+        @Label("in") package let targetDrive: BucketName
+        @Label("by") package let subject: Subject
         package var createsParents = false
         /// The precondition on the target, if a file is copied.
-        package var precondition = ItemPrecondition.absent
+        package var precondition: ItemPrecondition = .absent
         /// Whether this belongs to a larger copy that is already in the audit log.
-        var isPart = false
-        /// Whether this is a step of a move, so that the file keeps its author.
-        var isMove = false
-
-        package init(
-            _ source: ItemPath, in sourceDrive: BucketName, to target: ItemPath,
-            in targetDrive: BucketName, by subject: some SubjectConvertible
-        ) {
-            self.source = source
-            self.sourceDrive = sourceDrive
-            self.target = target
-            self.targetDrive = targetDrive
-            self.subject = subject.subject
-        }
+        package var isPart = false
+        /// Whether this is a move or a step of one, so that the file keeps its author.
+        package var isMove = false
     }
 
     /// Copies a file, or a folder recursively. Within a drive no bytes move. If a folder copy
@@ -37,7 +26,7 @@ extension DriveAccess {
     package func copy(_ copy: Copy, on loop: any EventLoop) async throws -> LocatedItem {
         let source = try await self.source(of: copy)
         guard !source.item.isFolder else {
-            return try await self.finish(copy, of: source, isMove: false, on: loop)
+            return try await DriveJobs(self, for: copy.subject, on: loop).finish(copy, of: source)
         }
         return try await self.copy(file: source.item, copy, on: loop)
     }
@@ -50,14 +39,14 @@ extension DriveAccess {
     /// - Throws: `DriveRefusal.changed` if the source changed during the copy.
     package func move(_ copy: Copy, on loop: any EventLoop) async throws -> LocatedItem {
         let source = try await self.source(of: copy)
+        var copy = copy
+        copy.isMove = true
         // Jobs can't replace an existing file.
         guard !source.item.isFolder, copy.precondition != .absent else {
-            return try await self.finish(copy, of: source, isMove: true, on: loop)
+            return try await DriveJobs(self, for: copy.subject, on: loop).finish(copy, of: source)
         }
         try await self.drive(copy.sourceDrive, for: copy.subject)
             .checkLocks(toRemove: copy.source)
-        var copy = copy
-        copy.isMove = true
         let file = try await self.copy(file: source.item, copy, on: loop)
         let original = DriveItem(source.item.number, in: copy.sourceDrive)
         if file.item.created == file.item.updated {
@@ -132,24 +121,6 @@ extension DriveAccess {
         return item
     }
 
-    private func finish(
-        _ copy: Copy, of source: LocatedItem, isMove: Bool, on loop: any EventLoop
-    ) async throws -> LocatedItem {
-        try await DriveJobs(self, for: copy.subject, on: loop).finish(
-            source, in: copy.sourceDrive, to: copy.target, in: copy.targetDrive, isMove: isMove,
-            createsParents: copy.createsParents)
-    }
-
-    private func copy(
-        file: Item, _ copy: Copy, on loop: any EventLoop
-    ) async throws -> LocatedItem {
-        // The target drive's audit log records the new files.
-        if copy.sourceDrive != copy.targetDrive, !copy.isPart {
-            self.reads.noteCopy(of: file, in: copy.sourceDrive, by: copy.subject, on: loop)
-        }
-        return try await self.copyFile(copy, on: loop)
-    }
-
     /// Copies a folder and its properties, without its contents.
     package func createFolder(
         _ copy: Copy, of source: Item
@@ -161,12 +132,18 @@ extension DriveAccess {
             source.properties, of: ItemPath(from: folder.item.number))
     }
 
-    private func copyFile(_ copy: Copy, on loop: any EventLoop) async throws -> LocatedItem {
+    private func copy(file item: Item, _ copy: Copy, on loop: any EventLoop) async throws
+        -> LocatedItem
+    {
         guard copy.sourceDrive != copy.targetDrive else {
             return try await self.drive(copy.sourceDrive, for: copy.subject)
                 .copyFile(
                     copy.source, to: copy.target, createsParents: copy.createsParents,
                     precondition: copy.precondition)
+        }
+        // The target drive's audit log records the new files.
+        if !copy.isPart {
+            self.reads.noteCopy(of: item, in: copy.sourceDrive, by: copy.subject, on: loop)
         }
         let found = try await self.drive(copy.sourceDrive, for: copy.subject)
             .find(copy.source, withBytes: true)

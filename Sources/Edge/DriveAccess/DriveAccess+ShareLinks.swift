@@ -122,8 +122,7 @@ extension DriveAccess {
             guard creator.isActive else {
                 return creator.isRemoved ? .creatorRemoved : .creatorDisabled
             }
-            var subject = Subject(link.creator)
-            subject.teams = creator.teams
+            let subject = Subject(link.creator, teams: creator.teams)
             let located = try await self.find(
                 ItemPath(from: link.item.number), in: link.item.drive, for: subject,
                 deadline: deadline

@@ -45,7 +45,7 @@ package final class DriveAccess: Sendable {
         self.reads = ReadAudit(objects, registry: registry)
         self.thumbnails = ThumbnailDecoder(objects.environment, logger: logger)
         self.uploadHashes = TTLCache(
-            lifetime: .seconds(3_600), maxEntries: 64, maxNegativeEntries: 0)
+            lifetime: .seconds(3_600), maxEntries: 64)
         self.watchers = DriveWatchers(objects)
         self.shared = nil
     }
@@ -262,31 +262,18 @@ package final class DriveAccess: Sendable {
 
     private static let largeFileBytes: UInt64 = 256 << 10
 
-    /// Stores a file's content, without committing it to the tree.
-    func write(
-        _ source: any BodySource, _ declared: DeclaredBody, _ attributes: ObjectAttributes,
-        _ details: FileDetails, in bucket: OpenBucket, chunks: [DeclaredChunk] = [],
-        quotaBytes: UInt64 = .max,
-        on loop: any EventLoop, deadline: Instant
-    ) async throws -> (NewFile, WrittenBody) {
-        let destination = BodyDestination(
-            key: OpenFileUpload.key, bucket: bucket, chunks: chunks, quotaBytes: quotaBytes)
-        let body = try await self.objects.bodies.write(
-            source, declared, for: destination, on: loop, deadline: deadline)
-        return (NewFile(body, attributes: attributes, details: details), body)
-    }
-
     private func store(
         _ source: any BodySource, _ upload: Upload, in bucket: OpenBucket, on loop: any EventLoop,
         deadline: Instant
     ) async throws -> DriveOutcome {
         let bodies = self.objects.bodies
         let sender = LiveSubject(upload.subject, self)
-        let (file, body) = try await self.write(
-            source, upload.declared, upload.attributes, upload.details, in: bucket,
-            chunks: upload.declaredChunks,
-            quotaBytes: try await self.quotaBytes(for: upload, deadline: deadline), on: loop,
-            deadline: deadline)
+        let destination = BodyDestination(
+            key: OpenFileUpload.key, bucket: bucket, chunks: upload.declaredChunks,
+            quotaBytes: try await self.quotaBytes(for: upload, deadline: deadline))
+        let body = try await bodies.write(
+            source, upload.declared, for: destination, on: loop, deadline: deadline)
+        let file = NewFile(body, attributes: upload.attributes, details: upload.details)
         let subject = try await sender.current(deadline: body.commitDeadline)
         func put(_ content: FileContent) -> PutFile {
             var put = PutFile(

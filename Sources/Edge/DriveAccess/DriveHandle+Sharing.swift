@@ -141,7 +141,7 @@ extension DriveHandle {
                     .linkCopied, by: self.subject.user, from: origin,
                     at: self.access.environment.wallClock,
                     item: item.number,
-                    name: item.number == .root ? self.name.text : item.name.description))
+                    name: item.displayName(in: self.name)))
         }
         _ = try await self.submit(RecordAudit(entries, in: self.name))
         return secrets

@@ -13,17 +13,6 @@ package struct DriveHandle {
     let subject: Subject
     let deadline: () -> Instant
 
-    /// - Parameter deadline: Evaluated for each operation, so `now + timeout` gives each its own.
-    package init(
-        _ name: BucketName, of access: DriveAccess, for subject: Subject,
-        deadline: @autoclosure @escaping () -> Instant
-    ) {
-        self.access = access
-        self.name = name
-        self.subject = subject
-        self.deadline = deadline
-    }
-
     // MARK: Reading
 
     /// Looks up an item that the user can see. It may be in the trash.
@@ -314,11 +303,11 @@ package struct DriveHandle {
 extension DriveAccess {
     /// Returns a handle on a drive, for one user.
     ///
-    /// - Parameter deadline: Evaluated for each operation.
+    /// - Parameter deadline: Evaluated for each operation, so `now + timeout` gives each its own.
     package func drive(
         _ name: BucketName, for subject: Subject, deadline: @autoclosure @escaping () -> Instant
     ) -> DriveHandle {
-        DriveHandle(name, of: self, for: subject, deadline: deadline())
+        DriveHandle(access: self, name: name, subject: subject, deadline: deadline)
     }
 
     /// Returns a handle for the steps of a long operation.

@@ -44,17 +44,14 @@ package struct DriveJobs: Sendable {
 
     /// Runs a copy or move to completion, and returns the new item. If it takes long, it is
     /// recorded as a job, so that another edge can resume it.
-    package func finish(
-        _ source: LocatedItem, in drive: BucketName, to target: ItemPath,
-        in targetDrive: BucketName, isMove: Bool, createsParents: Bool = false
-    ) async throws -> LocatedItem {
+    func finish(_ copy: DriveAccess.Copy, of source: LocatedItem) async throws -> LocatedItem {
         let job = try await self.prepare(
-            source, in: drive, to: target, in: targetDrive, isMove: isMove,
-            createsParents: createsParents)
+            source, in: copy.sourceDrive, to: copy.target, in: copy.targetDrive,
+            isMove: copy.isMove, createsParents: copy.createsParents)
         // Another edge wouldn't know the scope of a session or link, so such jobs aren't recorded.
         let record = JobRecord(job, self.drives, self.subject.scope == nil ? .whenLong : .never)
         let result = try await self.finish(record).get()
-        return try await self.drives.drive(targetDrive, for: self.current())
+        return try await self.drives.drive(copy.targetDrive, for: self.current())
             .find(ItemPath(from: result)).located
     }
 
@@ -154,16 +151,12 @@ package struct DriveJobs: Sendable {
     package static func resume(
         _ message: [UInt8], _ drives: DriveAccess, on loop: any EventLoop
     ) async {
-        let user: UserName
-        do throws(FormatError) { user = try ResumeJobsMessage(decoding: message).user } catch {
-            return
-        }
+        guard let user = (try? ResumeJobsMessage(decoding: message))?.user else { return }
         TenantContext.current.identify(as: .user(user.text))
         do {
-            let deadline = drives.stepDeadline
-            var subject = Subject(user)
-            subject.teams = try await drives.query(UserQuery(user), deadline: deadline).teams
-            subject.origin = RequestOrigin(address: "", label: "copy")
+            let teams = try await drives.query(UserQuery(user), deadline: drives.stepDeadline).teams
+            let subject = Subject(
+                user, teams: teams, origin: RequestOrigin(address: "", label: "copy"))
             _ = try await DriveJobs(drives, for: subject, on: loop).jobs()
         } catch {
             // The leader will soon notify another edge.
@@ -175,7 +168,7 @@ package struct DriveJobs: Sendable {
         _ job: DriveJob, plan: RewindPlan? = nil, isResumed: Bool = false
     ) async throws -> DriveJob {
         let record = JobRecord(job, self.drives, .always, isResumed: isResumed)
-        guard try await record.write(deadline: self.drives.stepDeadline) else {
+        guard try await record.write() else {
             throw AccessError.unavailable("another edge has taken over the job")
         }
         let begun = record.job
@@ -251,11 +244,10 @@ package struct DriveJobs: Sendable {
         let left = ". A partial copy may remain at \(job.name) in the drive \(job.target.drive)"
         do {
             // If another edge has taken over the job, it needs the partial copy.
-            guard try await record.write(deadline: self.drives.stepDeadline) else {
+            guard try await record.write() else {
                 return left
             }
-            return try await FailedCopy(job, self.drives, by: self.subject, on: self.loop).remove()
-                .description
+            return try await FailedCopy(job, self.drives, by: self.subject).remove().description
         } catch { return left }
     }
 
@@ -323,24 +315,19 @@ package struct DriveJobs: Sendable {
     private func createFolder(
         _ job: DriveJob, like source: Item, at place: ItemPath, mayExist: Bool = true
     ) async throws -> ItemNumber {
-        var copy = DriveAccess.Copy(
+        let copy = DriveAccess.Copy(
             ItemPath(from: source.number), in: job.source.drive, to: place, in: job.target.drive,
-            by: try await self.current())
-        copy.createsParents = mayExist
-        return try await self.drives.createFolder(copy, of: source)
-            .item.number
+            by: try await self.current(), createsParents: mayExist)
+        return try await self.drives.createFolder(copy, of: source).item.number
     }
 
     /// Copies a file, unless a previous edge already has.
     private func copy(
         _ job: DriveJob, _ item: Item, to place: ItemPath
     ) async throws -> ItemNumber {
-        var copy = DriveAccess.Copy(
+        let copy = DriveAccess.Copy(
             ItemPath(from: item.number), in: job.source.drive, to: place, in: job.target.drive,
-            by: try await self.current())
-        copy.createsParents = true
-        copy.isPart = true
-        copy.isMove = job.isMove
+            by: try await self.current(), createsParents: true, isPart: true, isMove: job.isMove)
         do {
             return try await self.drives.copy(copy, on: self.loop).item.number
         } catch DriveRefusal.changed {

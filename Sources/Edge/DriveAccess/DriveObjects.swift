@@ -73,7 +73,7 @@ package struct DriveObjects: ObjectStore {
         return ObjectHead(
             version: found.item.revision, manifest: ManifestID(rawValue: 0), isInline: true,
             sealedFor: bucket.version, size: 0, modified: found.item.updated,
-            etag: try ObjectAccess.emptyETag, sha256: nil, checksums: [],
+            etag: .empty, sha256: nil, checksums: [],
             attributes: ObjectAttributes())
     }
 
@@ -101,7 +101,7 @@ package struct DriveObjects: ObjectStore {
                 try await self.matchSpelling(folder, as: key, in: drive)
                 return StoredObject(
                     version: folder.item.revision, modified: folder.item.updated,
-                    etag: try ObjectAccess.emptyETag, sha256: SHA256.hash([UInt8]()),
+                    etag: .empty, sha256: SHA256.hash([UInt8]()),
                     checksums: [], sizeBytes: 0)
             }
             var upload = DriveAccess.Upload(
@@ -116,17 +116,14 @@ package struct DriveObjects: ObjectStore {
             let file = try await self.object(stored: located, as: key, in: drive)
             self.objects.counters.writes.objectsPut.add()
             self.objects.counters.writes.bytesPut.add(file.sizeBytes)
-            return StoredObject(
-                version: file.version, modified: file.modified, etag: file.etag,
-                sha256: located.item.file?.head.sha256, checksums: file.checksums,
-                sizeBytes: file.sizeBytes)
+            return file
         }
     }
 
     package func copy(
         _ head: ObjectHead, of source: ObjectKey, to target: ObjectName, _ options: CopyOptions,
         deadline: Instant
-    ) async throws -> CompletedObject? {
+    ) async throws -> StoredObject? {
         if let attributes = options.attributes { try Self.check(attributes) }
         return try await self.withDrive(target.bucket, deadline) { drive in
             let copy = CopyFile(
@@ -213,7 +210,7 @@ package struct DriveObjects: ObjectStore {
     package func commit(
         _ complete: CompleteUpload, of contents: UploadContents, on loop: any EventLoop,
         deadline: Instant
-    ) async throws -> CompletedObject? {
+    ) async throws -> StoredObject? {
         let parts = UploadParts(
             name: complete.upload, revision: complete.revision,
             kept: contents.parts.filter { !complete.leftOut.contains($0.number) },
@@ -236,11 +233,11 @@ package struct DriveObjects: ObjectStore {
     /// Describes a stored file, after making its path match the spelling of `key`.
     private func object(
         stored located: LocatedItem, as key: ObjectKey, in drive: DriveHandle
-    ) async throws -> CompletedObject {
+    ) async throws -> StoredObject {
         guard let head = located.item.file?.head else { throw DriveRefusal.wrongKind }
         try await self.matchSpelling(located, as: key, in: drive)
-        return CompletedObject(
-            version: head.version, modified: head.modified, etag: head.etag,
+        return StoredObject(
+            version: head.version, modified: head.modified, etag: head.etag, sha256: head.sha256,
             checksums: head.checksums, sizeBytes: head.size)
     }
 

@@ -33,12 +33,12 @@ package final class DriveWatchers: Sendable {
     private static let sweepsPerRefresh = 5
 
     private let cluster: ClusterClient
-    private let streams: GroupStreams
+    private let streams: HeadCache
     private let state = Mutex(State())
 
     init(_ objects: ObjectAccess) {
         self.cluster = objects.metadata.cluster
-        self.streams = GroupStreams(objects)
+        self.streams = objects.streams
         self.streams.watch { [weak self] update, _ in self?.heard(update) }
     }
 
@@ -139,7 +139,7 @@ package final class DriveWatchers: Sendable {
 }
 
 /// One request's subscription to changes of drives.
-package final class DriveWatch: Sendable {
+@Memberwise package final class DriveWatch: Sendable {
     private struct State: Sendable {
         /// The drives that may have changed since the last call to `next`.
         var due: Set<BucketName> = []
@@ -148,15 +148,10 @@ package final class DriveWatch: Sendable {
         var action: (@Sendable () -> Void)?
     }
 
-    let number: UInt64
+    @Label("_") let number: UInt64
     let tenant = TenantContext.current.tenant
-    let drives: [NameHash: BucketName]
+    @Label("_") let drives: [NameHash: BucketName]
     private let state = Mutex(State())
-
-    init(_ number: UInt64, _ drives: [NameHash: BucketName]) {
-        self.number = number
-        self.drives = drives
-    }
 
     /// Returns the drives that may have changed since the last call. If there are none, waits for a
     /// change until about `deadline`.
@@ -170,10 +165,7 @@ package final class DriveWatch: Sendable {
             }
             if isDue { waiter.resume() }
         }
-        return self.state.withLock { state in
-            defer { state.due = [] }
-            return state.due
-        }
+        return self.state.withLock { exchange(&$0.due, with: []) }
     }
 
     /// Calls `action` after the next change, or immediately if there has been one since the last

@@ -29,7 +29,6 @@ import Primitives
     @Label("_") private let job: DriveJob
     @Label("_") private let drives: DriveAccess
     @Label("by") private let subject: Subject
-    @Label("on") private let loop: any EventLoop
 
     func remove() async throws -> Outcome {
         let (source, target) = (self.job.source, self.job.target)
@@ -84,25 +83,19 @@ import Primitives
 
     // MARK: Permissions
 
-    private func drive(_ name: BucketName) async throws -> DriveHandle {
-        let owner = try await self.owner(of: name)
-        return self.drives.drive(name, for: owner)
-    }
-
     /// Returns an item unless it is missing or in the trash, even if the user can no longer see it.
     private func item(_ path: ItemPath, in drive: BucketName) async throws -> Item? {
         do {
-            let located = try await self.drives.drive(drive, for: self.owner(of: drive))
-                .find(path).located
+            let located = try await self.drive(drive).find(path).located
             return located.isPresent ? located.item : nil
         } catch is DriveRefusal {
             return nil
         }
     }
 
-    /// Returns the user with the permissions of the drive's owner, since they may have lost their
-    /// own. Use it only to clean up what the job created.
-    private func owner(of drive: BucketName) async throws -> Subject {
+    /// Returns a handle with the permissions of the drive's owner, since the user may have lost
+    /// their own. Use it only to clean up what the job created.
+    private func drive(_ drive: BucketName) async throws -> DriveHandle {
         let owner = try await self.drives.open(drive, deadline: self.drives.stepDeadline)
             .bucket.owner
         var subject = Subject(self.subject.user)
@@ -110,7 +103,7 @@ import Primitives
         subject.origin = RequestOrigin(
             address: self.subject.origin?.address ?? "", label: "failed copy")
         subject.isHarmless = true
-        return subject
+        return self.drives.drive(drive, for: subject)
     }
 }
 

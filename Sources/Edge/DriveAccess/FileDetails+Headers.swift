@@ -43,25 +43,17 @@ extension ObjectAttributes {
 extension ObjectHead {
     /// Returns the head with the file's details added to its user metadata. Existing entries win.
     package func with(_ details: FileDetails) -> ObjectHead {
-        var attributes = self.attributes
-        let known = Set(attributes.metadata.map(\.name))
-        attributes.metadata += details.headers.filter { !known.contains($0.name) }
-        return self.with(attributes)
+        var head = self
+        let known = Set(self.attributes.metadata.map(\.name))
+        head.attributes.metadata += details.headers.filter { !known.contains($0.name) }
+        return head
     }
 
     /// Returns the head with the media type for a file of this name.
     package func named(_ name: ItemName) -> ObjectHead {
-        var attributes = self.attributes
-        attributes.contentType = name.mediaType(with: attributes)
-        return self.with(attributes)
-    }
-
-    private func with(_ attributes: ObjectAttributes) -> ObjectHead {
-        ObjectHead(
-            version: self.version, manifest: self.manifest, isInline: self.isInline,
-            sealedFor: self.sealedFor, size: self.size, modified: self.modified,
-            etag: self.etag, sha256: self.sha256, checksums: self.checksums,
-            attributes: attributes)
+        var head = self
+        head.attributes.contentType = name.mediaType(with: self.attributes)
+        return head
     }
 }
 
@@ -76,6 +68,11 @@ extension ItemName {
 }
 
 extension Item {
+    /// Returns the item's name, or the drive's if it is the root.
+    package func displayName(in drive: BucketName) -> String {
+        self.number == .root ? drive.text : self.name.description
+    }
+
     /// The media type for the file's current name, or `nil` for a folder.
     package var mediaType: String? {
         self.file.map { self.name.mediaType(with: $0.head.attributes) }

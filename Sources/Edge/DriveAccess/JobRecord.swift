@@ -30,7 +30,6 @@ final class JobRecord: Sendable {
     /// The number of attempts to record the end of a job while metadata is unavailable.
     private static let maxAttempts = 20
     private static let period: Duration = .seconds(2)
-    private static let timeout: Duration = .seconds(30)
 
     init(_ job: DriveJob, _ drives: DriveAccess, _ policy: Policy, isResumed: Bool = false) {
         self.drives = drives
@@ -43,11 +42,11 @@ final class JobRecord: Sendable {
     var job: DriveJob { self.state.withLock { $0.job } }
 
     /// Writes the record. Returns `false` if another edge has taken over the job.
-    func write(deadline: Instant) async throws -> Bool {
+    func write() async throws -> Bool {
         let (job, isPersisted) = self.state.withLock { ($0.job, $0.isPersisted) }
         guard isPersisted else { return true }
         let record = RecordJob(job, known: job.updated)
-        switch try await self.drives.submit(record, deadline: deadline) {
+        switch try await self.drives.submit(record, deadline: self.drives.stepDeadline) {
         case .jobRecorded(let time):
             let now = self.drives.environment.now
             self.state.withLock {
@@ -72,7 +71,7 @@ final class JobRecord: Sendable {
         guard now - self.state.withLock({ $0.written }) >= Self.period else { return }
         self.take(progress)
         if self.policy == .whenLong { self.state.withLock { $0.isPersisted = true } }
-        guard try await self.write(deadline: now + Self.timeout) else {
+        guard try await self.write() else {
             throw AccessError.unavailable("another edge has taken over the job")
         }
     }
@@ -87,7 +86,7 @@ final class JobRecord: Sendable {
         self.take(progress)
         for _ in 0..<Self.maxAttempts {
             do {
-                _ = try await self.write(deadline: loop.now + Self.timeout)
+                _ = try await self.write()
                 return
             } catch {
                 do { try await loop.sleep(for: .seconds(1)) } catch { return }

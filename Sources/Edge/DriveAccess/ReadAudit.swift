@@ -67,8 +67,7 @@ package final class ReadAudit: Sendable {
     package func note(
         _ item: Item, in drive: BucketName, by subject: Subject, on loop: any EventLoop
     ) {
-        let name = item.number == .root ? drive.text : item.name.description
-        self.note(item.number, named: name, in: drive, by: subject, on: loop)
+        self.note(item.number, named: item.displayName(in: drive), in: drive, by: subject, on: loop)
     }
 
     /// Returns a function that counts later reads of a file by the same subject, from any address.
@@ -123,10 +122,9 @@ package final class ReadAudit: Sendable {
         of item: Item, in drive: BucketName, by subject: Subject, on loop: any EventLoop
     ) {
         guard let origin = subject.origin else { return }
-        let name = item.number == .root ? drive.text : item.name.description
         let entry = AuditEntry(
             .read, by: subject.user, from: origin, at: self.objects.environment.wallClock,
-            item: item.number, name: name)
+            item: item.number, name: item.displayName(in: drive))
         self.note(entry, in: drive, on: loop)
     }
 

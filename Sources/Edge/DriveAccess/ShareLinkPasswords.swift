@@ -78,8 +78,7 @@ package final class ShareLinkPasswords: Sendable {
 
     /// Counts a guess that another edge has reported.
     package func receive(_ message: [UInt8]) {
-        let guess: Guess
-        do throws(FormatError) { guess = try Guess(decoding: message) } catch { return }
+        guard let guess = try? Guess(decoding: message) else { return }
         let now = self.environment.now
         self.delays.withLock {
             if guess.isRight {

@@ -33,7 +33,7 @@ package final class EdgeNode: Sendable {
     private let secure: HTTPServer?
     /// Serves the cache nodes, whose connections the peer listener accepts.
     private let cacheNodes: HTTPServer
-    private let bound = Mutex<Addresses>(Addresses())
+    private let isBound = Atomic(false)
     private let logger: Logger
     private let limits: ClientLimits
     private let drives: DriveAccess
@@ -45,16 +45,10 @@ package final class EdgeNode: Sendable {
     /// How long a shutdown waits for the last audit entries, after the last request.
     private static let auditDrainTimeout: Duration = .seconds(2)
 
-    /// The addresses that an edge is bound to, including ports chosen by the system.
-    package struct Addresses: Equatable, Sendable {
-        package fileprivate(set) var edge: SocketAddress?
-        package fileprivate(set) var https: SocketAddress?
-    }
-
     /// Creates an edge that isn't listening yet.
     ///
     /// - Parameters:
-    ///   - https: The TLS configuration for `settings.https`, or `nil` to serve plain HTTP only.
+    ///   - https: The TLS configuration for clients, or `nil` to serve plain HTTP only.
     ///   - isOwnName: Returns whether a host name outside `settings.domains` refers to this edge.
     ///   - wrap: Returns the responder for clients, given the one that serves the APIs.
     package init(
@@ -124,8 +118,8 @@ package final class EdgeNode: Sendable {
         [self.plain, self.secure, self.cacheNodes].compactMap { $0 }
     }
 
-    /// The bound addresses, which are `nil` before `start()`.
-    package var addresses: Addresses { self.bound.withLock { $0 } }
+    /// Whether `start` has bound the plain HTTP listener.
+    package var isListening: Bool { self.isBound.load(ordering: .relaxed) }
 
     /// Binds the listeners and starts serving.
     ///
@@ -137,15 +131,14 @@ package final class EdgeNode: Sendable {
                 ["path": MediaTypes.systemPath])
         }
         let edge = try await self.plain.start(on: http)
-        self.bound.withLock { $0.edge = edge }
+        self.isBound.store(true, ordering: .relaxed)
         self.logger.info("edge listening", ["address": edge, "security": "none"])
-        if let secure = self.secure {
-            let https = try await secure.start(on: https)
-            self.bound.withLock { $0.https = https }
-            self.logger.info("edge listening", ["address": https, "security": "TLS"])
+        let secure = try await self.secure?.start(on: https)
+        if let secure {
+            self.logger.info("edge listening", ["address": secure, "security": "TLS"])
         }
         self.cluster.loop.spawn { await self.cluster.probeLeaders() }
-        let ports = EdgePorts(http: edge.port, https: self.addresses.https?.port)
+        let ports = EdgePorts(http: edge.port, https: secure?.port)
         self.cluster.loop.spawn { await self.cluster.publish(ports) }
         let blocks = self.drives.objects.blocks
         self.cluster.loop.spawn { await self.cluster.publish(reports: { CacheReport(blocks) }) }

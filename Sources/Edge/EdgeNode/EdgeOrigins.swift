@@ -6,18 +6,12 @@ import Primitives
 /// this one.
 package struct EdgeOrigins: Sendable {
     /// An edge whose node record has its ports.
-    package struct Edge: Sendable {
+    @Memberwise package struct Edge: Sendable {
         /// The edge's address, without a port.
-        let machine: String
-        let plainPort: UInt16
+        package let machine: String
+        package let plainPort: UInt16
         /// The HTTPS port, or `nil` if the edge has no certificate.
-        let securePort: UInt16?
-
-        package init(machine: String, plainPort: UInt16, securePort: UInt16?) {
-            self.machine = machine
-            self.plainPort = plainPort
-            self.securePort = securePort
-        }
+        package let securePort: UInt16?
     }
 
     /// This edge's address, without a port.

@@ -1,4 +1,5 @@
 import ClusterClient
+import Gateway
 import HTTPSyntax
 import HTTPTransport
 import IORuntime
@@ -35,10 +36,8 @@ package final class HealthEndpoints: Sendable {
     /// Responds with 200 and `ok`, or with 503 and the reason.
     package static func respond(notReady reason: String?, _ exchange: HTTPExchange) async {
         var response = OutgoingResponse(reason == nil ? .ok : .unavailable)
-        do throws(HeaderError) {
-            try response.headers.add("Content-Type", "text/plain")
-            try response.headers.add("Cache-Control", "no-store")
-        } catch { brokenInvariant("constant headers are valid: \(error)") }
+        response.headers.addChecked("Content-Type", "text/plain")
+        response.headers.addChecked("Cache-Control", "no-store")
         do throws(HTTPExchangeError) {
             try await exchange.respond(response, body: Array("\(reason ?? "ok")\n".utf8))
         } catch { exchange.abort() }

@@ -78,12 +78,8 @@ package struct RateLimiter: Sendable {
     package mutating func takeReport(edgeCount: Int) -> [UsageReport.Entry] {
         let share = Self.maxUnreportedShare / Double(max(10, edgeCount))
         let quiet = self.perSecond * Self.reportInterval.seconds * share
-        var report = self.unreported.filter { $0.value >= quiet }
-        self.unreported = [:]
-        if report.count > UsageReport.maxEntries {
-            let largest = report.sorted { $0.value > $1.value }.prefix(UsageReport.maxEntries)
-            report = Dictionary(uniqueKeysWithValues: largest.map { ($0.key, $0.value) })
-        }
+        let report = exchange(&self.unreported, with: [:]).filter { $0.value >= quiet }
+            .sorted { ($0.value, $0.key) > ($1.value, $1.key) }.prefix(UsageReport.maxEntries)
         return report.map { .init(client: $0.key, amount: UInt64($0.value.rounded(.up))) }
     }
 

@@ -19,7 +19,7 @@ package enum FolderResponse {
     ) async throws {
         drives.reads.note(folder.item, in: drive, by: subject, on: exchange.loop)
         drives.requireReadPermission(to: DriveItem(folder.item.number, in: drive), for: subject)
-        let name = self.name(of: folder, in: drive)
+        let name = folder.item.displayName(in: drive)
         let prepared = try await ZipDownload.prepare(
             folder, only: only, named: name, in: drive, for: subject, drives, on: exchange.loop)
         guard let archive = prepared else {
@@ -79,7 +79,7 @@ package enum FolderResponse {
     ) async throws {
         drives.reads.note(folder.item, in: drive, by: subject, on: exchange.loop)
         drives.requireReadPermission(to: DriveItem(folder.item.number, in: drive), for: subject)
-        let name = self.name(of: folder, in: drive)
+        let name = folder.item.displayName(in: drive)
         var headers = self.headers("application/x-tar", "\(name).tar", exchange)
         headers.addChecked("Vary", "Accept-Encoding")
         guard exchange.head.method != .head else { return await exchange.respond(.ok, headers) }
@@ -88,10 +88,6 @@ package enum FolderResponse {
         try await exchange.stream(.ok, headers, lengthBytes: nil, as: exchange.generatedCoding) {
             try await archive.next()
         }
-    }
-
-    private static func name(of folder: LocatedItem, in drive: BucketName) -> String {
-        folder.item.number == .root ? drive.text : folder.item.name.description
     }
 
     private static func headers(

@@ -43,9 +43,7 @@ package struct Principal: Equatable, Sendable {
     /// - Parameter address: The client's address, for the audit log.
     package func subject(at address: String) -> Subject? {
         guard let user = UserName(self.owner.text) else { return nil }
-        var subject = Subject(user)
-        subject.teams = self.teams
-        subject.origin = RequestOrigin(address: address, label: self.label)
-        return subject
+        let origin = RequestOrigin(address: address, label: self.label)
+        return Subject(user, teams: self.teams, origin: origin)
     }
 }

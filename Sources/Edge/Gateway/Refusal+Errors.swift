@@ -14,10 +14,13 @@ package protocol RefusalConvertible: Error {
 extension AccessError: RefusalConvertible { package var refusal: Refusal { Refusal(of: self) } }
 extension AccountError: RefusalConvertible { package var refusal: Refusal { Refusal(of: self) } }
 extension BodyError: RefusalConvertible { package var refusal: Refusal { Refusal(of: self) } }
-extension ClusterError: RefusalConvertible { package var refusal: Refusal { Refusal(of: self) } }
 extension DriveRefusal: RefusalConvertible { package var refusal: Refusal { Refusal(of: self) } }
 extension OverloadError: RefusalConvertible { package var refusal: Refusal { .init(.overloaded) } }
 extension SigV4Refusal: RefusalConvertible { package var refusal: Refusal { Refusal(of: self) } }
+
+extension ClusterError: RefusalConvertible {
+    package var refusal: Refusal { AccessError(self).refusal }
+}
 
 extension ConfigProblem: RefusalConvertible {
     package var refusal: Refusal {
@@ -186,18 +189,6 @@ extension Refusal {
         }
     }
 
-    package init(of error: ClusterError) {
-        switch error {
-        case .unavailable(let reason): self.init(.unavailable, cause: reason)
-        case .diskFull(let reason): self.init(.diskFull, cause: reason)
-        case .overloaded: self.init(.overloaded)
-        case .outcomeUnknown(let reason), .malformed(let reason):
-            self.init(.internalError, cause: reason)
-        }
-    }
-}
-
-extension Refusal {
     /// 415, for an upload to a drive that has a `Content-Encoding` (RFC 9110 §15.5.16).
     package static let encodedContent = Refusal(
         .invalidRequest, status: .unsupportedMediaType,

@@ -29,12 +29,10 @@ package final class RequestAuthenticator: Sendable {
     private let cluster: ClusterClient
     private let failures: FailedSignIns
     private let known = TTLCache<KeyName, KnownKey>(
-        lifetime: RequestAuthenticator.keyLifetime, maxEntries: RequestAuthenticator.maxKeys,
-        maxNegativeEntries: RequestAuthenticator.maxNegativeEntries)
-
+        lifetime: RequestAuthenticator.keyLifetime, maxEntries: 10_000, maxNegativeEntries: 1_000)
+    /// The results of SigV2 checks, including failures.
     private let proofs = TTLCache<ProofName, SigV2Verdict>(
-        lifetime: RequestAuthenticator.keyLifetime, maxEntries: RequestAuthenticator.maxProofs,
-        maxNegativeEntries: 0)
+        lifetime: RequestAuthenticator.keyLifetime, maxEntries: 1_000)
 
     /// Verified claims, by the checksum of their `repeatedBytes`. They only save parsing: every
     /// request's key, time and signature are still checked.
@@ -43,12 +41,6 @@ package final class RequestAuthenticator: Sendable {
     /// The cache lifetime. A disabled key may work for this long, and so long may a new key be
     /// refused if a client tried it before it existed.
     private static let keyLifetime: Duration = .seconds(1)
-    /// The maximum number of cached keys.
-    private static let maxKeys = 10_000
-    /// The maximum number of cached unknown keys, which spare metadata the repeated lookups.
-    private static let maxNegativeEntries = 1_000
-    /// The maximum number of cached SigV2 results, including failures.
-    private static let maxProofs = 1_000
     /// The longest region name that meta nodes accept.
     private static let regionLimitBytes = 64
 
@@ -69,10 +61,7 @@ package final class RequestAuthenticator: Sendable {
         case unknownKey
     }
 
-    private struct KnownKey {
-        let principal: Principal
-        let key: SigV4SigningKey
-    }
+    private typealias KnownKey = (principal: Principal, key: SigV4SigningKey)
 
     package init(environment: any Environment, cluster: ClusterClient, failures: FailedSignIns) {
         self.failures = failures
@@ -284,10 +273,10 @@ package final class RequestAuthenticator: Sendable {
                     of: accessKey, scope: scope, deadline: deadline),
                 let principal = try await self.principal(of: stored, deadline: deadline)
             else { return nil }
-            return KnownKey(principal: principal, key: key)
+            return (principal, key)
         }
         guard let found else { throw Refusal(of: unknown) }
-        return (found.principal, found.key)
+        return found
     }
 }
 

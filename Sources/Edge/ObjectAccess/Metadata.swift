@@ -59,6 +59,16 @@ package struct Metadata: Sendable {
         try await self.cluster.query(query, deadline: deadline)
     }
 
+    /// Runs a query that has an answer if its bucket exists, or else throws `.noSuchBucket`.
+    func query<Q: Query>(
+        _ query: Q, about bucket: BucketName, deadline: Instant
+    ) async throws -> Q.Answer {
+        guard let answer = try await self.query(query, deadline: deadline).found else {
+            throw AccessError.noSuchBucket(bucket)
+        }
+        return answer
+    }
+
     /// Returns whether the cluster has reached a version, so that its formats may be used.
     package func hasReached(_ version: ClusterVersion, deadline: Instant) async throws -> Bool {
         try await self.cluster.hasReached(version, by: deadline)

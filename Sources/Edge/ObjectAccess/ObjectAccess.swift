@@ -38,7 +38,7 @@ package final class ObjectAccess: ObjectStore {
         self.environment = environment
         self.metadata = Metadata(cluster: cluster)
         self.rules = TTLCache(
-            lifetime: LiveAuthorization.period, maxEntries: 1, maxNegativeEntries: 0)
+            lifetime: LiveAuthorization.period, maxEntries: 1)
         self.chunkReader = ChunkReader(
             environment: environment, cluster: cluster, counters: self.counters.stores)
         self.blocks = BlockReader(
@@ -66,6 +66,9 @@ package final class ObjectAccess: ObjectStore {
         self.blocks = access.blocks
         self.rules = access.rules
     }
+
+    /// The invalidation streams that this edge follows, for caches outside this module.
+    package var streams: HeadCache { self.currentObjects.heads }
 
     /// Returns the rules for links, at most half a second old. They are never served stale (P2).
     package func linkRules(deadline: Instant) async throws -> LinkRules {
@@ -113,10 +116,7 @@ package final class ObjectAccess: ObjectStore {
     ///
     /// - Throws: `.noSuchBucket` if the bucket doesn't exist.
     package func list(_ list: ListObjects, deadline: Instant) async throws -> ObjectPage {
-        switch try await self.metadata.query(ObjectsQuery(list), deadline: deadline) {
-        case .found(let page): return page
-        case .noSuchBucket, .absent: throw AccessError.noSuchBucket(list.bucket)
-        }
+        try await self.metadata.query(ObjectsQuery(list), about: list.bucket, deadline: deadline)
     }
 }
 

@@ -39,11 +39,11 @@ package protocol ObjectStore: Sendable {
     func copy(
         _ head: ObjectHead, of source: ObjectKey, to target: ObjectName, _ options: CopyOptions,
         deadline: Instant
-    ) async throws -> CompletedObject?
+    ) async throws -> StoredObject?
 
     /// Turns an upload into an object, or returns `nil` if it has changed meanwhile.
     func commit(
         _ complete: CompleteUpload, of contents: UploadContents, on loop: any EventLoop,
         deadline: Instant
-    ) async throws -> CompletedObject?
+    ) async throws -> StoredObject?
 }

@@ -129,7 +129,7 @@ extension NodeStartup {
             try await edge.start(http: self.configuration.edge, https: self.configuration.https)
         } catch {
             throw NodeError.cannotListen(
-                option: edge.addresses.edge == nil ? "--http-listen" : "--https-listen", error)
+                option: edge.isListening ? "--https-listen" : "--http-listen", error)
         }
         return (edge, site)
     }

@@ -6,7 +6,7 @@ import SimulatedRuntime
 extension SimulatedClient {
     package func copy(
         _ source: ObjectKey, to target: ObjectKey, through machine: SimulatedNode
-    ) async -> Reply<CompletedObject> {
+    ) async -> Reply<StoredObject> {
         await self.withAccess(on: machine) { access, loop, deadline in
             try await access.copy(
                 CopySource(ObjectName(bucket: self.bucket, key: source)),
@@ -44,7 +44,7 @@ extension SimulatedClient {
     /// Completes an upload with all of its stored parts.
     package func completeUpload(
         _ upload: UploadID, of key: ObjectKey, etag: ObjectETag, through machine: SimulatedNode
-    ) async -> Reply<CompletedObject> {
+    ) async -> Reply<StoredObject> {
         await self.withAccess(on: machine) { access, loop, deadline in
             try await access.completeUpload(
                 upload, of: key, in: self.bucket, on: loop, deadline: deadline

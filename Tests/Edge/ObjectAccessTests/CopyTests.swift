@@ -17,7 +17,7 @@ import Testing
     private static func copy(
         _ source: ObjectName, to target: ObjectName, _ options: CopyOptions = CopyOptions(),
         in world: AccessWorld, check: (ObjectHead) -> Unwanted? = { _ in nil }
-    ) async throws -> CompletedObject {
+    ) async throws -> StoredObject {
         try await world.access.copy(
             CopySource(source), to: target, options, on: world.loop,
             deadline: world.loop.now + .seconds(20)

@@ -34,7 +34,7 @@ import Testing
 
         func complete(
             _ numbers: [Int]? = nil, before: @Sendable () throws -> Void = {}
-        ) async throws -> CompletedObject {
+        ) async throws -> StoredObject {
             let tag = try #require(ObjectETag("whole"))
             return try await self.world.access.completeUpload(
                 self.id, of: self.key, in: try self.bucket, on: self.world.loop,

@@ -136,7 +136,7 @@ import Testing
     }
 
     @Test func `the response has the documented format`() throws {
-        let copied = CompletedObject(
+        let copied = StoredObject(
             version: VersionID(position: 1), modified: Timestamp(milliseconds: 0),
             etag: try #require(ObjectETag("abc-2")),
             checksums: [ObjectChecksum(algorithm: .crc32, value: [1, 2, 3, 4], partCount: 2)],

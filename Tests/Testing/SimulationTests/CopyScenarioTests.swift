@@ -112,7 +112,8 @@ private struct CopyFixture: Sendable {
     /// Copies or moves the folder to Bob's drive, and returns the refusal, if any.
     func transfer(isMove: Bool) async throws -> DriveRefusal? {
         let copy = DriveAccess.Copy(
-            self.plans, in: self.ada.drive, to: self.plans, in: self.bob.drive, by: self.bob)
+            self.plans, in: self.ada.drive, to: self.plans, in: self.bob.drive, by: self.bob.subject
+        )
         return try await self.withDrives { (drives, loop, _) throws -> DriveRefusal? in
             do {
                 _ =

@@ -137,7 +137,7 @@ struct ReplicationCostTests {
             let slot = testbed.client.bucket.slot
             let group = try #require(try testbed.node(0).cluster.group(owning: slot))
             for index in 0..<5 {
-                let streams = GroupStreams(try testbed.node(index).access)
+                let streams = try testbed.node(index).access.streams
                 streams.watch { _, _ in last.value.withLock { $0[index] = simulator.now } }
                 streams.follow(group)
             }

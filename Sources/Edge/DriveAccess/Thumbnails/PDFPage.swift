@@ -32,11 +32,11 @@ package enum PDFPage {
         defer { slots.release(slot, charging: Int((loop.now - began) / .milliseconds(1))) }
         let reader = try await drives.objects.read(
             file, in: drive, on: loop, deadline: drives.objects.callDeadline)
-        let start = try await ThumbnailDecoder.read(0..<1_024, from: reader)
+        let start = try await reader.collect(0..<1_024)
         guard start.firstRange(of: "%PDF".utf8) != nil else { return .unreadable }
         let work = IsolatedWork(
             ["thumbnail", "page", "\(number)"],
-            on: try await ThumbnailDecoder.read(0..<file.head.size, from: reader),
+            on: try await reader.collect(0..<file.head.size),
             outputLimitBytes: Self.outputBytes)
         switch await drives.environment.isolate(work, by: loop.now + Self.timeout) {
         case .done(let records):

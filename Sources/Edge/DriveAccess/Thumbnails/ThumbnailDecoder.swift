@@ -6,7 +6,7 @@ import Synchronization
 import Telemetry
 
 /// Decodes files to thumbnails in sandboxed child processes (`CThumbnail`).
-final class ThumbnailDecoder: Sendable {
+@Memberwise final class ThumbnailDecoder: Sendable {
     /// The kinds of file that need different tools. Raw values are the process's argument.
     private enum Format: String {
         case image, heif, pdf, video
@@ -55,14 +55,9 @@ final class ThumbnailDecoder: Sendable {
     let slots = FairBudget(.thumbnails, capacity: 2, reserve: 3, maxWaiting: 1_000)
     /// The contents that are being decoded, so that many requests cause one decode.
     let running = Mutex<Set<Content>>([])
-    private let environment: any Environment
+    @Label("_") private let environment: any Environment
     private let logger: Logger
     private let skippedUntil = Mutex<[Format: Instant]>([:])
-
-    init(_ environment: any Environment, logger: Logger) {
-        self.environment = environment
-        self.logger = logger
-    }
 
     /// Reads a file and decodes it.
     ///
@@ -70,9 +65,9 @@ final class ThumbnailDecoder: Sendable {
     func decode(_ reader: ObjectReader) async throws -> Result {
         reader.mayStore = false
         let (size, end) = (reader.head.size, Self.videoEndBytes)
-        var bytes = try await Self.read(0..<16, from: reader)
+        var bytes = try await reader.collect(0..<16)
         if bytes.first == UInt8(ascii: "{"), size <= Item.maxSidecarBytes {
-            return .decoded([], .parse(sidecar: try await Self.read(0..<size, from: reader)))
+            return .decoded([], .parse(sidecar: try await reader.collect(0..<size)))
         }
         let format = Self.signatures.first { bytes.dropFirst($0.offset).starts(with: $0.bytes) }?
             .format
@@ -81,8 +76,8 @@ final class ThumbnailDecoder: Sendable {
             return .missingTool
         }
         let hasGap = format == .video && size > 2 * end
-        bytes = try await Self.read(0..<(hasGap ? end : size), from: reader)
-        if hasGap { bytes += try await Self.read(size - end..<size, from: reader) }
+        bytes = try await reader.collect(0..<(hasGap ? end : size))
+        if hasGap { bytes += try await reader.collect(size - end..<size) }
         let work = IsolatedWork(
             ["thumbnail", format.rawValue, "\(size)"], on: bytes, outputLimitBytes: Self.outputBytes
         )
@@ -101,16 +96,6 @@ final class ThumbnailDecoder: Sendable {
             self.skippedUntil.withLock { $0[format] = until }
             return .missingTool
         }
-    }
-
-    static func read(
-        _ range: Range<UInt64>, from reader: ObjectReader
-    ) async throws -> [UInt8] {
-        reader.restrict(to: range)
-        var bytes: [UInt8] = []
-        bytes.reserveCapacity(Int(reader.remainingBytes))
-        while let next = try await reader.next() { bytes += next }
-        return bytes
     }
 
     /// Validates the output of the process, which the file may have taken over.

@@ -85,9 +85,7 @@ extension DriveAccess {
         _ images: [[UInt8]], in drive: BucketName, on loop: any EventLoop
     ) async throws -> NewThumbnail? {
         guard let largest = images.last else { return nil }
-        guard let etag = ObjectETag(Hex.encode(SHA256.hash(largest).prefix(16))) else {
-            throw AccessError.broken("a thumbnail's hash is not a valid ETag")
-        }
+        let etag = ObjectETag(digest: Array(SHA256.hash(largest).prefix(16)))
         let deadline = self.objects.callDeadline
         let bucket = try await self.objects.buckets.open(drive, deadline: deadline)
         let content = try await self.objects.bodies.write(

@@ -61,11 +61,9 @@ struct DriveWalk {
                 FilesQuery(in: place.folder, of: self.drive, for: subject, after: place.after),
                 deadline: deadline)
             if let next = page.next {
-                self.places.append(
-                    Place(
-                        folder: place.folder, parent: place.parent, name: place.name,
-                        depth: place.depth,
-                        after: next.bytes))
+                var rest = place
+                rest.after = next.bytes
+                self.places.append(rest)
             }
             let path = place.path
             let entries = page.map {

@@ -9,15 +9,10 @@ import Primitives
 /// large ones are streamed.
 package final class FileFetch {
     /// A version of a file, and which of its bytes to read.
-    package struct File: Sendable {
-        let version: ContentsQuery.File
+    @Memberwise package struct File: Sendable {
+        @Label("_") package let version: ContentsQuery.File
         /// Byte ranges, which are clamped to the file's size.
-        let ranges: [Range<UInt64>]
-
-        package init(_ version: ContentsQuery.File, ranges: [Range<UInt64>]) {
-            self.version = version
-            self.ranges = ranges
-        }
+        package let ranges: [Range<UInt64>]
     }
 
     /// Each file yields either `failure`, or `start` and then its `bytes`.
@@ -39,7 +34,6 @@ package final class FileFetch {
 
     /// The most content to read ahead. A file with more is streamed.
     private static let readAheadBytes: UInt64 = 1 << 20
-    private static let stepTimeout: Duration = .seconds(30)
 
     private let drives: DriveAccess
     private let drive: BucketName
@@ -115,7 +109,7 @@ package final class FileFetch {
     private func lookUpPage() async throws {
         // The caller may still hold bytes of the previous page, whose check is replaced below.
         try await self.drives.objects.metadata.authorization?.validate()
-        let deadline = self.loop.now + Self.stepTimeout
+        let deadline = self.drives.stepDeadline
         let subject = try await self.subject.current(deadline: deadline)
         let wanted = self.waiting.prefix(ContentsQuery.maxFiles)
         var contents = [FoundContent?](repeating: nil, count: wanted.count)
@@ -167,8 +161,6 @@ package final class FileFetch {
 
 /// Reads byte ranges of one version, one after another.
 private final class RangeReader {
-    private static let openTimeout: Duration = .seconds(30)
-
     private let reader: ObjectReader
     private var ranges: ArraySlice<Range<UInt64>>
 
@@ -177,7 +169,7 @@ private final class RangeReader {
         _ drives: DriveAccess, on loop: any EventLoop
     ) async throws {
         self.reader = try await drives.objects.read(
-            object, in: drive, on: loop, deadline: loop.now + Self.openTimeout)
+            object, in: drive, on: loop, deadline: drives.stepDeadline)
         self.ranges = ranges[...]
         self.reader.restrict(to: 0..<0)
     }

@@ -106,8 +106,7 @@ package struct FileUploads: Sendable {
                 declared: declared, isAligned: start.isMultiple(of: CatalogLimits.blockBytes),
                 on: loop, deadline: deadline
             ) { received = $0 }
-        } catch {
-            guard case AccessError.noSuchUpload = error else { throw error }
+        } catch AccessError.noSuchUpload {
             // Another request may have completed the upload, before or after this body was read.
             let deadline = max(deadline, self.drives.objects.callDeadline)
             let now = try await self.upload(name, of: subject, deadline: deadline)
@@ -118,7 +117,7 @@ package struct FileUploads: Sendable {
                 }
             return try await self.repeated(chunk, sha256, now, name, by: subject, loop, deadline)
         }
-        let deadline = max(deadline, loop.now + Self.completionTimeout)
+        let deadline = max(deadline, self.drives.stepDeadline)
         let now = try await self.drives.query(FileUploadQuery(name), deadline: deadline)
         guard now.isComplete else { return (stored.etag, nil) }
         let subject = try await sender.current(deadline: deadline)
@@ -168,7 +167,6 @@ package struct FileUploads: Sendable {
         return digest.finish()
     }
 
-    private static let completionTimeout: Duration = .seconds(30)
     /// The number of attempts to complete an upload while its chunks are being replaced.
     private static let maxCompletions = 8
 

@@ -7,7 +7,6 @@ import Primitives
 @Memberwise struct SmallFiles {
     static let maxBytes: UInt64 = 64 << 10
     static let maxConcurrency = 32
-    private static let timeout: Duration = .seconds(30)
 
     @Label("_") private let drives: DriveAccess
     @Label("_") private let drive: BucketName
@@ -16,7 +15,7 @@ import Primitives
 
     func open(_ object: FoundObject) async throws -> ObjectReader {
         try await self.drives.objects.read(
-            object, in: self.drive, on: self.loop, deadline: self.loop.now + Self.timeout)
+            object, in: self.drive, on: self.loop, deadline: self.drives.stepDeadline)
     }
 
     /// Returns the entries with their content, which is `nil` for folders and large files.
@@ -44,9 +43,7 @@ import Primitives
         let results = await DriveAccess.concurrently(small, limit: Self.maxConcurrency) {
             (place) async throws -> [UInt8] in
             let reader = try await self.open(try await self.object(of: sources[place]))
-            var bytes: [UInt8] = []
-            while let next = try await reader.next() { bytes += next }
-            return bytes
+            return try await reader.collect(0..<reader.head.size)
         }
         return Dictionary(uniqueKeysWithValues: zip(small, try results.map { try $0.get() }))
     }
@@ -55,7 +52,7 @@ import Primitives
         switch source {
         case .object(let object): return object
         case .version(let path, let version):
-            let deadline = self.loop.now + Self.timeout
+            let deadline = self.drives.stepDeadline
             let found = try await self.drives.find(
                 path, version: version, in: self.drive,
                 for: try await self.subject.current(deadline: deadline), withBytes: true,

@@ -8,11 +8,8 @@ import Primitives
 package final class TarDownload {
     /// The amount of output to buffer before returning it.
     private static let pieceBytes = 256 << 10
-    private static let stepTimeout: Duration = .seconds(30)
 
     private let drives: DriveAccess
-    private let drive: BucketName
-    private let loop: any EventLoop
     private let memory: ArchiveMemory
     private var walk: DriveWalk
     private var small: SmallFiles
@@ -30,8 +27,6 @@ package final class TarDownload {
     ) throws {
         self.memory = try ArchiveMemory(drives)
         self.drives = drives
-        self.drive = drive
-        self.loop = loop
         let subject = LiveSubject(subject, drives)
         self.walk = DriveWalk(
             folder.item.number, with: folder.item, named: name, in: drive, for: subject, drives)
@@ -57,7 +52,7 @@ package final class TarDownload {
                 continue
             }
             if self.listed.isEmpty {
-                let page = try await self.walk.next(deadline: self.loop.now + Self.stepTimeout)
+                let page = try await self.walk.next(deadline: self.drives.stepDeadline)
                 self.listed = page[...]
             }
             let entries = Array(self.listed.prefix(SmallFiles.maxConcurrency))

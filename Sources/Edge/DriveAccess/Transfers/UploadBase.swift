@@ -83,9 +83,8 @@ package struct UploadBase {
     ) -> PutPart? {
         let size = blocks.reduce(0) { $0 + UInt64($1.digest.sizeBytes) }
         // No MD5 was recorded. A part's ETag only has to follow from its content.
-        let tag = Hex.encode(MD5.hash(blocks.flatMap(\.digest.sha256)))
-        guard size == self.upload.plan.size(of: number), chunks.count <= CatalogLimits.chunksPerRow,
-            let etag = ObjectETag(tag)
+        let etag = ObjectETag(digest: MD5.hash(blocks.flatMap(\.digest.sha256)))
+        guard size == self.upload.plan.size(of: number), chunks.count <= CatalogLimits.chunksPerRow
         else { return nil }
         let crcs = blocks.map { block in
             (

@@ -7,14 +7,13 @@ import Wire
 
 /// Generates a zip archive of a folder. The layout is computed before any file is sent, so an
 /// interrupted download can resume at any edge.
-package final class ZipDownload {
+@Memberwise package final class ZipDownload {
     /// The maximum number of files, since their list is kept in memory.
     package static let maxFiles = 200_000
     /// The most memory for a listing, which must fit `BlockReader.archives`.
     private static let maxListingBytes = 176 << 20
     /// Roughly what an entry takes besides its path and manifest, also in the central directory.
     private static let entryBytes = 448
-    private static let stepTimeout: Duration = .seconds(30)
     /// How often the listing starts again because a folder disappeared during it.
     private static let maxRestarts = 3
 
@@ -39,25 +38,13 @@ package final class ZipDownload {
         case version(ItemPath, VersionID)
 
         init(_ entry: DriveWalk.Entry) {
-            if let object = entry.object {
-                let head = object.head
-                self =
-                    head.isInline
-                    ? .version(ItemPath(from: entry.item.number), head.version)
-                    : .object(object)
-            } else {
-                self = .none
+            switch entry.object {
+            case let object? where object.head.isInline:
+                self = .version(ItemPath(from: entry.item.number), object.head.version)
+            case let object?: self = .object(object)
+            case nil: self = .none
             }
         }
-    }
-
-    private init(
-        _ layout: ZipLayout, _ sources: [Source], _ files: SmallFiles, _ memory: ArchiveMemory
-    ) {
-        self.layout = layout
-        self.sources = sources
-        self.files = files
-        self.memory = memory
     }
 
     package var sizeBytes: UInt64 { self.layout.sizeBytes }
@@ -94,7 +81,7 @@ package final class ZipDownload {
             folder.item.number, with: folder.item, named: name, in: drive, for: subject, drives)
         var missing = only
         while missing?.isEmpty != true {
-            var entries = try await walk.next(deadline: loop.now + Self.stepTimeout)
+            var entries = try await walk.next(deadline: drives.stepDeadline)
             if entries.isEmpty { break }
             if only != nil { entries = entries.filter { missing?.remove($0.item.number) != nil } }
             let pageBytes = entries.reduce(0) { $0 + Self.memoryBytes(of: $1) }
@@ -114,7 +101,7 @@ package final class ZipDownload {
                 sources.append(Source(entry))
             }
         }
-        return ZipDownload(layout, sources, files, memory)
+        return ZipDownload(layout: layout, sources: sources, files: files, memory: memory)
     }
 
     private static func memoryBytes(of entry: DriveWalk.Entry) -> Int {
@@ -147,19 +134,17 @@ package final class ZipDownload {
     package func next() async throws -> ArraySlice<UInt8>? {
         // A reader is charged for its last bytes, so it must last until they have been sent.
         if self.open?.remainingBytes == 0 { self.open = nil }
-        while !self.range.isEmpty {
-            let start = self.range.lowerBound
-            guard start < self.layout.directoryStart else {
-                return self.take(self.layout.directory, from: self.layout.directoryStart)
-            }
-            let place = self.file(at: start)
-            let file = self.layout.files[place]
-            if start < file.content.lowerBound {
-                return self.take(self.layout.header(of: file), from: file.start)
-            }
-            return try await self.read(place, file.content)
+        guard !self.range.isEmpty else { return nil }
+        let start = self.range.lowerBound
+        guard start < self.layout.directoryStart else {
+            return self.take(self.layout.directory, from: self.layout.directoryStart)
         }
-        return nil
+        let place = self.file(at: start)
+        let file = self.layout.files[place]
+        if start < file.content.lowerBound {
+            return self.take(self.layout.header(of: file), from: file.start)
+        }
+        return try await self.read(place, file.content)
     }
 
     private func take(_ bytes: [UInt8], from start: UInt64) -> ArraySlice<UInt8> {

@@ -23,12 +23,7 @@ extension Accounts {
     /// Returns whether a user or team has this name.
     package func isKnown(_ name: UserName) async throws -> Bool {
         if try await self.exists(name) { return true }
-        do {
-            _ = try await self.team(name)
-            return true
-        } catch AccountError.noSuchTeam {
-            return false
-        }
+        return try await self.find(TeamQuery(name))?.isRemoved == false
     }
 
     /// Creates a team and a drive of the same name.
@@ -101,7 +96,7 @@ extension Accounts {
 
     /// Calls `use` with a new wrapped key for a drive, and retries if it returns `false` because
     /// the master key changed.
-    private func withNewKey(
+    func withNewKey(
         for drive: BucketName, _ use: (_ wrappedKey: [UInt8]) async throws -> Bool
     ) async throws {
         for _ in 0..<Self.wrappingAttempts {
@@ -156,9 +151,7 @@ extension Accounts {
     package func removeTeam(_ name: UserName, newOwner: UserName?) async throws {
         if let newOwner {
             guard newOwner != name else { throw AccountError.newOwnerIsSame(name) }
-            if !(try await self.exists(newOwner)) {
-                _ = try await self.team(newOwner)
-            }
+            guard try await self.isKnown(newOwner) else { throw AccountError.noSuchTeam(newOwner) }
         }
         let team = try await self.team(name)
         for member in team.members {
@@ -173,9 +166,7 @@ extension Accounts {
             _ = try await self.submit(handOver)
         }
         _ = try await self.transferBuckets(of: name, to: newOwner)
-        guard
-            try await self.submit(RemoveTeam(name))
-                == .teamRemoved
+        guard try await self.submit(RemoveTeam(name)) == .teamRemoved
         else { throw AccountError.noSuchTeam(name) }
     }
 }

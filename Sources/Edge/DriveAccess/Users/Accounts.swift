@@ -90,8 +90,7 @@ package struct Accounts: Sendable {
     /// Returns the drives that a user or team owns, including transferred ones.
     func drives(of owner: UserName) async throws -> [BucketName] {
         try await self.cluster.buckets(of: owner.owner, deadline: self.deadline).filter(\.isDrive)
-            .map(
-                \.name)
+            .map(\.name)
     }
 
     // MARK: Users
@@ -136,22 +135,18 @@ package struct Accounts: Sendable {
         try await self.claimEmail(in: user.changes, for: name)
         var record: PasswordRecord?
         if let password = user.password { record = try await self.record(of: password) }
-        for _ in 0..<Self.wrappingAttempts {
-            let key = try await self.cluster.generateBucketKey(
-                for: name.drive, deadline: self.deadline)
+        try await self.withNewKey(for: name.drive) { key in
             let create = CreateUser(
                 name: name, isAdministrator: user.isAdministrator, password: record,
-                wrappedKey: key.bytes, quotaBytes: user.quotaBytes)
+                wrappedKey: key, quotaBytes: user.quotaBytes)
             switch try await self.submit(create) {
-            case .userCreated:
-                guard user.changes != UserChanges() else { return }
-                return try await self.change(name, user.changes, isNew: true)
+            case .userCreated: return true
             case .nameTaken: throw AccountError.nameTaken(name)
             case .limitReached: throw AccountError.masterKeyRotating
-            case .wrongMasterKey: continue
+            case .wrongMasterKey: return false
             }
         }
-        throw AccountError.masterKeyRotating
+        if user.changes != UserChanges() { try await self.change(name, user.changes, isNew: true) }
     }
 
     /// Changes a user's profile, permissions or status.
@@ -317,8 +312,9 @@ package struct Accounts: Sendable {
     /// Returns the display names of users and teams, omitting those who have none or whose group is
     /// unavailable.
     package func displayNames(of names: Set<UserName>) async -> [UserName: String] {
-        let results = await DriveAccess.concurrently(Array(names), limit: Self.maxConcurrentLookups)
-        { name in
+        let results = await DriveAccess.concurrently(
+            names.sorted(), limit: Self.maxConcurrentLookups
+        ) { name in
             let user = try await self.find(UserQuery(name))
             if let user { return (name, user.displayName) }
             let team = try await self.find(TeamQuery(name))

@@ -62,7 +62,7 @@ final class IssuedLease: Sendable {
         self.issued = exchange.loop.now
         self.response = response
         self.content = content
-        // The request's own lease would retain its connection.
+        // The request's own authorization would retain its connection.
         self.access = LiveAuthorization(on: exchange.loop)
         self.access.adoptChecks(of: exchange.authorization)
         self.audit = exchange.leaseDraft?.audit

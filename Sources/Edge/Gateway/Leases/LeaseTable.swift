@@ -49,7 +49,7 @@ package final class LeaseTable: Sendable {
     private static let maxStaleness: Duration = .seconds(1)
 
     let access: ObjectAccess
-    let streams: GroupStreams
+    let streams: HeadCache
     let state: Mutex<State>
     /// The memory for frames on their way to cache nodes, which may read them slowly.
     let frameBudget = FairBudget(.readMemory, capacity: 64 << 20, reserve: 16 << 20)
@@ -67,7 +67,7 @@ package final class LeaseTable: Sendable {
         self.urls = urls
         self.pseudonymKey = access.environment.randomBytes(16)
         self.access = access
-        self.streams = GroupStreams(access)
+        self.streams = access.streams
         let epoch = access.environment.randomNumber() | 1
         self.state = Mutex(State(index: LeaseIndex(capacityBytes: capacityBytes, epoch: epoch)))
         self.issued = registry.counter(

@@ -12,16 +12,23 @@ package final class SignedURLAuthenticator: Sendable {
     let environment: any Environment
     let cluster: ClusterClient
     private let keys: URLKeyRing
-    private let recentKeys: RecentURLKeys
     private let verified = VerifiedURLs()
-    private let metrics: SignedURLMetrics
+    private let allowedCount: Counter
+    private let refusedCount: Counter
+    private let revokedCount: Counter
 
     package init(environment: any Environment, cluster: ClusterClient, registry: MetricsRegistry) {
         self.environment = environment
         self.cluster = cluster
         self.keys = URLKeyRing(environment: environment, source: cluster)
-        self.recentKeys = RecentURLKeys(environment: environment, source: cluster)
-        self.metrics = SignedURLMetrics(registry)
+        self.allowedCount = registry.counter(
+            "holdfast_signed_urls_allowed_total", help: "Requests allowed by a signed URL.")
+        self.refusedCount = registry.counter(
+            "holdfast_signed_urls_refused_total",
+            help: "Requests refused because their signed URL did not allow them.")
+        self.revokedCount = registry.counter(
+            "holdfast_signed_urls_refused_revoked_total",
+            help: "Requests refused because their signed URL was revoked.")
     }
 
     /// Returns the query string of a signed URL for each policy, signed with the current key. The
@@ -47,7 +54,7 @@ package final class SignedURLAuthenticator: Sendable {
         let query = Array(exchange.head.query ?? [])
         let read = try self.countingRefusals { try SignedURL.read(rawQuery: query) }
         guard let signedURL = read else { throw Refusal(.forbidden) }
-        let key = try await self.key(signedURL.policy.keyID, deadline: exchange.deadline)
+        let key = try await self.keys.key(signedURL.policy.keyID, deadline: exchange.deadline)
         try self.countingRefusals { try self.verified.verify(signedURL, by: key) }
         return signedURL
     }
@@ -67,7 +74,7 @@ package final class SignedURLAuthenticator: Sendable {
 
     /// Returns whether the key that signed a URL still exists.
     package func hasKey(of signedURL: SignedURL, deadline: Instant) async throws -> Bool {
-        try await self.key(signedURL.policy.keyID, deadline: deadline) != nil
+        try await self.keys.key(signedURL.policy.keyID, deadline: deadline) != nil
     }
 
     /// Replaces stale keys, or throws.
@@ -76,22 +83,18 @@ package final class SignedURLAuthenticator: Sendable {
     }
 
     /// Counts a request that a signed URL allows.
-    package func allowed() { self.metrics.allowed() }
+    package func allowed() { self.allowedCount.add() }
 
     /// Counts a refused request, and returns its error.
     package func refused(_ refusal: SignedURLRefusal) -> Refusal {
-        self.metrics.refused(refusal)
+        self.refusedCount.add()
+        if refusal == .staleEpoch || refusal == .revoked { self.revokedCount.add() }
         return Refusal(of: refusal)
     }
 
     /// Runs a check, and passes its `SignedURLRefusal` through `refused`.
     package func countingRefusals<Value>(_ check: () throws -> Value) throws -> Value {
         do { return try check() } catch let error as SignedURLRefusal { throw self.refused(error) }
-    }
-
-    private func key(_ id: URLKeyID, deadline: Instant) async throws -> Ed25519PublicKey? {
-        if let key = try await self.keys.keys(deadline: deadline)[id] { return key }
-        return await self.recentKeys.key(id, deadline: deadline)
     }
 }
 

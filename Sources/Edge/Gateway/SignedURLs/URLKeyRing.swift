@@ -16,39 +16,40 @@ extension ClusterClient: URLKeySource {}
 
 /// Caches the public keys that verify signed URLs. If metadata is unavailable, the cached keys are
 /// used for up to 5 s, and then all signed URLs fail.
-package final class URLKeyRing: Sendable {
+@Memberwise package final class URLKeyRing: Sendable {
     package typealias Keys = [URLKeyID: Ed25519PublicKey]
-
-    private static let refreshAge: Duration = .seconds(1)
-    private static let lifetime: Duration = .seconds(5)
 
     private enum Name { case all }
 
     private let environment: any Environment
     private let source: any URLKeySource
     private let cache = TTLCache<Name, Keys>(
-        lifetime: URLKeyRing.lifetime, refreshAge: URLKeyRing.refreshAge, maxEntries: 1,
-        maxNegativeEntries: 0)
+        lifetime: .seconds(5), refreshAge: .seconds(1), maxEntries: 1)
+    /// For keys that are newer than `cache`, so that their first signed URL works immediately. Its
+    /// lifetime limits the queries that clients can cause with made-up key IDs.
+    private let recent = TTLCache<Name, Keys>(lifetime: .milliseconds(100), maxEntries: 1)
 
-    init(environment: any Environment, source: any URLKeySource) {
-        self.environment = environment
-        self.source = source
-    }
-
-    func keys(deadline: Instant) async throws -> Keys {
-        let keys = try await self.cache.valueOrStale(
-            .all, in: self.environment, deadline: deadline
-        ) { deadline in
-            Self.usable(try await self.source.urlKeys(deadline: deadline))
-        }
-        return keys ?? [:]
+    /// Returns a key, or `nil` if it is unknown.
+    func key(_ id: URLKeyID, deadline: Instant) async throws -> Ed25519PublicKey? {
+        let keys = try await self.cache.valueOrStale(.all, in: self.environment, deadline: deadline)
+        { try await self.fetch(deadline: $0) }
+        if let key = keys?[id] { return key }
+        do {
+            return try await self.recent.value(.all, in: self.environment, deadline: deadline) {
+                try await self.fetch(deadline: deadline)
+            }?[id]
+        } catch { return nil }
     }
 
     /// Replaces stale keys, or throws.
     func revalidate(deadline: Instant) async throws {
         try await self.cache.revalidate(.all, in: self.environment, deadline: deadline) {
-            Self.usable(try await self.source.urlKeys(deadline: deadline))
+            try await self.fetch(deadline: deadline)
         }
+    }
+
+    private func fetch(deadline: Instant) async throws -> Keys {
+        Self.usable(try await self.source.urlKeys(deadline: deadline))
     }
 
     /// Returns the cluster's own keys.

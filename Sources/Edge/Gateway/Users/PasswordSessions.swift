@@ -37,8 +37,7 @@ final class PasswordSessions: Sendable {
     init(salt: [UInt8]) {
         self.salt = salt
         self.known = TTLCache(
-            lifetime: Self.lifetime, refreshAge: Self.lifetime, maxEntries: Self.maxEntries,
-            maxNegativeEntries: 0)
+            lifetime: Self.lifetime, refreshAge: Self.lifetime, maxEntries: Self.maxEntries)
     }
 
     func key(of password: String, from source: Source) -> [UInt8] {

@@ -5,10 +5,8 @@ extension SignedInUser {
     ///
     /// - Parameter address: The client's address, for the audit log.
     package func subject(at address: String) -> Subject {
-        var subject = Subject(self.user.name)
-        subject.teams = self.user.teams
-        subject.scope = self.session.fileScope
-        subject.origin = RequestOrigin(address: address, label: self.session.label)
-        return subject
+        Subject(
+            self.user.name, teams: self.user.teams, scope: self.session.fileScope,
+            origin: RequestOrigin(address: address, label: self.session.label))
     }
 }

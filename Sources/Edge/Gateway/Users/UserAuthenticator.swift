@@ -16,15 +16,13 @@ package final class UserAuthenticator: Sendable {
     let environment: any Environment
     let cluster: ClusterClient
     private let passwords: PasswordHashing
-    private let known: TTLCache<[UInt8], SignedInUser>
+    /// Sessions by their tokens' hashes. A revoked one may still work for the cache's lifetime.
+    private let known = TTLCache<[UInt8], SignedInUser>(
+        lifetime: .seconds(1), maxEntries: 100_000, maxNegativeEntries: 1_000)
     let byPassword: PasswordSessions
     let failures: FailedSignIns
     package let directory: UserDirectory
 
-    /// The cache lifetime, and so how long a revoked session may still work.
-    private static let sessionLifetime: Duration = .seconds(1)
-    private static let maxSessions = 100_000
-    private static let maxNegativeEntries = 1_000
     /// How long a session lasts after its last use, by default.
     package static let lifetimeSeconds: UInt32 = 180 * 86_400
 
@@ -38,9 +36,6 @@ package final class UserAuthenticator: Sendable {
         self.passwords = passwords
         self.directory = UserDirectory(
             environment: environment, cluster: cluster, callTimeout: callTimeout)
-        self.known = TTLCache(
-            lifetime: Self.sessionLifetime, maxEntries: Self.maxSessions,
-            maxNegativeEntries: Self.maxNegativeEntries)
         self.byPassword = PasswordSessions(salt: environment.randomBytes(16))
     }
 
@@ -61,25 +56,14 @@ package final class UserAuthenticator: Sendable {
             deadline: deadline ?? self.deadline)
     }
 
-    /// Returns the user of a token, or `nil` if it is malformed, expired or revoked.
-    package func user(
+    /// Returns the user of a token, or `nil` if it is malformed, expired, suspended or revoked. The
+    /// request is stopped if the session is revoked later.
+    func user(
         withToken text: String, for exchange: APIExchange, allowsSetup: Bool = false,
         deadline: Instant
     ) async throws -> SignedInUser? {
         guard let secret = BearerToken(text), secret.kind == .session else { return nil }
-        return try await self.user(
-            withSession: TokenHash(of: text), in: secret.slot, for: exchange,
-            allowsSetup: allowsSetup, deadline: deadline)
-    }
-
-    /// Authenticates a request by a session. The request is stopped if the session is revoked
-    /// later.
-    ///
-    /// - Returns: `nil` if the session is revoked, expired or suspended.
-    package func user(
-        withSession token: TokenHash, in slot: Slot, for exchange: APIExchange,
-        allowsSetup: Bool = false, deadline: Instant
-    ) async throws -> SignedInUser? {
+        let (token, slot) = (TokenHash(of: text), secret.slot)
         // A revocation may be what woke the request, and the cache wouldn't show it yet.
         let found = try await self.session(
             token, in: slot, bypassCache: exchange.hasWaited, deadline: deadline)
@@ -242,7 +226,7 @@ package final class UserAuthenticator: Sendable {
     }
 
     /// The credentials and origin of a sign-in attempt.
-    package struct SignIn: Sendable {
+    @Memberwise package struct SignIn: Sendable {
         /// The username or confirmed email address, in any case.
         package let name: String
         package let password: String
@@ -254,16 +238,9 @@ package final class UserAuthenticator: Sendable {
         /// The session's scope, or `nil` for everything that the user may do.
         package var scope: AccessScope?
         /// How long the session lasts after its last use.
-        package var lifetimeSeconds = UserAuthenticator.lifetimeSeconds
+        package var lifetimeSeconds: UInt32 = UserAuthenticator.lifetimeSeconds
         /// The token of a session to reauthenticate, or `nil` to create a session.
         package var existingToken: String?
-
-        package init(name: String, password: String, label: String, address: String) {
-            self.name = name
-            self.password = password
-            self.label = label
-            self.address = address
-        }
     }
 
     /// Verifies a password, and creates or reauthenticates a session.

@@ -9,7 +9,7 @@ import Primitives
 /// the configuration.
 ///
 /// All methods throw 503 if metadata is unavailable.
-package final class UserDirectory: Sendable {
+@Memberwise package final class UserDirectory: Sendable {
     /// A user or team to share with.
     package struct Entry: Sendable {
         package let name: UserName
@@ -57,23 +57,14 @@ package final class UserDirectory: Sendable {
     private let environment: any Environment
     private let cluster: ClusterClient
     private let callTimeout: Duration
-    private let policies = TTLCache<Key, AccountPolicy>(
-        lifetime: UserDirectory.lifetime, maxStaleAge: UserDirectory.maxPolicyAge, maxEntries: 1,
-        maxNegativeEntries: 0)
-    private let brands = TTLCache<Key, PageBrand>(
-        lifetime: UserDirectory.lifetime, maxStaleAge: UserDirectory.maxPolicyAge, maxEntries: 1,
-        maxNegativeEntries: 0)
-    private let configs = TTLCache<Key, ClusterConfig>(
-        lifetime: UserDirectory.lifetime, maxStaleAge: UserDirectory.maxPolicyAge, maxEntries: 1,
-        maxNegativeEntries: 0)
+    private let policies = UserDirectory.settingCache(of: AccountPolicy.self)
+    private let brands = UserDirectory.settingCache(of: PageBrand.self)
+    private let configs = UserDirectory.settingCache(of: ClusterConfig.self)
     private let entries = TTLCache<Key, [Entry]>(
-        lifetime: UserDirectory.lifetime, refreshAge: UserDirectory.lifetime, maxEntries: 1,
-        maxNegativeEntries: 0)
+        lifetime: UserDirectory.lifetime, refreshAge: UserDirectory.lifetime, maxEntries: 1)
 
-    init(environment: any Environment, cluster: ClusterClient, callTimeout: Duration) {
-        self.environment = environment
-        self.cluster = cluster
-        self.callTimeout = callTimeout
+    private static func settingCache<Value>(of _: Value.Type) -> TTLCache<Key, Value> {
+        TTLCache(lifetime: Self.lifetime, maxStaleAge: Self.maxPolicyAge, maxEntries: 1)
     }
 
     /// The deadline for a call that starts now.

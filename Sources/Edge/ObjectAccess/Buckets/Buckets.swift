@@ -163,10 +163,7 @@ package struct Buckets: Sendable {
 
     /// Reads the bucket from its group, without using or updating the cache.
     package func bucket(_ name: BucketName, deadline: Instant) async throws -> Bucket {
-        switch try await self.metadata.query(BucketQuery(name), deadline: deadline) {
-        case .found(let bucket): return bucket
-        case .noSuchBucket, .absent: throw AccessError.noSuchBucket(name)
-        }
+        try await self.metadata.query(BucketQuery(name), about: name, deadline: deadline)
     }
 
     /// Returns all buckets of an owner, sorted by name.
@@ -183,9 +180,8 @@ package struct Buckets: Sendable {
                 bucket, in: self.environment,
                 deadline: self.environment.now + MetadataOutage.timeout
             ) { deadline in
-                do {
-                    return try await self.bucket(bucket, deadline: deadline).crossOrigin
-                } catch AccessError.noSuchBucket { return nil }
+                try await self.metadata.query(BucketQuery(bucket), deadline: deadline)
+                    .found?.crossOrigin
             }
             return rules ?? []
         } catch { return [] }
@@ -195,9 +191,6 @@ package struct Buckets: Sendable {
     package func revokedURLs(
         of bucket: BucketName, deadline: Instant
     ) async throws -> RevokedURLs? {
-        switch try await self.metadata.query(RevokedURLsQuery(of: bucket), deadline: deadline) {
-        case .found(let revoked): return revoked
-        case .noSuchBucket, .absent: return nil
-        }
+        try await self.metadata.query(RevokedURLsQuery(of: bucket), deadline: deadline).found
     }
 }

@@ -33,12 +33,10 @@ final class CurrentObjects: Sendable {
         while true {
             let group = try await self.metadata.cluster.owner(
                 of: object.name.bucket.slot, deadline: deadline)
-            switch age {
-            case .bounded:
-                if let known = self.heads.findRecent(object, in: group, withContent: withContent) {
-                    return known
-                }
-            case .current: break
+            if age == .bounded,
+                let known = self.heads.findRecent(object, in: group, withContent: withContent)
+            {
+                return known
             }
             let current = try await self.find(
                 object, in: group, withContent: withContent, deadline: deadline)
@@ -126,8 +124,7 @@ final class CurrentObjects: Sendable {
                 throw AccessError.unreadable("could not decrypt inline version \(head.version)")
             }
             return .present(head, .plain(plain))
-        case .chunks(let chunks): return .present(head, .manifest(.chunks(chunks)))
-        case .parts(let parts): return .present(head, .manifest(.parts(parts)))
+        case let manifest?: return .present(head, .manifest(manifest))
         }
     }
 }

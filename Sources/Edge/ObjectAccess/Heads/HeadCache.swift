@@ -13,7 +13,7 @@ import Telemetry
 /// The edge follows a group from its first use until it has been idle for `idleTime`, preferring
 /// the local replica while that keeps up. `FollowedCache` decides which entries are valid; this
 /// type does the I/O and the waiting.
-final class HeadCache: Sendable {
+package final class HeadCache: Sendable {
     /// How long a reader waits for the stream to reach its read index. After that the stream counts
     /// as lagging, and the reader queries the leader.
     private static let timeout: Duration = .milliseconds(100)
@@ -66,7 +66,7 @@ final class HeadCache: Sendable {
     private let environment: any Environment
     private let cluster: ClusterClient
     private let counters: HeadCounters
-    let boundedAge: Duration
+    package let boundedAge: Duration
     private let state: Mutex<State>
 
     init(
@@ -170,13 +170,15 @@ final class HeadCache: Sendable {
         }
     }
 
-    /// Registers an observer for the invalidations of all followed groups.
-    func watch(_ observer: @escaping @Sendable (InvalidationUpdate, GroupID) -> Void) {
+    /// Registers an observer for the invalidations of all followed groups. It must not block.
+    package func watch(_ observer: @escaping @Sendable (InvalidationUpdate, GroupID) -> Void) {
         self.state.withLock { $0.observers.append(observer) }
     }
 
-    /// See `GroupStreams.confirmedTime`.
-    func confirmedTime(of groups: [GroupID]) -> Instant? {
+    /// Returns a time such that the streams have delivered every change that was acknowledged
+    /// before it, or `nil` if there is none yet. While it is called, the groups are followed and
+    /// that time is renewed twice a second.
+    package func confirmedTime(of groups: [GroupID]) -> Instant? {
         let now = self.environment.now
         return self.state.withLock { state in
             var oldest: Instant? = now
@@ -190,7 +192,7 @@ final class HeadCache: Sendable {
     }
 
     /// Follows a group for at least `idleTime`, even if no request uses it.
-    func follow(_ group: GroupID) {
+    package func follow(_ group: GroupID) {
         let now = self.environment.now
         self.state.withLock { self.use(group, at: now, &$0) }
     }
@@ -276,8 +278,9 @@ final class HeadCache: Sendable {
         }
     }
 
-    /// Gets a read index, and returns whether the stream has reached it in time.
-    func catchUp(with group: GroupID) async -> Bool {
+    /// Waits until the observers have seen every change that was acknowledged before this call.
+    /// Returns `false` if the group doesn't answer or its stream lags.
+    package func catchUp(with group: GroupID) async -> Bool {
         let index: LogIndex
         do throws(ClusterError) {
             index = try await self.readIndex(of: group, deadline: self.environment.now)

@@ -31,10 +31,7 @@ extension ObjectAccess {
     ///
     /// - Throws: `.noSuchBucket` if the bucket doesn't exist.
     package func list(_ list: ListVersions, deadline: Instant) async throws -> VersionPage {
-        switch try await self.metadata.query(VersionsQuery(list), deadline: deadline) {
-        case .found(let page): return page
-        case .noSuchBucket, .absent: throw AccessError.noSuchBucket(list.bucket)
-        }
+        try await self.metadata.query(VersionsQuery(list), about: list.bucket, deadline: deadline)
     }
 
     /// Returns the key's latest version if it is a delete marker, and `nil` otherwise.

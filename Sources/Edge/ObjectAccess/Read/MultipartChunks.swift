@@ -9,7 +9,7 @@ import Synchronization
 ///
 /// Part rows are immutable while the version exists. They are removed some time after it is
 /// deleted, and reads then fail.
-final class MultipartChunks: ChunkSource {
+@Memberwise final class MultipartChunks: ChunkSource {
     private let metadata: Metadata
     private let stores: ChunkReader
     private let bucket: BucketName
@@ -20,19 +20,6 @@ final class MultipartChunks: ChunkSource {
     private let start: UInt64
     /// The most recently read part that has a manifest of its own.
     private let inner = Mutex<(number: PartNumber, chunks: MultipartChunks)?>(nil)
-
-    init(
-        _ manifest: ManifestID, _ parts: PartTable, in bucket: BucketName, key: SymmetricKey,
-        startingAt start: UInt64, metadata: Metadata, stores: ChunkReader
-    ) {
-        self.manifest = manifest
-        self.parts = parts
-        self.bucket = bucket
-        self.start = start
-        self.metadata = metadata
-        self.bucketKey = key
-        self.stores = stores
-    }
 
     func fetch(
         _ request: FrameRequest, on loop: any EventLoop, deadline: Instant
@@ -46,8 +33,7 @@ final class MultipartChunks: ChunkSource {
         var parts: [ListedPart] = []
         var next: PartNumber? = first
         while let number = next, parts.count < limit {
-            let rows = try await self.metadata.parts(
-                of: self.manifest, in: self.bucket, from: number, deadline: deadline)
+            let rows = try await self.rows(from: number, deadline: deadline)
             // The client may have omitted parts when it completed the upload.
             parts += rows.filter { self.parts.part($0.number) != nil }.map { ListedPart($0) }
             next = rows.last?.number.next
@@ -62,8 +48,7 @@ final class MultipartChunks: ChunkSource {
         if let inner = self.inner.withLock({ $0 }), inner.number == extent.number {
             return try await inner.chunks.run(at: position, deadline: deadline)
         }
-        let rows = try await self.metadata.parts(
-            of: self.manifest, in: self.bucket, from: extent.number, deadline: deadline)
+        let rows = try await self.rows(from: extent.number, deadline: deadline)
         guard let first = rows.first, first.number == extent.number else {
             throw AccessError.unreadable(
                 "part \(extent.number) of manifest \(self.manifest) was deleted")
@@ -75,6 +60,13 @@ final class MultipartChunks: ChunkSource {
             self.inner.withLock { $0 = (extent.number, inner) }
             return try await inner.run(at: position, deadline: deadline)
         }
+    }
+
+    /// Returns a page of part rows starting at `first`, or none at the end.
+    private func rows(from first: PartNumber, deadline: Instant) async throws -> [ManifestPart] {
+        let query = ManifestPartsQuery(
+            self.manifest, in: self.bucket, from: first, limit: CatalogLimits.partRowsPerPage)
+        return try await self.metadata.query(query, deadline: deadline).found?.items ?? []
     }
 
     /// Returns the chunks of `first` and the parts that directly follow it in the page, up to about
@@ -105,8 +97,9 @@ final class MultipartChunks: ChunkSource {
         switch try await self.metadata.query(query, deadline: deadline) {
         case .found(.parts(let parts)) where parts.sizeBytes == extent.sizeBytes:
             return MultipartChunks(
-                id, parts, in: self.bucket, key: self.bucketKey,
-                startingAt: self.start + extent.start, metadata: self.metadata, stores: self.stores)
+                metadata: self.metadata, stores: self.stores, bucket: self.bucket,
+                bucketKey: self.bucketKey, manifest: id, parts: parts,
+                start: self.start + extent.start)
         case .absent, .noSuchBucket:
             throw AccessError.unreadable(
                 "part \(extent.number) of manifest \(self.manifest) was deleted")
@@ -137,19 +130,5 @@ extension ObjectReader {
         from first: PartNumber, limit: Int, deadline: Instant
     ) async throws -> [ListedPart] {
         try await self.multipart?.listParts(from: first, limit: limit, deadline: deadline) ?? []
-    }
-}
-
-extension Metadata {
-    /// Returns a page of a manifest's part rows starting at `first`, or none at the end.
-    func parts(
-        of manifest: ManifestID, in bucket: BucketName, from first: PartNumber, deadline: Instant
-    ) async throws -> [ManifestPart] {
-        let query = ManifestPartsQuery(
-            manifest, in: bucket, from: first, limit: CatalogLimits.partRowsPerPage)
-        switch try await self.query(query, deadline: deadline) {
-        case .found(let rows): return rows.items
-        case .absent, .noSuchBucket: return []
-        }
     }
 }

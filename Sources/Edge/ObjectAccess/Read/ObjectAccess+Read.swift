@@ -29,8 +29,17 @@ extension ObjectAccess {
             return try await self.currentObjects.find(
                 object, withContent: withContent, age: age, deadline: deadline)
         }
-        return try await self.version(
-            version, of: object.name, withContent: withContent, deadline: deadline)
+        // Only current versions are cached.
+        let name = object.name
+        let query = VersionQuery(version, of: name.key, in: name.bucket, withManifest: withContent)
+        switch try await self.metadata.query(query, deadline: deadline) {
+        case .absent: throw AccessError.noSuchVersion
+        case .noSuchBucket: throw AccessError.noSuchBucket(name.bucket)
+        case .found(.deleteMarker(let marker, let time)):
+            throw AccessError.isDeleteMarker(marker, at: time)
+        case .found(.object(let found)):
+            return try await self.currentObjects.open(found, in: name.bucket, deadline: deadline)
+        }
     }
 
     /// Opens a version for reading.
@@ -107,7 +116,7 @@ extension ObjectAccess {
         let head = ObjectHead(
             version: bucket.version, manifest: upload.id.manifest, isInline: false,
             sealedFor: bucket.version, size: parts.sizeBytes, modified: bucket.created,
-            etag: try Self.emptyETag, sha256: nil, checksums: [], attributes: ObjectAttributes())
+            etag: .empty, sha256: nil, checksums: [], attributes: ObjectAttributes())
         return try await self.read(
             .present(head, .manifest(.parts(parts))), in: upload.bucket, on: loop,
             deadline: deadline)
@@ -132,8 +141,9 @@ extension ObjectAccess {
             // authorization.
             opened = .chunks(
                 MultipartChunks(
-                    head.manifest, parts, in: bucket, key: open.key, startingAt: 0,
-                    metadata: Metadata(cluster: self.metadata.cluster), stores: self.chunkReader))
+                    metadata: Metadata(cluster: self.metadata.cluster), stores: self.chunkReader,
+                    bucket: bucket, bucketKey: open.key, manifest: head.manifest, parts: parts,
+                    start: 0))
         case .unknown, .manifest(.inline):
             throw AccessError.broken("version \(head.version) was loaded without its manifest")
         }
@@ -153,21 +163,5 @@ extension ObjectAccess {
         on loop: any EventLoop, deadline: Instant
     ) async throws -> ObjectReader {
         try await self.read(HashedObject(key, in: bucket), age: age, on: loop, deadline: deadline)
-    }
-
-    /// Reads a specific version from its group. Only current versions are cached.
-    private func version(
-        _ version: VersionName, of name: ObjectName, withContent: Bool, deadline: Instant
-    ) async throws -> CurrentObject {
-        let query = VersionQuery(
-            version, of: name.key, in: name.bucket, withManifest: withContent)
-        switch try await self.metadata.query(query, deadline: deadline) {
-        case .absent: throw AccessError.noSuchVersion
-        case .noSuchBucket: throw AccessError.noSuchBucket(name.bucket)
-        case .found(.deleteMarker(let marker, let time)):
-            throw AccessError.isDeleteMarker(marker, at: time)
-        case .found(.object(let object)):
-            return try await self.currentObjects.open(object, in: name.bucket, deadline: deadline)
-        }
     }
 }

@@ -95,6 +95,15 @@ package final class ObjectReader {
         return bytes
     }
 
+    /// Reads a range into memory. It is clamped to the object.
+    package func collect(_ range: Range<UInt64>) async throws -> [UInt8] {
+        self.restrict(to: range)
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(self.rest.count)
+        while let next = try await self.next() { bytes += next }
+        return bytes
+    }
+
     /// The next bytes if they are in memory, or else none. Don't keep them across a suspension.
     package var available: ArraySlice<UInt8> {
         if case .inline(let bytes) = self.content {

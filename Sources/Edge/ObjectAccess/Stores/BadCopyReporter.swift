@@ -9,7 +9,7 @@ import Telemetry
 /// Reports missing or corrupt copies to metadata for repair, without blocking readers. Reports are
 /// deduplicated and sent one at a time. They are dropped if the queue is full, because scrubbing
 /// finds the same copies.
-final class BadCopyReporter: Sendable {
+@Memberwise final class BadCopyReporter: Sendable {
     struct BadCopy: Hashable, Sendable {
         let chunk: ChunkKey
         let node: NodeID
@@ -35,11 +35,6 @@ final class BadCopyReporter: Sendable {
     private let state = Mutex(State())
     private let cluster: ClusterClient
     private let counters: StoreCounters
-
-    init(cluster: ClusterClient, counters: StoreCounters) {
-        self.cluster = cluster
-        self.counters = counters
-    }
 
     /// Queues a report, unless the copy was reported recently.
     func report(_ copy: BadCopy, on loop: any EventLoop) {

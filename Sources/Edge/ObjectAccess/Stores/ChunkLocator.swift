@@ -9,7 +9,7 @@ import Synchronization
 /// Finds the chunks that aren't where their manifests say, because they were coded or moved.
 ///
 /// It caches their rows briefly. A stale row makes a read fail, after which it is fetched again.
-final class ChunkLocator: Sendable {
+@Memberwise final class ChunkLocator: Sendable {
     private static let maxRows = 4_096
     /// How long reads may go on decoding around a fragment that has been rebuilt elsewhere.
     private static let lifetime = Duration.seconds(60)
@@ -20,10 +20,6 @@ final class ChunkLocator: Sendable {
     private let environment: any Environment
     private let rows = Mutex(
         SieveCache<ChunkName, (row: ChunkRow, end: Instant)>(capacityBytes: ChunkLocator.maxRows))
-
-    init(cluster: ClusterClient, environment: any Environment) {
-        (self.cluster, self.environment) = (cluster, environment)
-    }
 
     /// Returns the rows that are cached, and those of the chunks that are probably coded.
     func rows(of wanted: [FrameRequest], in slot: Slot, deadline: Instant) async -> [ChunkRow?] {

@@ -32,12 +32,8 @@ final class StoreScores: Sendable {
     /// Returns how long a read waits for a store before it hedges (if the budget allows), and
     /// before it treats the store as failed.
     func readTimeout(with node: NodeID) -> (hedge: Duration, overdue: Duration) {
-        self.latencies.withLock { latencies in
-            guard let latency = latencies[node] else {
-                return (StoreLatency.initialHedgeDelay, StoreLatency.initialTimeout)
-            }
-            return (latency.hedgeDelay, latency.baseTimeout)
-        }
+        let latency = self.latencies.withLock { $0[node] } ?? StoreLatency()
+        return (latency.hedgeDelay, latency.baseTimeout)
     }
 
     func standings(of nodes: [NodeID], at now: Instant) -> [CopyCandidate] {

@@ -165,11 +165,8 @@ struct BodyDigests: Sendable {
             }
             checksums.append(ObjectChecksum(algorithm: .crc32c, value: wanted))
         }
-        guard let tag = ObjectETag(Hex.encode(md5)) else {
-            throw AccessError.broken("a hexadecimal digest is not a valid ETag")
-        }
         return Finished(
-            sha256: sha256, etag: tag, checksums: checksums,
+            sha256: sha256, etag: ObjectETag(digest: md5), checksums: checksums,
             contentHash: self.hashesBlocks ? self.blockHashes.finish() : nil,
             sizeBytes: self.sizeBytes, hashedBytes: self.hashedBytes)
     }

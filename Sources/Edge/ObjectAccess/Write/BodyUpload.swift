@@ -166,65 +166,44 @@ struct BodyUpload {
     private mutating func digest(_ arrived: BodyIntake.Arrived) async throws -> Digested {
         do {
             let declared = self.declaredChunks?.arrived(arrived.plainBytes)
-            if let known = declared?.known {
-                try await self.feed(arrived, declared)
-                self.writer.counters.chunksShared.add()
-                return .known(
-                    StoredChunk(
-                        reference: known, origin: .shared, fingerprint: declared?.fingerprint,
-                        since: self.loop.now))
+            let known = declared?.known
+            let name = known?.name ?? self.writer.cluster.makeChunkName()
+            let (key, before, now) = (self.bucket.key, self.digests, self.loop.now)
+            let isCompressing = self.writer.settings.isCompressing
+            // Off the event loop, because this takes milliseconds.
+            let (result, digest, after) = await self.writer.environment.blocking(.compute) {
+                () -> (Digested, SHA256Digest?, BodyDigests) in
+                var plain = arrived.draft.take()
+                var digests = before
+                // This copies the bytes, but only for clients that declare chunk hashes.
+                let bytes = declared == nil ? [] : plain.joined
+                let (digest, fingerprint) = (declared?.verify(bytes), declared?.fingerprint)
+                if let known {
+                    digests.update(bytes)
+                    let chunk = StoredChunk(
+                        reference: known, origin: .shared, fingerprint: fingerprint, since: now)
+                    return (.known(chunk), digest, digests)
+                }
+                let sealed = plain.seal(name, bucketKey: key, isCompressing: isCompressing) {
+                    digests.update($0)
+                }
+                return (.sealed(sealed, fingerprint), digest, digests)
             }
-            return .sealed(try await self.seal(arrived, declared), declared?.fingerprint)
+            self.digests = after
+            if declared != nil {
+                guard let digest else { throw AccessError.bodyMismatch(.chunk) }
+                self.declaredChunks?.digest = digest
+            }
+            switch result {
+            case .known: self.writer.counters.chunksShared.add()
+            case .sealed(let chunk, _):
+                self.writer.counters.bytesSaved.add(UInt64(chunk.savedBytes))
+            }
+            return result
         } catch {
             self.writer.budget.release(arrived.ticket)
             throw error
         }
-    }
-
-    /// Hashes and verifies a deduplicated chunk without storing it.
-    private mutating func feed(
-        _ arrived: BodyIntake.Arrived, _ declared: DeclaredChunks.Arrival?
-    ) async throws {
-        let (draft, before) = (arrived.draft, self.digests)
-        let (digest, after) = await self.writer.environment.blocking(.compute) {
-            () -> (SHA256Digest?, BodyDigests) in
-            let bytes = draft.take().joined
-            var digests = before
-            digests.update(bytes)
-            return (declared?.verify(bytes), digests)
-        }
-        try self.advance(on: digest, after, isDeclared: declared != nil)
-    }
-
-    /// Seals a chunk off the event loop, because that takes milliseconds.
-    private mutating func seal(
-        _ arrived: BodyIntake.Arrived, _ declared: DeclaredChunks.Arrival?
-    ) async throws -> SealedChunk {
-        let name = self.writer.cluster.makeChunkName()
-        let (draft, key, before) = (arrived.draft, self.bucket.key, self.digests)
-        let isCompressing = self.writer.settings.isCompressing
-        let (sealed, digest, after) = await self.writer.environment.blocking(.compute) {
-            () -> (SealedChunk, SHA256Digest?, BodyDigests) in
-            var plain = draft.take()
-            // This copies the bytes, but only for clients that state chunk hashes.
-            let digest = declared.flatMap { $0.verify(plain.joined) }
-            var digests = before
-            let chunk = plain.seal(
-                name, bucketKey: key, isCompressing: isCompressing, hash: { digests.update($0) })
-            return (chunk, digest, digests)
-        }
-        self.writer.counters.bytesSaved.add(UInt64(sealed.savedBytes))
-        try self.advance(on: digest, after, isDeclared: declared != nil)
-        return sealed
-    }
-
-    private mutating func advance(
-        on chunk: SHA256Digest?, _ body: BodyDigests, isDeclared: Bool
-    ) throws {
-        self.digests = body
-        guard isDeclared else { return }
-        guard let chunk else { throw AccessError.bodyMismatch(.chunk) }
-        self.declaredChunks?.digest = chunk
     }
 
     // MARK: Rows

@@ -13,9 +13,7 @@ extension BodyWriter {
             attributes: destination.attributes, isImplicit: true)
         let id = try await self.openUpload(
             open, of: destination.bucket, deadline: self.callDeadline)
-        return ImplicitUpload(
-            name: UploadName(bucket: bucket.name, id: id), key: destination.key, owner: bucket.owner
-        )
+        return ImplicitUpload(name: UploadName(bucket: bucket.name, id: id), owner: bucket.owner)
     }
 
     /// Opens an implicit or a multipart upload.

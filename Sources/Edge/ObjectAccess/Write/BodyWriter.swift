@@ -198,8 +198,7 @@ package struct BodyWriter: Sendable {
         let name = self.cluster.makeChunkName()
         let (key, isCompressing) = (bucket.key, self.settings.isCompressing)
         let sealed = await self.environment.blocking(.compute) {
-            var draft = ChunkDraft(plain)
-            return draft.seal(name, bucketKey: key, isCompressing: isCompressing)
+            SealedChunk(plain, name: name, bucketKey: key, isCompressing: isCompressing)
         }
         return try await self.store(
             sealed, fingerprint, in: bucket.bucket.name.slot, on: loop, deadline: deadline)

@@ -153,14 +153,7 @@ private struct FrameSealer {
     let codec: FrameCodec
     var compressor: FrameCompressor
     let frameCount: Int
-    private(set) var frames: [SealedFrame] = []
-
-    init(codec: FrameCodec, compressor: FrameCompressor, frameCount: Int) {
-        self.codec = codec
-        self.compressor = compressor
-        self.frameCount = frameCount
-        self.frames.reserveCapacity(frameCount)
-    }
+    var frames: [SealedFrame] = []
 
     /// Seals a buffer's frames in place. Frames move toward the start when earlier ones compress,
     /// and the buffer is truncated after the last.

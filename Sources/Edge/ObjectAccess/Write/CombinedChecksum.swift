@@ -1,4 +1,5 @@
 import Catalog
+import Primitives
 
 /// Combines the CRCs of parts into that of the whole, without rereading the data.
 package enum CombinedChecksum {
@@ -39,17 +40,12 @@ extension ObjectChecksum {
 ///
 /// The CRC of `a ‖ b` is the CRC of `a` times x^(bits in `b`), plus the CRC of `b`. The initial and
 /// final inversions cancel out. zlib's `crc32_combine` does the same with matrices.
-struct CRCArithmetic {
+@Memberwise struct CRCArithmetic {
     private let width: UInt64
     /// The reflected generator polynomial, without its leading term.
     private let polynomial: UInt64
 
     static let crc32 = CRCArithmetic(width: 32, polynomial: 0xedb8_8320)
-
-    private init(width: UInt64, polynomial: UInt64) {
-        self.width = width
-        self.polynomial = polynomial
-    }
 
     init?(_ algorithm: ChecksumAlgorithm) {
         switch algorithm {

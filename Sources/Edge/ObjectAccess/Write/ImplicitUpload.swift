@@ -5,29 +5,12 @@ import Telemetry
 
 /// An upload that the edge opens for a body with more chunks than fit in one row. Each full row
 /// becomes a part, so that no command grows with the body.
-package struct ImplicitUpload: Sendable {
+@Memberwise package struct ImplicitUpload: Sendable {
     package let name: UploadName
-    package let key: ObjectKey
     let owner: OwnerID
     package private(set) var revision: UInt64 = 0
     package private(set) var parts = PartTable()
     private var next: PartNumber? = .min
-
-    /// The placeholder ETag of every part, which clients never see.
-    private static var tag: ObjectETag {
-        get throws {
-            guard let tag = ObjectETag("implicit") else {
-                throw AccessError.broken("the placeholder is not a valid ETag")
-            }
-            return tag
-        }
-    }
-
-    init(name: UploadName, key: ObjectKey, owner: OwnerID) {
-        self.name = name
-        self.key = key
-        self.owner = owner
-    }
 
     /// Commits a row of chunks as the next part.
     mutating func write(
@@ -39,12 +22,13 @@ package struct ImplicitUpload: Sendable {
             throw AccessError.bodyTooLarge(limitBytes: self.parts.sizeBytes)
         }
         self.next = number.next
-        let (name, tag) = (self.name, try Self.tag)
+        let name = self.name
         let outcome = try await writer.submit(
             referencing: .chunks(row), in: bucket, on: loop, deadline: writer.callDeadline
         ) { content in
+            // Clients never see these parts, so any ETag will do.
             PutPart(
-                upload: name, number: number, size: size, etag: tag, source: .content(content))
+                upload: name, number: number, size: size, etag: .empty, source: .content(content))
         }
         switch outcome {
         case .partStored(let revision, _): self.revision = revision

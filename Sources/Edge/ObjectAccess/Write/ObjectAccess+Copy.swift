@@ -30,20 +30,11 @@ package struct CopyOptions: Sendable {
     package init() {}
 }
 
-/// The version that a copy or a multipart upload created.
-@Memberwise package struct CompletedObject: Equatable, Sendable {
-    package let version: VersionID
-    package let modified: Timestamp
-    package let etag: ObjectETag
-    package let checksums: [ObjectChecksum]
-    package let sizeBytes: UInt64
-}
-
 extension ObjectAccess {
     package func copy(
         _ head: ObjectHead, of source: ObjectKey, to target: ObjectName, _ options: CopyOptions,
         deadline: Instant
-    ) async throws -> CompletedObject? {
+    ) async throws -> StoredObject? {
         let copy = CopyObject(
             bucket: target.bucket, source: source, version: head.version, key: target.key,
             attributes: options.attributes, precondition: options.precondition,
@@ -51,7 +42,7 @@ extension ObjectAccess {
         switch try await self.metadata.submit(copy, deadline: deadline) {
         case .stored(let version, let modified):
             self.counters.writes.objectsCopied.add()
-            return CompletedObject(
+            return StoredObject(
                 version: version, modified: modified, etag: head.etag, checksums: head.checksums,
                 sizeBytes: head.size)
         case .sourceChanged: return nil
@@ -82,7 +73,7 @@ extension ObjectStore {
         _ source: CopySource, in origin: (any ObjectStore)? = nil, to target: ObjectName,
         _ options: CopyOptions,
         on loop: any EventLoop, deadline: Instant, check: (ObjectHead) throws -> Void
-    ) async throws -> CompletedObject {
+    ) async throws -> StoredObject {
         guard source.name.bucket == target.bucket else {
             return try await self.copyAcrossBuckets(
                 source, in: origin ?? self, to: target, options, on: loop, deadline: deadline,
@@ -104,7 +95,7 @@ extension ObjectStore {
         _ source: CopySource, in origin: any ObjectStore, to target: ObjectName,
         _ options: CopyOptions,
         on loop: any EventLoop, deadline: Instant, check: (ObjectHead) throws -> Void
-    ) async throws -> CompletedObject {
+    ) async throws -> StoredObject {
         let reader = try await origin.read(
             source.hashed, version: source.version, age: .current, on: loop, deadline: deadline)
         try check(reader.head)
@@ -116,12 +107,8 @@ extension ObjectStore {
         put.event = .copy
         put.declared.sizeBytes = reader.head.size
         put.declared.sha256 = reader.head.sha256
-        let stored = try await self.put(
+        return try await self.put(
             target.key, in: target.bucket, body, put, on: loop, deadline: deadline)
-        return CompletedObject(
-            version: stored.version, modified: stored.modified,
-            etag: stored.etag, checksums: stored.checksums,
-            sizeBytes: stored.sizeBytes)
     }
 
     /// Copies a range of an object into a part of an upload, by reading and storing it again.

@@ -16,12 +16,12 @@ package struct PutOptions: Sendable {
     package init() {}
 }
 
-/// The version that a put created.
+/// The version that a put, a copy or a multipart upload created.
 @Memberwise package struct StoredObject: Equatable, Sendable {
     package let version: VersionID
     package let modified: Timestamp
     package let etag: ObjectETag
-    package let sha256: [UInt8]?
+    package var sha256: [UInt8]?
     package let checksums: [ObjectChecksum]
     package let sizeBytes: UInt64
 }
@@ -79,16 +79,6 @@ extension ObjectAccess {
             return try await self.bodies.submit(
                 complete, referencing: upload, on: loop, deadline: body.commitDeadline
             ) { outcome in try self.version(storedBy: outcome, in: name) }
-        }
-    }
-
-    /// The MD5 of empty content.
-    package static var emptyETag: ObjectETag {
-        get throws {
-            guard let tag = ObjectETag("d41d8cd98f00b204e9800998ecf8427e") else {
-                throw AccessError.broken("a hexadecimal digest is not a valid ETag")
-            }
-            return tag
         }
     }
 

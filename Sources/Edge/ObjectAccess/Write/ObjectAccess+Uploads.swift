@@ -1,5 +1,4 @@
 import Catalog
-import Cryptography
 import IORuntime
 import Primitives
 import Telemetry
@@ -106,12 +105,8 @@ extension ObjectAccess {
     ) async throws -> StoredPart {
         try self.bodies.checkSize(declared)
         // Check before reading the body, so that the client is refused immediately.
-        guard
-            case .open(_, let progress) = try await self.upload(
-                id, of: key, in: bucket, deadline: deadline)
-        else {
-            throw AccessError.noSuchUpload
-        }
+        let state = try await self.upload(id, of: key, in: bucket, deadline: deadline)
+        guard case .open(_, let progress) = state else { throw AccessError.noSuchUpload }
         // The part may replace one that the upload holds.
         let quotaBytes = max(
             creditBytes, min(freeBytes ?? .max, .max - progress.heldBytes) + progress.heldBytes)
@@ -213,10 +208,7 @@ extension ObjectAccess {
 
     /// Returns a page of a bucket's incomplete uploads.
     package func listUploads(_ list: ListUploads, deadline: Instant) async throws -> UploadPage {
-        switch try await self.metadata.query(UploadsQuery(list), deadline: deadline) {
-        case .found(let page): return page
-        case .noSuchBucket, .absent: throw AccessError.noSuchBucket(list.bucket)
-        }
+        try await self.metadata.query(UploadsQuery(list), about: list.bucket, deadline: deadline)
     }
 
     /// Makes an upload the current version of its object, writing a constant number of rows however
@@ -232,12 +224,15 @@ extension ObjectAccess {
         _ id: UploadID, of key: ObjectKey, in bucket: BucketName,
         through store: (any ObjectStore)? = nil, on loop: any EventLoop, deadline: Instant,
         choose: (UploadContents) throws -> UploadCompletion
-    ) async throws -> CompletedObject {
+    ) async throws -> StoredObject {
         for _ in 0..<Self.maxCompleteAttempts {
             let upload: Upload
             switch try await self.upload(id, of: key, in: bucket, deadline: deadline) {
             case .open(let opened, _): upload = opened
-            case .completed(let completed): return CompletedObject(completed)
+            case .completed(let completed):
+                return StoredObject(
+                    version: completed.version, modified: completed.completed, etag: completed.etag,
+                    checksums: completed.checksums, sizeBytes: completed.size)
             }
             let all = try await self.allParts(of: id, in: bucket, deadline: deadline)
             if all.hasChanged { continue }
@@ -255,12 +250,12 @@ extension ObjectAccess {
     package func commit(
         _ complete: CompleteUpload, of contents: UploadContents, on loop: any EventLoop,
         deadline: Instant
-    ) async throws -> CompletedObject? {
+    ) async throws -> StoredObject? {
         let outcome = try await self.metadata.submit(complete, deadline: deadline)
         if case .uploadChanged = outcome { return nil }
         if case .uploadAlreadyCompleted = outcome { return nil }
         let stored = try self.version(storedBy: outcome, in: complete.upload.bucket)
-        return CompletedObject(
+        return StoredObject(
             version: stored.version, modified: stored.modified, etag: complete.etag,
             checksums: complete.checksums, sizeBytes: complete.parts.sizeBytes)
     }
@@ -308,26 +303,6 @@ extension ObjectAccess {
         case .uploadActive:
             throw AccessError.broken("an unconditional abort was refused for an active upload")
         }
-    }
-}
-
-extension ObjectETag {
-    /// Returns S3's ETag for these parts: the MD5 of their MD5s, and their count.
-    package static func combining(_ parts: [ListedPart]) -> ObjectETag {
-        let digest = MD5.hash(parts.flatMap { Hex.decode($0.etag.text) ?? [] })
-        guard let etag = ObjectETag("\(Hex.encode(digest))-\(parts.count)") else {
-            brokenInvariant("a digest and a count make a valid ETag")
-        }
-        return etag
-    }
-}
-
-extension CompletedObject {
-    fileprivate init(_ completed: CompletedUpload) {
-        self.init(
-            version: completed.version, modified: completed.completed,
-            etag: completed.etag, checksums: completed.checksums,
-            sizeBytes: completed.size)
     }
 }
 

@@ -3,25 +3,18 @@ import Cryptography
 import Primitives
 
 /// A chunk in its stored form. It is sealed once, so every copy and every retry is identical.
-package struct SealedChunk: Sendable {
+@Memberwise package struct SealedChunk: Sendable {
     package let name: ChunkName
     package let plainBytes: Int
     /// The sealed frames in order, in buffers of whole frames.
     package let sealed: [[UInt8]]
     package let frames: [SealedFrame]
-    package let sealedBytes: Int
+
+    package var sealedBytes: Int { self.frames.sealedBytes }
 
     /// The number of bytes saved by compression.
     package var savedBytes: Int {
         self.plainBytes + self.frames.count * SealedLayout.tagBytes - self.sealedBytes
-    }
-
-    init(name: ChunkName, plainBytes: Int, sealed: [[UInt8]], frames: [SealedFrame]) {
-        self.name = name
-        self.plainBytes = plainBytes
-        self.sealed = sealed
-        self.frames = frames
-        self.sealedBytes = frames.sealedBytes
     }
 
     /// Seals between 1 byte and 16 MiB of plaintext.

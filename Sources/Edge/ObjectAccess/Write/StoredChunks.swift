@@ -29,9 +29,6 @@ package struct StoredChunk: Sendable {
 
 /// Reorders a body's chunks, which stores acknowledge in any order, and groups them into rows.
 struct StoredChunks: Sendable {
-    /// The maximum number of chunks per row.
-    static let rowLimit = CatalogLimits.chunksPerRow
-
     /// The chunks that were stored ahead of an earlier one, by position.
     private var early: [Int: StoredChunk] = [:]
     /// The chunks below `count` that are not in a row yet.
@@ -53,7 +50,7 @@ struct StoredChunks: Sendable {
     /// waiting since before `bound`.
     mutating func takeRow(waitingSince bound: Instant) -> [StoredChunk]? {
         guard
-            self.ordered.count >= Self.rowLimit
+            self.ordered.count >= CatalogLimits.chunksPerRow
                 || self.ordered.contains(where: { $0.since < bound })
         else { return nil }
         return self.takeRow()
@@ -62,13 +59,13 @@ struct StoredChunks: Sendable {
     /// Returns the next row of a finished body, or `nil` if no chunks are left.
     mutating func takeRow() -> [StoredChunk]? {
         guard !self.ordered.isEmpty else { return nil }
-        let row = Array(self.ordered.prefix(Self.rowLimit))
+        let row = Array(self.ordered.prefix(CatalogLimits.chunksPerRow))
         self.ordered.removeFirst(row.count)
         return row
     }
 
     /// Whether the remaining chunks fit into one row.
-    var fitsOneRow: Bool { self.ordered.count <= Self.rowLimit }
+    var fitsOneRow: Bool { self.ordered.count <= CatalogLimits.chunksPerRow }
 }
 
 extension ObjectContent {

@@ -83,7 +83,7 @@ package enum CopyOperations {
         }
     }
 
-    package static func document(of copied: CompletedObject) -> XMLWriter {
+    package static func document(of copied: StoredObject) -> XMLWriter {
         XMLWriter(s3: "CopyObjectResult") {
             $0.element("LastModified", ISOTime.text(copied.modified))
             $0.element("ETag", "\"\(copied.etag)\"")
