@@ -49,7 +49,8 @@ package struct DriveJobs: Sendable {
             source, in: copy.sourceDrive, to: copy.target, in: copy.targetDrive,
             isMove: copy.isMove, createsParents: copy.createsParents)
         // Another edge wouldn't know the scope of a session or link, so such jobs aren't recorded.
-        let record = JobRecord(job, self.drives, self.subject.scope == nil ? .whenLong : .never)
+        let record = JobRecord(
+            job, self.drives, self.subject.scope == nil ? .whenLong : .never, on: self.loop)
         let result = try await self.finish(record).get()
         return try await self.drives.drive(copy.targetDrive, for: self.current())
             .find(ItemPath(from: result)).located
@@ -167,7 +168,7 @@ package struct DriveJobs: Sendable {
     private func run(
         _ job: DriveJob, plan: RewindPlan? = nil, isResumed: Bool = false
     ) async throws -> DriveJob {
-        let record = JobRecord(job, self.drives, .always, isResumed: isResumed)
+        let record = JobRecord(job, self.drives, .always, isResumed: isResumed, on: self.loop)
         guard try await record.write() else {
             throw AccessError.unavailable("another edge has taken over the job")
         }
@@ -175,7 +176,7 @@ package struct DriveJobs: Sendable {
         self.loop.spawn(for: .current.detached) {
             guard let time = job.rewind?.time else { return _ = await self.finish(record) }
             let rewind = FolderRewind(job.source, self.drives, for: self.subject)
-            await record.end(await rewind.run(plan, to: time, record), on: self.loop)
+            await record.end(await rewind.run(plan, to: time, record))
         }
         return begun
     }
@@ -207,7 +208,7 @@ package struct DriveJobs: Sendable {
                 reason: "\(Self.reason(error))\(rest)".prefix(bytes: CatalogLimits.jobReasonBytes))
             result = .failure(error)
         }
-        await record.end(progress, on: self.loop)
+        await record.end(progress)
         return result
     }
 

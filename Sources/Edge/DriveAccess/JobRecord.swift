@@ -19,6 +19,7 @@ final class JobRecord: Sendable {
         var written: Instant
         /// Whether the job is recorded in the group, or is about to be.
         var isPersisted: Bool
+        var hasHeartbeat = false
     }
 
     private let drives: DriveAccess
@@ -26,12 +27,21 @@ final class JobRecord: Sendable {
     /// Whether another edge started the job.
     let isResumed: Bool
     private let state: Mutex<State>
+    private let loop: any EventLoop
+    /// Serializes writes, since each names the time of the one before.
+    private let turns = FairBudget(capacity: 1)
 
     /// The number of attempts to record the end of a job while metadata is unavailable.
     private static let maxAttempts = 20
     private static let period: Duration = .seconds(2)
+    /// Well below `ResumeJobsMessage.stallTimeout`, after which another edge takes over.
+    private static let heartbeatPeriod: Duration = .seconds(5)
 
-    init(_ job: DriveJob, _ drives: DriveAccess, _ policy: Policy, isResumed: Bool = false) {
+    init(
+        _ job: DriveJob, _ drives: DriveAccess, _ policy: Policy, isResumed: Bool = false,
+        on loop: any EventLoop
+    ) {
+        self.loop = loop
         self.drives = drives
         self.isResumed = isResumed
         self.policy = policy
@@ -43,15 +53,20 @@ final class JobRecord: Sendable {
 
     /// Writes the record. Returns `false` if another edge has taken over the job.
     func write() async throws -> Bool {
+        guard let turn = await self.turns.take(1, on: self.loop, by: self.drives.stepDeadline)
+        else { throw AccessError.unavailable("can't record the job's progress") }
+        defer { self.turns.release(turn) }
         let (job, isPersisted) = self.state.withLock { ($0.job, $0.isPersisted) }
         guard isPersisted else { return true }
         let record = RecordJob(job, known: job.updated)
         switch try await self.drives.submit(record, deadline: self.drives.stepDeadline) {
         case .jobRecorded(let time):
             let now = self.drives.environment.now
-            self.state.withLock {
-                $0 = State(job: job.recorded(at: time), written: now, isPersisted: true)
+            let hasHeartbeat = self.state.withLock { state in
+                (state.job, state.written) = (state.job.recorded(at: time), now)
+                return exchange(&state.hasHeartbeat, with: true)
             }
+            if !hasHeartbeat { self.loop.spawn { await self.sendHeartbeats() } }
             return true
         case .jobTakenOver: return false
         case .limitReached:
@@ -60,6 +75,19 @@ final class JobRecord: Sendable {
             let now = self.drives.environment.now
             self.state.withLock { ($0.isPersisted, $0.written) = (false, now) }
             return true
+        }
+    }
+
+    /// Renews the record while the job runs. A single file may take hours.
+    private func sendHeartbeats() async {
+        while true {
+            do { try await self.loop.sleep(for: Self.heartbeatPeriod) } catch { return }
+            let (job, written) = self.state.withLock { ($0.job, $0.written) }
+            guard job.state == .running else { return }
+            guard self.loop.now - written >= Self.period else { continue }
+            do { guard try await self.write() else { return } } catch {
+                // The next heartbeat tries again.
+            }
         }
     }
 
@@ -82,14 +110,14 @@ final class JobRecord: Sendable {
         }
     }
 
-    func end(_ progress: DriveJob, on loop: any EventLoop) async {
+    func end(_ progress: DriveJob) async {
         self.take(progress)
         for _ in 0..<Self.maxAttempts {
             do {
                 _ = try await self.write()
                 return
             } catch {
-                do { try await loop.sleep(for: .seconds(1)) } catch { return }
+                do { try await self.loop.sleep(for: .seconds(1)) } catch { return }
             }
         }
     }

@@ -120,6 +120,26 @@ import Testing
         }
     }
 
+    @Test func `a job that spends long on one file doesn't look stalled`() throws {
+        try APIClient.run { ada, ben in
+            try await ada.createTeam((ben, "editor"))
+            let file = try await ben.expect(201, "PUT content/ben/a", body: bytes(1))
+            for size in 2...100 {
+                _ = try await ben.request("PUT content/ben/a", body: bytes(size))
+            }
+            // Versions are moved one by one.
+            let network = ben.testbed.simulator.network
+            let before = network.conditions
+            network.conditions.delay = .milliseconds(50) ... .milliseconds(50)
+            let job = try await Self.start("PATCH files/\(file.string("id"))", to: "crew/a", ben)
+            try await ben.wait(.seconds(6))
+            let later = try await ben.get("jobs/\(job.string("id"))").has(["status": "running"])
+            expectTrue(later.string("updated_at") != job.string("updated_at"))
+            network.conditions = before
+            try await Self.result(of: job, ben).has(["path": "crew/a"])
+        }
+    }
+
     @Test func `another edge finishes the copy of a crashed one without being asked`() throws {
         try APIClient.run(nodeCount: 5) { _, ben in
             let source = try await Self.folder("ben/a", ben)
