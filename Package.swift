@@ -26,30 +26,34 @@ let testIndex: [SwiftSetting] =
 /// only cost build time.
 let unoptimized = swiftSettings + [.unsafeFlags(["-Onone"])]
 
-func name(_ path: String) -> String { String(path.split(separator: "/").last ?? "") }
-
 /// Parses a list of module names that are separated by white space.
 func targets(_ names: String) -> [Target.Dependency] {
     names.split(whereSeparator: \.isWhitespace).map { .byName(name: String($0)) }
 }
 
-func module(_ path: String, _ imports: String = "") -> Target {
-    .target(
-        name: name(path), dependencies: targets(imports), path: path,
+let testData = [
+    "CatalogTests": ["Recordings"], "ConsensusTests": ["Scripts"],
+    "TidyTests": ["banned-terms.txt"],
+]
+
+/// Returns the tests, program or library at `path`, as its name implies.
+func target(_ path: String, _ imports: String) -> Target {
+    let name = path == "Tests/Tidy" ? "TidyTests" : String(path.split(separator: "/").last ?? "")
+    if name.hasSuffix("Tests") {
+        return .testTarget(
+            name: name, dependencies: targets(imports), path: path,
+            resources: testData[name, default: []].map { .copy($0) },
+            swiftSettings: unoptimized + testIndex)
+    }
+    if name.hasPrefix("holdfast") {
+        return .executableTarget(
+            name: name, dependencies: targets(imports), path: path,
+            swiftSettings: name == "holdfast-bench" ? swiftSettings : unoptimized,
+            plugins: name == "holdfast" ? [.plugin(name: "RecordCommit")] : [])
+    }
+    return .target(
+        name: name, dependencies: targets(imports), path: path,
         swiftSettings: path.hasPrefix("Tests/") ? unoptimized : swiftSettings)
-}
-
-func program(_ path: String, _ imports: String) -> Target {
-    .executableTarget(
-        name: name(path), dependencies: targets(imports), path: path,
-        swiftSettings: path.hasSuffix("-bench") ? swiftSettings : unoptimized,
-        plugins: name(path) == "holdfast" ? [.plugin(name: "RecordCommit")] : [])
-}
-
-func tests(_ path: String, _ imports: String, data: [String] = []) -> Target {
-    .testTarget(
-        name: path == "Tests/Tidy" ? "TidyTests" : name(path), dependencies: targets(imports),
-        path: path, resources: data.map { .copy($0) }, swiftSettings: unoptimized + testIndex)
 }
 
 /// The toolchain's own swift-syntax libraries. They are found from the library that runs this
@@ -76,7 +80,7 @@ func shim(_ name: String, _ imports: String = "", links: [String] = []) -> Targe
         linkerSettings: links.map { .linkedLibrary($0) })
 }
 
-let all: [Target] = [
+let special: [Target] = [
     system("CRocksDB", apt: "librocksdb-dev"),
     system("COpenSSL", apt: "libssl-dev"),
     system("CZstd", apt: "libzstd-dev"),
@@ -113,403 +117,217 @@ let all: [Target] = [
         linkerSettings: [
             .unsafeFlags(["-L", syntaxLibraries, "-Xlinker", "-rpath=\(syntaxLibraries)"])
         ]),
-    module("Sources/Base/OrderedStorage", "Primitives"),
-    module("Sources/Base/Primitives", "CChecksum CHooks CUTF8Proc Macros"),
-    module("Sources/Base/Telemetry", "Primitives"),
-    module("Sources/Base/Wire", "Primitives"),
-
-    module("Sources/Core/APIDocuments", "Formats Primitives"),
-    module("Sources/Core/CachePolicy", "Primitives Wire"),
-    module(
-        "Sources/Core/Catalog",
-        "Formats HTTPSyntax Mail OrderedStorage Placement Primitives Signing Wire"),
-    module("Sources/Core/ChunkProtocol", "CISAL Placement Primitives Wire"),
-    module("Sources/Core/Consensus", "Primitives Wire"),
-    module("Sources/Core/Delta", "CChecksum Primitives"),
-    module("Sources/Core/Formats", "Primitives"),
-    module("Sources/Core/HTTPSyntax", "Primitives"),
-    module("Sources/Core/Health", "Primitives Wire"),
-    module("Sources/Core/Mail", "HTTPSyntax Primitives Telemetry"),
-    module("Sources/Core/OpenID", "Formats Primitives"),
-    module("Sources/Core/Placement", "Primitives Wire"),
-    module("Sources/Core/Signing", "Formats Primitives Wire"),
-    module("Sources/Core/SyncPlan", "OrderedStorage Primitives Wire"),
-
-    module("Sources/Runtime/Compression", "CZlib CZstd CZstdShim Primitives"),
-    module("Sources/Runtime/Cryptography", "COpenSSL COpenSSLShim IORuntime Primitives Signing"),
-    module("Sources/Runtime/CurlMail", "CCurlShim Mail Primitives Telemetry"),
-    module(
-        "Sources/Runtime/HTTPTransport",
-        "CNghttp2 Cryptography HTTPSyntax IORuntime Primitives Signing"),
-    module("Sources/Runtime/IORuntime", "CLinux Primitives"),
-    module("Sources/Runtime/PeerTransport", "Cryptography IORuntime Primitives Telemetry Wire"),
-    module("Sources/Runtime/RocksStore", "CRocksDB CRocksDBShim OrderedStorage Primitives"),
-
-    module(
-        "Sources/Cluster/ACME",
-        """
-        Catalog Cryptography Formats HTTPSyntax HTTPTransport IORuntime Primitives Telemetry Wire
-        """),
-    module(
-        "Sources/Cluster/ChunkStore",
-        "ChunkProtocol Formats Health IORuntime OrderedStorage Primitives Telemetry"),
-    module(
-        "Sources/Cluster/ClusterClient",
-        """
-        CachePolicy Catalog ChunkProtocol Cryptography HTTPTransport Health IORuntime OrderedStorage
-        PeerTransport Placement Primitives Signing Telemetry Wire
-        """),
-    module(
-        "Sources/Cluster/MetaNode",
-        """
-        ACME CachePolicy Catalog ChunkProtocol ClusterClient Consensus Cryptography Formats
-        HTTPSyntax HTTPTransport Health IORuntime Mail OpenID OrderedStorage PeerTransport Placement
-        Primitives Signing Telemetry Wire
-        """),
-    module(
-        "Sources/Cluster/StoreNode",
-        """
-        Catalog ChunkProtocol ChunkStore ClusterClient IORuntime PeerTransport Placement Primitives
-        Telemetry Wire
-        """),
-
-    module(
-        "Sources/Edge/CacheNode",
-        """
-        CachePolicy Catalog ClusterClient Cryptography EdgeNode FilesAPI Formats Gateway HTTPSyntax
-        HTTPTransport IORuntime ObjectAccess Primitives SignedURLs Signing Telemetry Wire
-        """),
-    module(
-        "Sources/Edge/DriveAccess",
-        """
-        CachePolicy Catalog ClusterClient Cryptography Formats IORuntime ObjectAccess Placement
-        Primitives Telemetry Wire
-        """),
-    module(
-        "Sources/Edge/EdgeNode",
-        """
-        Catalog ClusterClient Cryptography DriveAccess FilesAPI Gateway HTTPSyntax HTTPTransport
-        IORuntime NextcloudAPI ObjectAccess PeerTransport Primitives S3API SignedURLs Signing
-        Telemetry WebDAV WebUI Wire
-        """),
-    module(
-        "Sources/Edge/FilesAPI",
-        """
-        APIDocuments Catalog ClusterClient Compression Cryptography Delta DriveAccess Formats
-        Gateway HTTPSyntax HTTPTransport Health IORuntime ObjectAccess Placement Primitives Signing
-        Wire
-        """),
-    module(
-        "Sources/Edge/Gateway",
-        """
-        CachePolicy Catalog ClusterClient Compression Cryptography DriveAccess Formats HTTPSyntax
-        HTTPTransport IORuntime ObjectAccess Primitives Signing Telemetry Wire
-        """),
-    module(
-        "Sources/Edge/NextcloudAPI",
-        """
-        Catalog ClusterClient Cryptography DriveAccess Formats Gateway HTTPSyntax HTTPTransport
-        IORuntime ObjectAccess Primitives Telemetry WebDAV
-        """),
-    module(
-        "Sources/Edge/ObjectAccess",
-        """
-        CachePolicy Catalog ChunkProtocol ClusterClient Compression Cryptography IORuntime
-        PeerTransport Placement Primitives Telemetry Wire
-        """),
-    module(
-        "Sources/Edge/S3API",
-        """
-        Catalog Cryptography DriveAccess Formats Gateway HTTPSyntax HTTPTransport IORuntime
-        ObjectAccess Primitives Signing Wire
-        """),
-    module(
-        "Sources/Edge/SignedURLs",
-        """
-        Catalog ClusterClient Cryptography Formats Gateway HTTPSyntax HTTPTransport IORuntime
-        ObjectAccess Primitives Signing
-        """),
-    module(
-        "Sources/Edge/WebDAV",
-        """
-        Catalog Cryptography DriveAccess Formats Gateway HTTPSyntax HTTPTransport IORuntime
-        ObjectAccess Primitives
-        """),
-    module(
-        "Sources/Edge/WebUI",
-        """
-        Catalog Compression Cryptography DriveAccess Formats Gateway HTTPSyntax HTTPTransport
-        IORuntime ObjectAccess Primitives WebApp
-        """),
-
-    module(
-        "Sources/Client/Backup",
-        """
-        Catalog ChunkProtocol ClusterClient Compression Cryptography DriveAccess FileClient Formats
-        HTTPSyntax HTTPTransport Health IORuntime MetaNode ObjectAccess OrderedStorage PeerTransport
-        Placement Primitives Signing Telemetry Wire
-        """),
-    module(
-        "Sources/Client/FileClient",
-        """
-        APIDocuments Compression Cryptography Delta Formats HTTPSyntax HTTPTransport Health
-        IORuntime Primitives Signing Telemetry
-        """),
-    module("Sources/Client/Settings", "FileClient HTTPTransport IORuntime Primitives Telemetry"),
-    module(
-        "Sources/Client/SyncAgent",
-        "Cryptography FileClient Formats IORuntime OrderedStorage Primitives SyncPlan"),
-
-    module(
-        "Sources/Programs/Export",
-        """
-        Backup Catalog ChunkProtocol ChunkStore Consensus Cryptography IORuntime MetaNode
-        ObjectAccess OrderedStorage Placement Primitives Wire
-        """),
-    module(
-        "Sources/Programs/Node",
-        """
-        ACME Backup CacheNode CachePolicy Catalog ChunkProtocol ChunkStore ClusterClient Consensus
-        Cryptography DriveAccess EdgeNode Formats Gateway HTTPSyntax HTTPTransport Health IORuntime
-        Mail MetaNode ObjectAccess OrderedStorage PeerTransport Placement Primitives Settings
-        Signing StoreNode Telemetry Wire
-        """),
-    program(
-        "Sources/Programs/holdfast",
-        """
-        APIDocuments Backup CThumbnail Catalog ChunkStore ClusterClient Cryptography CurlMail
-        DriveAccess EdgeNode Export FileClient Formats Gateway HTTPTransport Health IORuntime Node
-        OrderedStorage Placement Primitives RocksStore Settings Signing StoreNode SyncAgent SyncPlan
-        Telemetry
-        """),
-
-    module(
-        "Sources/Testing/APITesting",
-        "Cryptography Formats HTTPSyntax HTTPTransport IORuntime Primitives Signing"),
-    module(
-        "Sources/Testing/ChaosKit",
-        """
-        APITesting ChunkProtocol FileClient Formats HTTPSyntax HTTPTransport Health IORuntime
-        Linearizability Primitives Telemetry
-        """),
-    module("Sources/Testing/RaftSimulation", "Consensus Primitives"),
-    module("Sources/Testing/Linearizability", "Formats Primitives"),
-    module(
-        "Sources/Testing/SimulatedRuntime",
-        "CHooks CSimulation Cryptography IORuntime OrderedStorage Primitives"),
-    module(
-        "Sources/Testing/Simulation",
-        """
-        APITesting CacheNode Catalog ChunkProtocol ChunkStore ClusterClient Consensus Cryptography
-        EdgeNode FileClient HTTPTransport IORuntime Linearizability Mail MetaNode Node ObjectAccess
-        OrderedStorage Placement Primitives Signing SimulatedRuntime StoreNode Telemetry Wire
-        """),
-    module(
-        "Sources/Testing/Workloads",
-        """
-        APIDocuments APITesting Backup Catalog ClusterClient Cryptography Export FileClient Formats
-        HTTPSyntax Health IORuntime MetaNode Node ObjectAccess Primitives SimulatedRuntime
-        Simulation SyncAgent Telemetry
-        """),
-    program(
-        "Sources/Testing/holdfast-bench",
-        "Catalog ClusterClient Formats IORuntime Node Placement Primitives Settings"),
-    program(
-        "Sources/Testing/holdfast-chaos",
-        "ChaosKit IORuntime Linearizability Primitives Settings"),
-    program(
-        "Sources/Testing/holdfast-fuzz",
-        """
-        APITesting Backup CFuzzing CachePolicy Catalog ChunkProtocol ChunkStore ClusterClient
-        Compression Consensus Cryptography Delta EdgeNode FileClient Formats HTTPSyntax
-        HTTPTransport Health IORuntime MetaNode NextcloudAPI Node ObjectAccess OpenID
-        OrderedStorage PeerTransport Placement Primitives S3API Settings Signing SimulatedRuntime
-        Simulation SyncAgent SyncPlan Telemetry WebDAV Wire Workloads
-        """),
-    program(
-        "Sources/Testing/holdfast-simulate",
-        "IORuntime Primitives RaftSimulation Settings SimulatedRuntime Simulation Workloads"),
-
-    module("Tests/Support/CatalogSupport", "Catalog OrderedStorage Primitives"),
-    module(
-        "Tests/Support/SimulatedAPI",
-        """
-        APITesting Catalog ClusterClient Cryptography DriveAccess Formats HTTPSyntax HTTPTransport
-        IORuntime MetaNode Node ObjectAccess Primitives Signing SimulatedRuntime Simulation Wire
-        """),
-    module("Tests/Support/MemoryIO", "IORuntime Primitives"),
-    module("Tests/Support/StoreContract", "OrderedStorage Primitives"),
-    module("Tests/Support/TestSupport", ""),
-    tests("Tests/Base/OrderedStorageTests", "OrderedStorage Primitives StoreContract"),
-    tests("Tests/Base/PrimitivesTests", "Primitives"),
-    tests("Tests/Base/TelemetryTests", "Primitives Telemetry"),
-    tests("Tests/Base/WireTests", "Primitives Wire"),
-    tests("Tests/Core/APIDocumentsTests", "APIDocuments Formats TestSupport"),
-    tests("Tests/Core/CachePolicyTests", "CachePolicy Primitives Wire"),
-    tests(
-        "Tests/Core/CatalogTests",
-        """
-        Catalog CatalogSupport ClusterClient Formats OrderedStorage PeerTransport Placement
-        Primitives Signing TestSupport Wire
-        """, data: ["Recordings"]),
-    tests("Tests/Core/ChunkProtocolTests", "ChunkProtocol Placement Primitives Wire"),
-    tests(
-        "Tests/Core/ConsensusTests",
-        "Consensus Primitives RaftSimulation TestSupport Wire", data: ["Scripts"]),
-    tests("Tests/Core/DeltaTests", "Cryptography Delta Primitives"),
-    tests("Tests/Core/FormatsTests", "Formats Primitives"),
-    tests("Tests/Core/HTTPSyntaxTests", "HTTPSyntax Primitives"),
-    tests("Tests/Core/HealthTests", "Health Primitives Wire"),
-    tests("Tests/Core/MailTests", "Mail Primitives"),
-    tests("Tests/Core/OpenIDTests", "Cryptography Formats OpenID Primitives"),
-    tests("Tests/Core/PlacementTests", "Placement Primitives Wire"),
-    tests("Tests/Core/SigningTests", "Cryptography Primitives Signing Wire"),
-    tests("Tests/Core/SyncPlanTests", "OrderedStorage Primitives SyncPlan TestSupport"),
-    tests("Tests/Runtime/CompressionTests", "Compression Primitives"),
-    tests("Tests/Runtime/CryptographyTests", "Cryptography IORuntime MemoryIO Primitives"),
-    tests(
-        "Tests/Runtime/HTTPTransportTests",
-        """
-        CNghttp2 Cryptography HTTPSyntax HTTPTransport IORuntime MemoryIO Primitives Signing
-        SimulatedRuntime
-        """),
-    tests("Tests/Runtime/IORuntimeTests", "CLinux IORuntime Primitives"),
-    tests(
-        "Tests/Runtime/PeerTransportTests",
-        "Cryptography IORuntime PeerTransport Primitives SimulatedRuntime Telemetry Wire"),
-    tests("Tests/Runtime/RocksStoreTests", "OrderedStorage Primitives RocksStore StoreContract"),
-    tests(
-        "Tests/Cluster/ChunkStoreTests",
-        """
-        Catalog ChunkProtocol ChunkStore Health IORuntime OrderedStorage PeerTransport Primitives
-        RocksStore SimulatedRuntime StoreNode Telemetry Wire
-        """),
-    tests(
-        "Tests/Cluster/ClusterClientTests",
-        """
-        CachePolicy Catalog CatalogSupport ChunkProtocol ClusterClient IORuntime OrderedStorage
-        PeerTransport Placement Primitives Signing SimulatedRuntime Telemetry TestSupport Wire
-        """),
-    tests(
-        "Tests/Cluster/MetaNodeTests",
-        """
-        Catalog CatalogSupport ChunkProtocol ClusterClient Consensus Cryptography Health IORuntime
-        MetaNode OrderedStorage PeerTransport Placement Primitives SimulatedRuntime Telemetry
-        TestSupport Wire
-        """),
-    tests(
-        "Tests/Edge/CacheNodeTests",
-        """
-        CacheNode Catalog ClusterClient Cryptography EdgeNode Formats Gateway HTTPSyntax
-        HTTPTransport IORuntime Node ObjectAccess Primitives Signing SimulatedAPI SimulatedRuntime
-        Simulation Telemetry Wire
-        """),
-    tests("Tests/Edge/DriveAccessTests", "Catalog DriveAccess"),
-    tests(
-        "Tests/Edge/EdgeNodeTests",
-        """
-        Catalog ClusterClient EdgeNode FilesAPI Formats Gateway HTTPSyntax HTTPTransport IORuntime
-        NextcloudAPI Node Primitives SignedURLs Signing SimulatedAPI SimulatedRuntime Simulation
-        WebDAV WebUI Wire
-        """),
-    tests(
-        "Tests/Edge/FilesAPITests",
-        """
-        APIDocuments Backup CacheNode Catalog ClusterClient Compression Cryptography Delta
-        DriveAccess EdgeNode FileClient FilesAPI Formats Gateway HTTPSyntax HTTPTransport Health
-        IORuntime Mail MetaNode Node ObjectAccess Primitives Signing SimulatedAPI SimulatedRuntime
-        Simulation Telemetry TestSupport Wire
-        """),
-    tests(
-        "Tests/Edge/GatewayTests",
-        "Catalog Cryptography Gateway HTTPSyntax IORuntime Primitives Signing"),
-    tests(
-        "Tests/Edge/NextcloudAPITests",
-        """
-        Catalog ClusterClient Cryptography Formats HTTPSyntax IORuntime MetaNode NextcloudAPI Node
-        Primitives SimulatedAPI SimulatedRuntime Simulation WebDAV Wire
-        """),
-    tests(
-        "Tests/Edge/ObjectAccessTests",
-        """
-        CachePolicy Catalog CatalogSupport ChunkProtocol ClusterClient Compression Cryptography
-        IORuntime ObjectAccess OrderedStorage PeerTransport Placement Primitives SimulatedRuntime
-        Telemetry Wire
-        """),
-    tests(
-        "Tests/Edge/S3APITests",
-        """
-        Catalog ClusterClient Cryptography EdgeNode Formats Gateway HTTPSyntax HTTPTransport Health
-        IORuntime Node ObjectAccess Primitives S3API Signing SimulatedAPI SimulatedRuntime
-        Simulation TestSupport Wire
-        """),
-    tests(
-        "Tests/Edge/SignedURLsTests",
-        """
-        Catalog ClusterClient Formats Gateway HTTPSyntax IORuntime ObjectAccess Primitives
-        SignedURLs Signing SimulatedRuntime
-        """),
-    tests(
-        "Tests/Edge/WebDAVTests",
-        """
-        Catalog ClusterClient DriveAccess Formats HTTPSyntax Node Primitives SimulatedAPI
-        SimulatedRuntime Simulation StoreNode Telemetry WebDAV
-        """),
-    tests(
-        "Tests/Client/BackupTests",
-        """
-        Backup Catalog ChunkProtocol ChunkStore ClusterClient Cryptography IORuntime MetaNode Node
-        OrderedStorage Placement Primitives SimulatedAPI SimulatedRuntime Simulation Telemetry
-        TestSupport Wire
-        """),
-    tests(
-        "Tests/Client/FileClientTests",
-        """
-        APIDocuments Backup Cryptography FileClient Formats HTTPSyntax HTTPTransport Health
-        IORuntime Primitives Signing SimulatedRuntime Telemetry
-        """),
-    tests(
-        "Tests/Client/SettingsTests",
-        "FileClient IORuntime Primitives Settings SimulatedRuntime Telemetry"),
-    tests(
-        "Tests/Programs/ClusterTests",
-        """
-        APITesting ChaosKit FileClient HTTPSyntax HTTPTransport Health IORuntime Linearizability
-        Primitives TestSupport holdfast
-        """),
-    tests(
-        "Tests/Programs/ExportTests",
-        """
-        Catalog ChunkStore ClusterClient Consensus Cryptography Export Formats IORuntime MetaNode
-        Node OrderedStorage Placement Primitives SimulatedAPI SimulatedRuntime Simulation
-        TestSupport Wire
-        """),
-    tests(
-        "Tests/Programs/NodeTests",
-        """
-        Catalog ClusterClient Cryptography EdgeNode Gateway HTTPTransport IORuntime MetaNode Node
-        ObjectAccess Placement Primitives Settings Signing SimulatedRuntime Simulation StoreNode
-        Telemetry TestSupport
-        """),
-    tests(
-        "Tests/Testing/SimulatedRuntimeTests",
-        "Cryptography IORuntime OrderedStorage Primitives SimulatedRuntime StoreContract"),
-    tests(
-        "Tests/Testing/SimulationTests",
-        """
-        CacheNode Catalog CatalogSupport ChunkProtocol ChunkStore ClusterClient Consensus
-        Cryptography DriveAccess EdgeNode FileClient Formats HTTPSyntax Health IORuntime
-        Linearizability MetaNode Node ObjectAccess OrderedStorage PeerTransport Placement Primitives
-        SimulatedAPI SimulatedRuntime Simulation StoreNode Telemetry TestSupport Wire
-        """),
-    tests(
-        "Tests/Testing/WorkloadsTests",
-        """
-        APITesting Catalog FileClient Formats IORuntime MetaNode ObjectAccess Primitives
-        SimulatedRuntime Simulation StoreNode SyncAgent Telemetry TestSupport Workloads
-        """),
-    tests("Tests/Tidy", "TestSupport", data: ["banned-terms.txt"]),
 ]
+
+/// The other targets. Each path is followed by the modules that the target imports.
+let table = """
+    Sources/Base/OrderedStorage: Primitives
+    Sources/Base/Primitives: CChecksum CHooks CUTF8Proc Macros
+    Sources/Base/Telemetry: Primitives
+    Sources/Base/Wire: Primitives
+
+    Sources/Core/APIDocuments: Formats Primitives
+    Sources/Core/CachePolicy: Primitives Wire
+    Sources/Core/Catalog: Formats HTTPSyntax Mail OrderedStorage Placement Primitives Signing Wire
+    Sources/Core/ChunkProtocol: CISAL Placement Primitives Wire
+    Sources/Core/Consensus: Primitives Wire
+    Sources/Core/Delta: CChecksum Primitives
+    Sources/Core/Formats: Primitives
+    Sources/Core/HTTPSyntax: Primitives
+    Sources/Core/Health: Primitives Wire
+    Sources/Core/Mail: HTTPSyntax Primitives Telemetry
+    Sources/Core/OpenID: Formats Primitives
+    Sources/Core/Placement: Primitives Wire
+    Sources/Core/Signing: Formats Primitives Wire
+    Sources/Core/SyncPlan: OrderedStorage Primitives Wire
+
+    Sources/Runtime/Compression: CZlib CZstd CZstdShim Primitives
+    Sources/Runtime/Cryptography: COpenSSL COpenSSLShim IORuntime Primitives Signing
+    Sources/Runtime/CurlMail: CCurlShim Mail Primitives Telemetry
+    Sources/Runtime/HTTPTransport: CNghttp2 Cryptography HTTPSyntax IORuntime Primitives Signing
+    Sources/Runtime/IORuntime: CLinux Primitives
+    Sources/Runtime/PeerTransport: Cryptography IORuntime Primitives Telemetry Wire
+    Sources/Runtime/RocksStore: CRocksDB CRocksDBShim OrderedStorage Primitives
+
+    Sources/Cluster/ACME: Catalog Cryptography Formats HTTPSyntax HTTPTransport IORuntime Primitives
+        Telemetry Wire
+    Sources/Cluster/ChunkStore: ChunkProtocol Formats Health IORuntime OrderedStorage Primitives
+        Telemetry
+    Sources/Cluster/ClusterClient: CachePolicy Catalog ChunkProtocol Cryptography HTTPTransport
+        Health IORuntime OrderedStorage PeerTransport Placement Primitives Signing Telemetry Wire
+    Sources/Cluster/MetaNode: ACME CachePolicy Catalog ChunkProtocol ClusterClient Consensus
+        Cryptography Formats HTTPSyntax HTTPTransport Health IORuntime Mail OpenID OrderedStorage
+        PeerTransport Placement Primitives Signing Telemetry Wire
+    Sources/Cluster/StoreNode: Catalog ChunkProtocol ChunkStore ClusterClient IORuntime
+        PeerTransport Placement Primitives Telemetry Wire
+
+    Sources/Edge/CacheNode: CachePolicy Catalog ClusterClient Cryptography EdgeNode FilesAPI Formats
+        Gateway HTTPSyntax HTTPTransport IORuntime ObjectAccess Primitives SignedURLs Signing
+        Telemetry Wire
+    Sources/Edge/DriveAccess: CachePolicy Catalog ClusterClient Cryptography Formats IORuntime
+        ObjectAccess Placement Primitives Telemetry Wire
+    Sources/Edge/EdgeNode: Catalog ClusterClient Cryptography DriveAccess FilesAPI Gateway
+        HTTPSyntax HTTPTransport IORuntime NextcloudAPI ObjectAccess PeerTransport Primitives S3API
+        SignedURLs Signing Telemetry WebDAV WebUI Wire
+    Sources/Edge/FilesAPI: APIDocuments Catalog ClusterClient Compression Cryptography Delta
+        DriveAccess Formats Gateway HTTPSyntax HTTPTransport Health IORuntime ObjectAccess Placement
+        Primitives Signing Wire
+    Sources/Edge/Gateway: CachePolicy Catalog ClusterClient Compression Cryptography DriveAccess
+        Formats HTTPSyntax HTTPTransport IORuntime ObjectAccess Primitives Signing Telemetry Wire
+    Sources/Edge/NextcloudAPI: Catalog ClusterClient Cryptography DriveAccess Formats Gateway
+        HTTPSyntax HTTPTransport IORuntime ObjectAccess Primitives Telemetry WebDAV
+    Sources/Edge/ObjectAccess: CachePolicy Catalog ChunkProtocol ClusterClient Compression
+        Cryptography IORuntime PeerTransport Placement Primitives Telemetry Wire
+    Sources/Edge/S3API: Catalog Cryptography DriveAccess Formats Gateway HTTPSyntax HTTPTransport
+        IORuntime ObjectAccess Primitives Signing Wire
+    Sources/Edge/SignedURLs: Catalog ClusterClient Cryptography Formats Gateway HTTPSyntax
+        HTTPTransport IORuntime ObjectAccess Primitives Signing
+    Sources/Edge/WebDAV: Catalog Cryptography DriveAccess Formats Gateway HTTPSyntax HTTPTransport
+        IORuntime ObjectAccess Primitives
+    Sources/Edge/WebUI: Catalog Compression Cryptography DriveAccess Formats Gateway HTTPSyntax
+        HTTPTransport IORuntime ObjectAccess Primitives WebApp
+
+    Sources/Client/Backup: Catalog ChunkProtocol ClusterClient Compression Cryptography DriveAccess
+        FileClient Formats HTTPSyntax HTTPTransport Health IORuntime MetaNode ObjectAccess
+        OrderedStorage PeerTransport Placement Primitives Signing Telemetry Wire
+    Sources/Client/FileClient: APIDocuments Compression Cryptography Delta Formats HTTPSyntax
+        HTTPTransport Health IORuntime Primitives Signing Telemetry
+    Sources/Client/Settings: FileClient HTTPTransport IORuntime Primitives Telemetry
+    Sources/Client/SyncAgent: Cryptography FileClient Formats IORuntime OrderedStorage Primitives
+        SyncPlan
+
+    Sources/Programs/Export: Backup Catalog ChunkProtocol ChunkStore Consensus Cryptography
+        IORuntime MetaNode ObjectAccess OrderedStorage Placement Primitives Wire
+    Sources/Programs/Node: ACME Backup CacheNode CachePolicy Catalog ChunkProtocol ChunkStore
+        ClusterClient Consensus Cryptography DriveAccess EdgeNode Formats Gateway HTTPSyntax
+        HTTPTransport Health IORuntime Mail MetaNode ObjectAccess OrderedStorage PeerTransport
+        Placement Primitives Settings Signing StoreNode Telemetry Wire
+    Sources/Programs/holdfast: APIDocuments Backup CThumbnail Catalog ChunkStore ClusterClient
+        Cryptography CurlMail DriveAccess EdgeNode Export FileClient Formats Gateway HTTPTransport
+        Health IORuntime Node OrderedStorage Placement Primitives RocksStore Settings Signing
+        StoreNode SyncAgent SyncPlan Telemetry
+
+    Sources/Testing/APITesting: Cryptography Formats HTTPSyntax HTTPTransport IORuntime Primitives
+        Signing
+    Sources/Testing/ChaosKit: APITesting ChunkProtocol FileClient Formats HTTPSyntax HTTPTransport
+        Health IORuntime Linearizability Primitives Telemetry
+    Sources/Testing/RaftSimulation: Consensus Primitives
+    Sources/Testing/Linearizability: Formats Primitives
+    Sources/Testing/SimulatedRuntime: CHooks CSimulation Cryptography IORuntime OrderedStorage
+        Primitives
+    Sources/Testing/Simulation: APITesting CacheNode Catalog ChunkProtocol ChunkStore ClusterClient
+        Consensus Cryptography EdgeNode FileClient HTTPTransport IORuntime Linearizability Mail
+        MetaNode Node ObjectAccess OrderedStorage Placement Primitives Signing SimulatedRuntime
+        StoreNode Telemetry Wire
+    Sources/Testing/Workloads: APIDocuments APITesting Backup Catalog ClusterClient Cryptography
+        Export FileClient Formats HTTPSyntax Health IORuntime MetaNode Node ObjectAccess Primitives
+        SimulatedRuntime Simulation SyncAgent Telemetry
+    Sources/Testing/holdfast-bench: Catalog ClusterClient Formats IORuntime Node Placement
+        Primitives Settings
+    Sources/Testing/holdfast-chaos: ChaosKit IORuntime Linearizability Primitives Settings
+    Sources/Testing/holdfast-fuzz: APITesting Backup CFuzzing CachePolicy Catalog ChunkProtocol
+        ChunkStore ClusterClient Compression Consensus Cryptography Delta EdgeNode FileClient
+        Formats HTTPSyntax HTTPTransport Health IORuntime MetaNode NextcloudAPI Node ObjectAccess
+        OpenID OrderedStorage PeerTransport Placement Primitives S3API Settings Signing
+        SimulatedRuntime Simulation SyncAgent SyncPlan Telemetry WebDAV Wire Workloads
+    Sources/Testing/holdfast-simulate: IORuntime Primitives RaftSimulation Settings SimulatedRuntime
+        Simulation Workloads
+
+    Tests/Support/CatalogSupport: Catalog OrderedStorage Primitives
+    Tests/Support/SimulatedAPI: APITesting Catalog ClusterClient Cryptography DriveAccess Formats
+        HTTPSyntax HTTPTransport IORuntime MetaNode Node ObjectAccess Primitives Signing
+        SimulatedRuntime Simulation Wire
+    Tests/Support/MemoryIO: IORuntime Primitives
+    Tests/Support/StoreContract: OrderedStorage Primitives
+    Tests/Support/TestSupport:
+    Tests/Base/OrderedStorageTests: OrderedStorage Primitives StoreContract
+    Tests/Base/PrimitivesTests: Primitives
+    Tests/Base/TelemetryTests: Primitives Telemetry
+    Tests/Base/WireTests: Primitives Wire
+    Tests/Core/APIDocumentsTests: APIDocuments Formats TestSupport
+    Tests/Core/CachePolicyTests: CachePolicy Primitives Wire
+    Tests/Core/CatalogTests: Catalog CatalogSupport ClusterClient Formats OrderedStorage
+        PeerTransport Placement Primitives Signing TestSupport Wire
+    Tests/Core/ChunkProtocolTests: ChunkProtocol Placement Primitives Wire
+    Tests/Core/ConsensusTests: Consensus Primitives RaftSimulation TestSupport Wire
+    Tests/Core/DeltaTests: Cryptography Delta Primitives
+    Tests/Core/FormatsTests: Formats Primitives
+    Tests/Core/HTTPSyntaxTests: HTTPSyntax Primitives
+    Tests/Core/HealthTests: Health Primitives Wire
+    Tests/Core/MailTests: Mail Primitives
+    Tests/Core/OpenIDTests: Cryptography Formats OpenID Primitives
+    Tests/Core/PlacementTests: Placement Primitives Wire
+    Tests/Core/SigningTests: Cryptography Primitives Signing Wire
+    Tests/Core/SyncPlanTests: OrderedStorage Primitives SyncPlan TestSupport
+    Tests/Runtime/CompressionTests: Compression Primitives
+    Tests/Runtime/CryptographyTests: Cryptography IORuntime MemoryIO Primitives
+    Tests/Runtime/HTTPTransportTests: CNghttp2 Cryptography HTTPSyntax HTTPTransport IORuntime
+        MemoryIO Primitives Signing SimulatedRuntime
+    Tests/Runtime/IORuntimeTests: CLinux IORuntime Primitives
+    Tests/Runtime/PeerTransportTests: Cryptography IORuntime PeerTransport Primitives
+        SimulatedRuntime Telemetry Wire
+    Tests/Runtime/RocksStoreTests: OrderedStorage Primitives RocksStore StoreContract
+    Tests/Cluster/ChunkStoreTests: Catalog ChunkProtocol ChunkStore Health IORuntime OrderedStorage
+        PeerTransport Primitives RocksStore SimulatedRuntime StoreNode Telemetry Wire
+    Tests/Cluster/ClusterClientTests: CachePolicy Catalog CatalogSupport ChunkProtocol ClusterClient
+        IORuntime OrderedStorage PeerTransport Placement Primitives Signing SimulatedRuntime
+        Telemetry TestSupport Wire
+    Tests/Cluster/MetaNodeTests: Catalog CatalogSupport ChunkProtocol ClusterClient Consensus
+        Cryptography Health IORuntime MetaNode OrderedStorage PeerTransport Placement Primitives
+        SimulatedRuntime Telemetry TestSupport Wire
+    Tests/Edge/CacheNodeTests: CacheNode Catalog ClusterClient Cryptography EdgeNode Formats Gateway
+        HTTPSyntax HTTPTransport IORuntime Node ObjectAccess Primitives Signing SimulatedAPI
+        SimulatedRuntime Simulation Telemetry Wire
+    Tests/Edge/DriveAccessTests: Catalog DriveAccess
+    Tests/Edge/EdgeNodeTests: Catalog ClusterClient EdgeNode FilesAPI Formats Gateway HTTPSyntax
+        HTTPTransport IORuntime NextcloudAPI Node Primitives SignedURLs Signing SimulatedAPI
+        SimulatedRuntime Simulation WebDAV WebUI Wire
+    Tests/Edge/FilesAPITests: APIDocuments Backup CacheNode Catalog ClusterClient Compression
+        Cryptography Delta DriveAccess EdgeNode FileClient FilesAPI Formats Gateway HTTPSyntax
+        HTTPTransport Health IORuntime Mail MetaNode Node ObjectAccess Primitives Signing
+        SimulatedAPI SimulatedRuntime Simulation Telemetry TestSupport Wire
+    Tests/Edge/GatewayTests: Catalog Cryptography Gateway HTTPSyntax IORuntime Primitives Signing
+    Tests/Edge/NextcloudAPITests: Catalog ClusterClient Cryptography Formats HTTPSyntax IORuntime
+        MetaNode NextcloudAPI Node Primitives SimulatedAPI SimulatedRuntime Simulation WebDAV Wire
+    Tests/Edge/ObjectAccessTests: CachePolicy Catalog CatalogSupport ChunkProtocol ClusterClient
+        Compression Cryptography IORuntime ObjectAccess OrderedStorage PeerTransport Placement
+        Primitives SimulatedRuntime Telemetry Wire
+    Tests/Edge/S3APITests: Catalog ClusterClient Cryptography EdgeNode Formats Gateway HTTPSyntax
+        HTTPTransport Health IORuntime Node ObjectAccess Primitives S3API Signing SimulatedAPI
+        SimulatedRuntime Simulation TestSupport Wire
+    Tests/Edge/SignedURLsTests: Catalog ClusterClient Formats Gateway HTTPSyntax IORuntime
+        ObjectAccess Primitives SignedURLs Signing SimulatedRuntime
+    Tests/Edge/WebDAVTests: Catalog ClusterClient DriveAccess Formats HTTPSyntax Node Primitives
+        SimulatedAPI SimulatedRuntime Simulation StoreNode Telemetry WebDAV
+    Tests/Client/BackupTests: Backup Catalog ChunkProtocol ChunkStore ClusterClient Cryptography
+        IORuntime MetaNode Node OrderedStorage Placement Primitives SimulatedAPI SimulatedRuntime
+        Simulation Telemetry TestSupport Wire
+    Tests/Client/FileClientTests: APIDocuments Backup Cryptography FileClient Formats HTTPSyntax
+        HTTPTransport Health IORuntime Primitives Signing SimulatedRuntime Telemetry
+    Tests/Client/SettingsTests: FileClient IORuntime Primitives Settings SimulatedRuntime Telemetry
+    Tests/Programs/ClusterTests: APITesting ChaosKit FileClient HTTPSyntax HTTPTransport Health
+        IORuntime Linearizability Primitives TestSupport holdfast
+    Tests/Programs/ExportTests: Catalog ChunkStore ClusterClient Consensus Cryptography Export
+        Formats IORuntime MetaNode Node OrderedStorage Placement Primitives SimulatedAPI
+        SimulatedRuntime Simulation TestSupport Wire
+    Tests/Programs/NodeTests: Catalog ClusterClient Cryptography EdgeNode Gateway HTTPTransport
+        IORuntime MetaNode Node ObjectAccess Placement Primitives Settings Signing SimulatedRuntime
+        Simulation StoreNode Telemetry TestSupport
+    Tests/Testing/SimulatedRuntimeTests: Cryptography IORuntime OrderedStorage Primitives
+        SimulatedRuntime StoreContract
+    Tests/Testing/SimulationTests: CacheNode Catalog CatalogSupport ChunkProtocol ChunkStore
+        ClusterClient Consensus Cryptography DriveAccess EdgeNode FileClient Formats HTTPSyntax
+        Health IORuntime Linearizability MetaNode Node ObjectAccess OrderedStorage PeerTransport
+        Placement Primitives SimulatedAPI SimulatedRuntime Simulation StoreNode Telemetry
+        TestSupport Wire
+    Tests/Testing/WorkloadsTests: APITesting Catalog FileClient Formats IORuntime MetaNode
+        ObjectAccess Primitives SimulatedRuntime Simulation StoreNode SyncAgent Telemetry
+        TestSupport Workloads
+    Tests/Tidy: TestSupport
+    """
+
+let all =
+    special + table.matches(of: #/(\S+):((?:\s+\w++(?!/))*)/#).map { target("\($0.1)", "\($0.2)") }
 
 /// The named targets and everything that they depend on, in their original order.
 func closure(of names: [String], in all: [Target]) -> [Target] {

@@ -23,7 +23,7 @@ struct ImportTests {
     private var layer: [String: String] = [:]
 
     init() throws {
-        let row = try Regex(#"(?:module|program|tests)\(\s*"([\w/-]+)",\s*(?:"""|")([^"]*)"#)
+        let row = try Regex(#"\n    (\w+/[\w/-]+):((?:\s+\w++(?!/))*)"#)
         self.targets = try Checkout.text("Package.swift").matches(of: row).map { match in
             let names = (match[2].substring ?? "").split(whereSeparator: \.isWhitespace)
             return Target(
