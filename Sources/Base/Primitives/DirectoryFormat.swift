@@ -1,7 +1,7 @@
 /// The format of a node's data directory as a whole.
 public enum DirectoryFormat {
     /// The end of the directory's `node` file.
-    public static let suffix = " format 4"
+    public static let suffix = " format 1"
 
     /// Returns the error message for a directory in another format.
     public static func refusal(of directory: String) -> String {

@@ -9,7 +9,7 @@ import Wire
 @Memberwise struct Hello: WireMessage, Equatable {
     /// The version of the transport. Different ones refuse to connect, so it doesn't change with
     /// releases: new messages and formats are introduced by a `ClusterVersion`.
-    static let currentVersion: UInt16 = 5
+    static let currentVersion: UInt16 = 1
 
     var version: UInt16 = Hello.currentVersion
     var lane: Lane

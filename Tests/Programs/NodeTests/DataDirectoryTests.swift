@@ -20,7 +20,7 @@ import Testing
         return disk
     }
 
-    private var ours: String { "cluster \(Hex.encode(Self.clusterBytes)) node 1 format 4" }
+    private var ours: String { "cluster \(Hex.encode(Self.clusterBytes)) node 1 format 1" }
 
     private func withParts() throws -> DataDirectory {
         DataDirectory(
@@ -95,7 +95,7 @@ import Testing
         case gone
     }
 
-    private static let foreign = "cluster 00 node 1 format 4"
+    private static let foreign = "cluster 00 node 1 format 1"
 
     @Test(arguments: [
         // A first start, a later start, and a start after a crash between the two markers.
@@ -211,7 +211,7 @@ import Testing
         #expect(DiskFailureRecord(text: text) == DiskFailureRecord(.open, reason: text))
     }
 
-    @Test(arguments: ["", " format 3", " format 5"])
+    @Test(arguments: ["", " format 0", " format 2"])
     func `a directory in another format is refused and left unchanged`(format: String) throws {
         let disk = try self.disk()
         let marker = Array("cluster \(Hex.encode(Self.clusterBytes)) node 1\(format)".utf8)

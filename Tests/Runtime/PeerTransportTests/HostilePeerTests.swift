@@ -10,7 +10,7 @@ import Wire
 /// A peer with a valid certificate that sends handwritten, invalid frames.
 @Suite struct HostilePeerTests {
     /// The hello of node 1 to node 2 on the control lane, written from the format's description.
-    static func hello(cluster: ClusterID, version: UInt16 = 5) -> [UInt8] {
+    static func hello(cluster: ClusterID, version: UInt16 = 1) -> [UInt8] {
         var writer = ByteWriter()
         writer.write(version)
         writer.write(UInt8(1))
