@@ -51,12 +51,14 @@ struct TTLCacheLoadTests {
                     key, in: world.environment, deadline: world.loop.now, bypassCache: true
                 ) { mebibytes }
             }
+            try await load("small", mebibytes: 0)
             for key in ["a", "b", "b", "b"] { try await load(key, mebibytes: 8) }
             cache.forget("b")
             try await load("c", mebibytes: 8)
             #expect(cache.lastValue("a") == 8)
             try await load("c", mebibytes: 9)
             #expect(cache.lastValue("a") == nil && cache.lastValue("c") == 9)
+            #expect(cache.lastValue("small") == 0)
         }
     }
 

@@ -80,7 +80,7 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
         case wait(load: UInt64, until: Instant)
     }
 
-    /// The total size of the values at which the cache is cleared.
+    /// The total size of the values at which the large ones are evicted.
     @usableFromInline static var maxBytes: Int { 16 << 20 }
 
     @usableFromInline let lifetime: Duration
@@ -360,10 +360,12 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
                 state.negativeKeys = []
             }
             state.negativeKeys.insert(key)
-        } else if state.cached.count - state.negativeKeys.count >= self.maxEntries
-            || state.sizeBytes + sizeBytes > Self.maxBytes
-        {
+        } else if state.cached.count - state.negativeKeys.count >= self.maxEntries {
             (state.cached, state.negativeKeys, state.sizeBytes) = ([:], [], 0)
+        } else if state.sizeBytes + sizeBytes > Self.maxBytes {
+            // One tenant's large values must not evict the small ones of all others.
+            let share = Self.maxBytes / 2 / max(1, state.cached.count)
+            for (key, entry) in state.cached where entry.sizeBytes >= share { state.remove(key) }
         }
         state.cached[key] = Entry(value: value, loadedAt: loadedAt, sizeBytes: sizeBytes)
         state.sizeBytes += sizeBytes
