@@ -74,9 +74,11 @@ import Testing
     }
 
     @Test func `every shared kind of error has exactly one S3 code`() {
+        var codes: Set<String> = []
         for kind in Refusal.Kind.allCases where kind != .protocolSpecific {
             let refusal = S3Refusal(kind)
             #expect(S3ErrorCode(rawValue: refusal.code) == nil, "\(kind)")
+            #expect(codes.insert(refusal.code).inserted, "\(kind)")
             let status = kind == .overloaded ? .unavailable : kind.status
             #expect(refusal.status == status && refusal.message == kind.message)
         }
