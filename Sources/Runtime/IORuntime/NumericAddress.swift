@@ -62,10 +62,14 @@ final class NameLookup: TimerTarget, @unchecked Sendable {
     ///
     /// Each lookup has its own thread. In a pool, the names of dead peers, whose lookups can block
     /// for many seconds, would keep those of live ones waiting.
+    ///
+    /// - Parameter isTrusted: Whether the operator chose the name. Others get half of the lookups,
+    ///   so that a user's hanging names can't cut the node off from its peers.
     static func addresses(
-        of name: SocketAddress, on loop: EpollLoop, deadline: Instant
+        of name: SocketAddress, isTrusted: Bool, on loop: EpollLoop, deadline: Instant
     ) async throws(StreamError) -> [NumericAddress] {
-        guard Self.running.add(1, ordering: .relaxed).newValue <= Self.maxRunning else {
+        let limit = isTrusted ? Self.maxRunning : Self.maxRunning / 2
+        guard Self.running.add(1, ordering: .relaxed).newValue <= limit else {
             Self.running.subtract(1, ordering: .relaxed)
             throw .system(call: "getaddrinfo", errno: EAGAIN)
         }
