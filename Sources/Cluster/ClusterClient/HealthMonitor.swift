@@ -111,15 +111,10 @@ package struct HealthMonitor: Sendable {
     ) async -> ClusterStatus {
         let (cluster, asked) = (self.cluster, self.cluster.environment.now)
         let (head, voters) = (summary?.encoded ?? [], cluster.systemVoters)
-        let reports = await withTaskGroup(of: NodeReport?.self) { group -> [NodeReport] in
-            for member in known.nodes {
-                let head = voters.contains(NodeID(member.id)) ? [] : head
-                group.addTask {
-                    await self.report(of: member, head, by: asked + ReportTable.timeout)
-                }
-            }
-            return await group.reduce(into: []) { if let report = $1 { $0.append(report) } }
-        }
+        let reports = await known.nodes.concurrentMap { member in
+            let head = voters.contains(NodeID(member.id)) ? [] : head
+            return await self.report(of: member, head, by: asked + ReportTable.timeout)
+        }.compactMap { $0 }
         let gone = Set(known.nodes.map(\.id).filter { !cluster.isLive(NodeID($0)) })
         let removed = Set(cluster.state.withLock { $0.index.removed }.map(\.rawValue))
         let now = cluster.environment.now

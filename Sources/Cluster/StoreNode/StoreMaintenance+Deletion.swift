@@ -28,14 +28,10 @@ extension StoreMaintenance {
                 asked[holder.node, default: []].append(key.with(holder.fragment))
             }
         }
-        let doubtful = await withTaskGroup(of: [ChunkKey].self) { calls in
-            for (node, records) in asked.sorted(by: { $0.key < $1.key }) {
-                calls.addTask { await self.unconfirmed(records, in: group, on: node) }
-            }
-            return await calls.reduce(into: Set<ChunkKey>()) {
-                $0.formUnion($1.map { $0.with(nil) })
-            }
+        let unconfirmed = await asked.sorted { $0.key < $1.key }.concurrentMap { node, records in
+            await self.unconfirmed(records, in: group, on: node)
         }
+        let doubtful = Set(unconfirmed.joined().map { $0.with(nil) })
         let done = plans.filter {
             $1 == .keep || $1 != .postpone && !doubtful.contains($0.with(nil))
         }

@@ -283,15 +283,10 @@ package final class StoreMaintenance: Sendable {
             holders.formUnion(row.keptRecords.flatMap(\.holders))
         }
         let (cluster, deadline) = (self.cluster, self.deadline)
-        return await withTaskGroup(of: NodeID?.self) { group in
-            for holder in holders.sorted() {
-                group.addTask {
-                    let status = await cluster.storeStatus(of: holder, by: deadline)
-                    return status?.isComplete == true ? holder : nil
-                }
-            }
-            return await group.reduce(into: []) { if let holder = $1 { $0.insert(holder) } }
+        let complete = await holders.sorted().concurrentMap { holder -> NodeID? in
+            await cluster.storeStatus(of: holder, by: deadline)?.isComplete == true ? holder : nil
         }
+        return Set(complete.compactMap { $0 })
     }
 
     private func mark(_ chunks: [ChunkKey], in group: GroupID) async throws {

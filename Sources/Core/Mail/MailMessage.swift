@@ -58,9 +58,7 @@ import Primitives
                 "Content-Transfer-Encoding: base64", "",
             ]
             let bytes = Array(text.utf8)
-            lines += stride(from: 0, to: bytes.count, by: Self.base64LineBytes).map {
-                Base64.encode(Array(bytes[$0...].prefix(Self.base64LineBytes)))
-            }
+            lines += bytes.batches(of: Self.base64LineBytes).map { Base64.encode($0) }
         }
         return Array((lines + ["--\(Self.boundary)--", ""]).joined(separator: "\r\n").utf8)
     }

@@ -31,7 +31,7 @@ extension DriveAccess {
         }
         var results = items.map { Result<LocatedItem, any Error>.success($0.located) }
         for (_, round) in rounds.sorted(by: { $0.key < $1.key }) {
-            let restored = await Self.concurrently(round) { index in
+            let restored = await round.concurrentResults(limit: DriveAccess.maxCalls) { index in
                 try await self.drive(items[index].drive, for: subject)
                     .restoreUnlessPresent(items[index].located.item.number)
             }

@@ -117,29 +117,8 @@ package final class DriveAccess: Sendable {
         }
     }
 
-    /// Makes a call for each input, several at a time, and returns the results in the inputs'
-    /// order.
-    ///
-    /// - Parameter limit: The maximum number of calls in flight. A group commits them in batches.
-    package static func concurrently<Input: Sendable, Output: Sendable>(
-        _ inputs: [Input], limit: Int = 64,
-        call: @escaping @Sendable (Input) async throws -> Output
-    ) async -> [Result<Output, any Error>] {
-        await withTaskGroup(of: (Int, Result<Output, any Error>).self) { group in
-            var results: [(Int, Result<Output, any Error>)] = []
-            for (index, input) in inputs.enumerated() {
-                if index >= limit, let result = await group.next() { results.append(result) }
-                group.addTask {
-                    do {
-                        let output = try await call(input)
-                        return (index, .success(output))
-                    } catch { return (index, .failure(error)) }
-                }
-            }
-            for await result in group { results.append(result) }
-            return results.sorted { $0.0 < $1.0 }.map { $0.1 }
-        }
-    }
+    /// The default number of calls that one request has in flight. A group commits them in batches.
+    package static let maxCalls = 64
 
     // MARK: Finding
 

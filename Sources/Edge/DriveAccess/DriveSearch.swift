@@ -78,7 +78,7 @@ package struct DriveSearch: Sendable {
         while !rest.isEmpty {
             let batch = Array(rest.prefix(Self.drivesAtOnce))
             rest = rest.dropFirst(batch.count)
-            let answers = await DriveAccess.concurrently(batch) {
+            let answers = await batch.concurrentResults(limit: DriveAccess.maxCalls) {
                 query in
                 try await self.answer(query, deadline)
             }
@@ -101,7 +101,7 @@ package struct DriveSearch: Sendable {
         if let folders { return folders.included }
         let deadline = self.groupDeadline(deadline)
         let recipients = [self.subject.user] + self.subject.teams.map(\.team)
-        let answers = await DriveAccess.concurrently(recipients) {
+        let answers = await recipients.concurrentResults(limit: DriveAccess.maxCalls) {
             (recipient) async throws -> ([BucketName: String], [DriveItem]) in
             var subject = Subject(self.subject.user)
             subject.teams = self.subject.teams.filter { $0.team == recipient }

@@ -116,13 +116,13 @@ package struct FolderRewind: Sendable {
             let rounds = plan.rounds
             job.items = job.totalItems - min(job.totalItems, UInt64(rounds.joined().count))
             var (haveMovesFailed, nextExtension) = (false, self.drives.environment.now)
-            for batch in rounds.flatMap(Self.batches) {
+            for batch in rounds.flatMap({ $0.batches(of: Self.batchSteps) }) {
                 let subject = try await self.user.current(deadline: self.deadline)
                 if plan.mayEvictHistory, nextExtension <= self.drives.environment.now {
                     nextExtension = self.drives.environment.now + ExtendAllowance.duration / 2
                     try await self.extendAllowance(by: subject)
                 }
-                let results = await DriveAccess.concurrently(Array(batch)) {
+                let results = await batch.concurrentResults(limit: DriveAccess.maxCalls) {
                     [haveMovesFailed] step in
                     // The folder may still contain something that belongs elsewhere.
                     if haveMovesFailed, case .remove(_, _, needsMoves: true) = step {
@@ -155,12 +155,6 @@ package struct FolderRewind: Sendable {
         let path = ItemPath(from: self.folder.number)
         _ = try await self.drives.change(
             ExtendAllowance(for: path, in: self.folder.drive, by: subject), deadline: self.deadline)
-    }
-
-    private static func batches(of round: [RewindPlan.Step]) -> [ArraySlice<RewindPlan.Step>] {
-        stride(from: 0, to: round.count, by: Self.batchSteps).map {
-            round[$0...].prefix(Self.batchSteps)
-        }
     }
 
     private func take(_ step: RewindPlan.Step, by subject: Subject) async throws {

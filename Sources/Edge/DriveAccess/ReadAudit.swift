@@ -167,8 +167,7 @@ package final class ReadAudit: Sendable {
         // As the system, or readers could evade the log by filling their own queue.
         loop.spawn {
             defer { self.inFlight.release(ticket) }
-            for start in stride(from: 0, to: entries.count, by: limit) {
-                let part = Array(entries[start...].prefix(limit))
+            for part in entries.batches(of: limit) {
                 do {
                     _ = try await self.objects.metadata.submit(
                         RecordAudit(part, in: drive), deadline: deadline)

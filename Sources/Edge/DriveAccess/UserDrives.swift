@@ -1,5 +1,6 @@
 import Catalog
 import ClusterClient
+import IORuntime
 import ObjectAccess
 import Primitives
 
@@ -109,7 +110,7 @@ package struct UserDrives: Sendable {
 
     /// Looks up items, including deleted ones. Returns a result for each, in the given order.
     package func find(_ items: [DriveItem]) async -> [Result<LocatedItem, any Error>] {
-        await DriveAccess.concurrently(items) { item in
+        await items.concurrentResults(limit: DriveAccess.maxCalls) { item in
             try await self.access.find(
                 ItemPath(from: item.number), in: item.drive, for: self.subject,
                 deadline: self.deadline

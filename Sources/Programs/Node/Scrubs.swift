@@ -61,12 +61,9 @@ package struct Scrubs: Sendable {
     ///   to.
     package func reports(starting: (NodeID) -> Bool = { _ in false }) async -> [Report] {
         let requests = self.stores.map { ($0, starting($0)) }
-        return await withTaskGroup(of: Report.self) { group in
-            for (node, starts) in requests {
-                group.addTask { Report(node: node, status: await self.call(node, starts: starts)) }
-            }
-            return await group.reduce(into: []) { $0.append($1) }.sorted { $0.node < $1.node }
-        }
+        return await requests.concurrentMap { node, starts in
+            Report(node: node, status: await self.call(node, starts: starts))
+        }.sorted { $0.node < $1.node }
     }
 
     /// Scrubs the stores, and waits until each has finished or has stopped responding.

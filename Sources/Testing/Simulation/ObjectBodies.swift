@@ -28,9 +28,8 @@ final class ObjectBodies {
     /// Returns the chunks that a put declares for deduplication: none, unless the body is pooled.
     static func declaredChunks(of body: [UInt8], value: UInt64) -> [DeclaredChunk] {
         guard Self.isPooled(value) else { return [] }
-        return stride(from: 0, to: body.count, by: Self.pieceBytes).compactMap {
-            let piece = Array(body[$0...].prefix(Self.pieceBytes))
-            return DeclaredChunk(sizeBytes: piece.count, sha256: SHA256.hash(piece))
+        return body.batches(of: Self.pieceBytes).compactMap { piece in
+            DeclaredChunk(sizeBytes: piece.count, sha256: SHA256.hash(piece))
         }
     }
 

@@ -1,4 +1,5 @@
 import FileClient
+import IORuntime
 import OrderedStorage
 import Primitives
 import Wire

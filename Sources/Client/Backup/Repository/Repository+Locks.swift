@@ -1,5 +1,6 @@
 import Cryptography
 import FileClient
+import IORuntime
 import Primitives
 
 extension Repository {

@@ -119,7 +119,7 @@ package struct FolderRestore: Sendable {
         let children = FileRows.children(of: folder.number, in: self.source.drive)
         try await self.saved.forPages(of: children) { page throws(BackupError) in
             for items in page.batches(of: Self.concurrentFiles) {
-                let results = await DriveAccess.concurrently(items) {
+                let results = await items.concurrentResults {
                     try await self.create($0, in: copy, bucket)
                 }
                 for (item, result) in zip(items, results) {

@@ -20,26 +20,14 @@ extension DiskSet {
         return holders.filter { disk in !stalled.contains { $0 === disk } } + stalled
     }
 
-    /// Runs the parts of a call concurrently, and returns their results in order.
-    private static func concurrently<Value: Sendable>(
-        _ count: Int, _ work: @escaping @Sendable (Int) async -> Value
-    ) async -> [Value] {
-        if count == 1 { return [await work(0)] }
-        return await withTaskGroup(of: (Int, Value).self) { group in
-            for index in 0..<count { group.addTask { (index, await work(index)) } }
-            var results: [(Int, Value)] = []
-            for await result in group { results.append(result) }
-            return results.sorted { $0.0 < $1.0 }.map { $0.1 }
-        }
-    }
-
     // MARK: Writing
 
     /// Stores chunks concurrently, so that those on one disk share a sync.
     package func put(
         all requests: [PutChunkRequest], _ bodies: [[[UInt8]]]
     ) async -> [PutChunkResponse] {
-        await Self.concurrently(requests.count) { await self.put(requests[$0], bodies[$0]) }
+        if requests.count == 1 { return [await self.put(requests[0], bodies[0])] }
+        return await requests.indices.concurrentMap { await self.put(requests[$0], bodies[$0]) }
     }
 
     /// Further duplicates stay until their chunks are deleted.
@@ -180,7 +168,8 @@ extension DiskSet {
     private var doubt: String? { self.awaitedDisk.map { "\(ChunkStoreError.offline($0.path))" } }
 
     package func read(all requests: [ReadChunkRequest]) async -> [(ReadChunkResponse, [UInt8])] {
-        await Self.concurrently(requests.count) { await self.read(requests[$0]) }
+        if requests.count == 1 { return [await self.read(requests[0])] }
+        return await requests.concurrentMap { await self.read($0) }
     }
 
     package func read(_ request: ReadChunkRequest) async -> (ReadChunkResponse, [UInt8]) {

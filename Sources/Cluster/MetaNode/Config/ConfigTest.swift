@@ -35,20 +35,13 @@ struct ConfigTest: Sendable {
         let targets = try WebhookReceiver.targets(in: test.settings)
         guard !targets.isEmpty else { return [.ok("No target is defined")] }
         let message: JSONValue = ["Service": "Holdfast", "Event": "s3:TestEvent", "Records": []]
-        return await withTaskGroup(of: ConfigFinding.self) { group in
-            for (name, receiver) in targets {
-                let id = "msg_" + Hex.encode(test.meta.environment.randomBytes(16))
-                group.addTask {
-                    guard let error = await receiver.deliver(message.bytes, id: id, at: nil) else {
-                        return .ok("\(name.text) accepted the test event")
-                    }
-                    return .problem("\(name.text): \(error)")
-                }
+        return await targets.concurrentMap { name, receiver -> ConfigFinding in
+            let id = "msg_" + Hex.encode(test.meta.environment.randomBytes(16))
+            guard let error = await receiver.deliver(message.bytes, id: id, at: nil) else {
+                return .ok("\(name.text) accepted the test event")
             }
-            var findings: [ConfigFinding] = []
-            for await finding in group { findings.append(finding) }
-            return findings.sorted { $0.text < $1.text }
-        }
+            return .problem("\(name.text): \(error)")
+        }.sorted { $0.text < $1.text }
     }
 
     private static func network(_ test: ConfigTest) async throws -> [ConfigFinding] {

@@ -128,19 +128,10 @@ struct EventDelivery: LeaderDuty {
         until end: Instant
     ) async -> Outcome {
         let chains = Dictionary(grouping: events, by: \.key).values.sorted { $0[0].id < $1[0].id }
-        return await withTaskGroup(of: Outcome.self) { group in
-            var outcomes: [Outcome] = []
-            for (index, chain) in chains.enumerated() {
-                if index >= Self.requestsPerQueue, let done = await group.next() {
-                    outcomes.append(done)
-                }
-                group.addTask {
-                    await self.send(inOrder: chain, of: queue, to: receiver, until: end)
-                }
-            }
-            for await done in group { outcomes.append(done) }
-            return (outcomes.flatMap { $0.sent }, outcomes.compactMap { $0.error }.last)
+        let outcomes = await chains.concurrentMap(limit: Self.requestsPerQueue) {
+            await self.send(inOrder: $0, of: queue, to: receiver, until: end)
         }
+        return (outcomes.flatMap { $0.sent }, outcomes.compactMap { $0.error }.last)
     }
 
     private func send(

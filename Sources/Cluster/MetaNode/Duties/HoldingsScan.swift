@@ -1,6 +1,7 @@
 import Catalog
 import ChunkProtocol
 import ClusterClient
+import IORuntime
 import OrderedStorage
 import PeerTransport
 import Primitives
@@ -49,14 +50,12 @@ struct HoldingsScan: LeaderDuty {
         }
         guard let (held, next) = found else { return nil }
         let stores = self.stores.sorted()
-        self.stores = await withTaskGroup(of: NodeID?.self) { group in
-            for store in stores {
-                let batch = HoldingsBatch(
-                    group: lead.group, after: after, next: next, chunks: held[store] ?? [])
-                group.addTask { await Self.send(batch, to: store, lead) ? store : nil }
-            }
-            return await group.reduce(into: []) { if let store = $1 { $0.insert(store) } }
+        let reached = await stores.concurrentMap { store -> NodeID? in
+            let batch = HoldingsBatch(
+                group: lead.group, after: after, next: next, chunks: held[store] ?? [])
+            return await Self.send(batch, to: store, lead) ? store : nil
         }
+        self.stores = Set(reached.compactMap { $0 })
         for store in stores where next == nil || !self.stores.contains(store) {
             lead.activity.note(store, wantsHoldings: false, of: lead.group)
         }

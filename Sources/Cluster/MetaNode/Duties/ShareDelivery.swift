@@ -47,12 +47,14 @@ struct ShareDelivery: LeaderDuty {
         guard let (notices, notifications) = queued else { return nil }
         self.silent = []
         let (cluster, deadline) = (self.lead.cluster, self.deadline)
-        let failures = await Self.failures(of: notices) { (notice) throws(ClusterError) in
+        let results = await notices.concurrentResults { (notice) throws(ClusterError) in
             try await cluster.deliver(notice, deadline: deadline)
         }
-        for (notice, error) in failures { self.failed(notice.recipient, error) }
+        for case (let notice, .failure(let error)) in zip(notices, results) {
+            self.failed(notice.recipient, error)
+        }
         self.lastNotice = notices.count == Self.rowsPerStep ? notices.last : nil
-        self.isBusy.notices = self.lastNotice != nil && failures.isEmpty
+        self.isBusy.notices = self.lastNotice != nil && self.silent.isEmpty
         // Notices go first, because a revoked share stays listed until its notice arrives.
         let hasNotices = self.isBusy.notices || wasBusy.notices
         let limit = hasNotices ? 1 : Self.rowsPerStep
@@ -80,14 +82,13 @@ struct ShareDelivery: LeaderDuty {
     private func deliver(_ notification: UserNotification) async throws(ClusterError) {
         let cluster = self.lead.cluster
         let users = try await self.recipients(of: notification)
-        for start in stride(from: 0, to: users.count, by: Self.maxConcurrency) {
+        for batch in users.batches(of: Self.maxConcurrency) {
             let deadline = self.deadline
-            let batch = users[start...].prefix(Self.maxConcurrency)
-            let failures = await Self.failures(of: batch) { (user) throws(ClusterError) in
+            let results = await batch.concurrentResults { (user) throws(ClusterError) in
                 let record = RecordNotification(notification, for: user)
                 _ = try await cluster.submit(record, deadline: deadline)
             }
-            if let failure = failures.first { throw failure.error }
+            for result in results { try result.get() }
         }
         _ = try await cluster.submit(ConfirmNotification(notification), deadline: self.deadline)
     }
@@ -103,25 +104,5 @@ struct ShareDelivery: LeaderDuty {
         let team = try await cluster.query(query, deadline: self.deadline).found
         return team?.members.filter { notification.concerns($0.user, as: $0.role) }.map(\.user)
             ?? [notification.recipient]
-    }
-
-    /// Delivers all items concurrently, and returns those that failed.
-    private static func failures<Item: Sendable>(
-        of items: some Sequence<Item>,
-        _ deliver: @escaping @Sendable (Item) async throws(ClusterError) -> Void
-    ) async -> [(item: Item, error: ClusterError)] {
-        await withTaskGroup(of: (Item, ClusterError)?.self) { group in
-            for item in items {
-                group.addTask {
-                    do throws(ClusterError) { try await deliver(item) } catch {
-                        return (item, error)
-                    }
-                    return nil
-                }
-            }
-            var failures: [(item: Item, error: ClusterError)] = []
-            for await case let failure? in group { failures.append(failure) }
-            return failures
-        }
     }
 }

@@ -127,11 +127,10 @@ struct MasterKeyRotation: Sendable {
                     "cannot read secrets", ["group": "\(group)", "reason": "\(error)"])
             }
             let rewrapped = page.compactMap { self.rewrapped($0, under: wrapping) }
-            for first in stride(from: 0, to: rewrapped.count, by: CatalogLimits.secretsPerCommand) {
-                let part = rewrapped[first...].prefix(CatalogLimits.secretsPerCommand)
+            for part in rewrapped.batches(of: CatalogLimits.secretsPerCommand) {
                 guard
                     case .secretsRewrapped(let count) = await self.meta.propose(
-                        RewrapSecrets(Array(part)), in: group)
+                        RewrapSecrets(part), in: group)
                 else { return }
                 self.meta.counters.secretsRewrapped.add(UInt64(count))
             }

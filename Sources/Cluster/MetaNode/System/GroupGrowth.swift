@@ -1,5 +1,6 @@
 import Catalog
 import ClusterClient
+import IORuntime
 import PeerTransport
 import Primitives
 import Synchronization
@@ -60,15 +61,10 @@ struct GroupGrowth: LeaderDuty {
     {
         let request = PeerRequest(kind: MetaCallKind.groupSizes, head: [])
         let deadline = lead.now + lead.cluster.settings.attemptTimeout
-        return await withTaskGroup(of: (NodeID, GroupSizes?).self) { group in
-            for node in nodes where node.roles.contains(.meta) && !node.isRemoved {
-                group.addTask {
-                    let sizes = await lead.meta.peers.ask(
-                        node.id, request, for: GroupSizes.self, deadline: deadline)
-                    return (node.id, sizes)
-                }
-            }
-            return await group.reduce(into: [:]) { $0[$1.0] = $1.1 }
+        let asked = nodes.filter { $0.roles.contains(.meta) && !$0.isRemoved }.map(\.id)
+        let sizes = await asked.concurrentMap {
+            await lead.meta.peers.ask($0, request, for: GroupSizes.self, deadline: deadline)
         }
+        return zip(asked, sizes).reduce(into: [:]) { $0[$1.0] = $1.1 }
     }
 }

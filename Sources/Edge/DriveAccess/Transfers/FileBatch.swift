@@ -88,7 +88,7 @@ extension DriveAccess {
             batches[batches.count - 1].add(file)
         }
         let sender = LiveSubject(subject, self)
-        let results = await Self.concurrently(batches, limit: FileBatch.maxConcurrency) {
+        let results = await batches.concurrentResults(limit: FileBatch.maxConcurrency) {
             batch in
             try await self.store(batch, in: drive, by: sender, on: loop, deadline: deadline)
         }
@@ -155,7 +155,9 @@ extension DriveAccess {
         } catch {
             for index in rest { results[index] = .failure(error) }
         }
-        let repeated = await Self.concurrently(changed.map { files[$0] }) {
+        let repeated = await changed.map { files[$0] }.concurrentResults(
+            limit: DriveAccess.maxCalls
+        ) {
             (file) async throws -> FileBatch.Outcome in
             // Only a file of a single block is recognized.
             let hash = SHA256.hash(SHA256.hash(file.bytes))

@@ -85,7 +85,7 @@ package final class FileFetch {
         let known = await drives.objects.read(
             small: files.map { $0.isWhole ? $0.object : nil }, in: drive, on: loop)
         let others: [Found] = zip(files, known).filter { $0.1 == nil }.map { $0.0 }
-        let results = await DriveAccess.concurrently(others, limit: SmallFiles.maxConcurrency) {
+        let results = await others.concurrentResults(limit: SmallFiles.maxConcurrency) {
             (file) async throws -> [UInt8] in
             guard let object = file.object else { throw DriveRefusal.noSuchItem }
             let reader = try await RangeReader(object, file.ranges, in: drive, drives, on: loop)

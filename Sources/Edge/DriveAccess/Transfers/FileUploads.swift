@@ -253,7 +253,9 @@ package struct FileUploads: Sendable {
         let target = DriveAccess.Upload(
             to: ItemPath(from: upload.item), in: name.bucket, by: subject)
         let free = try await self.drives.quotaBytes(for: target, deadline: deadline)
-        let credits = await DriveAccess.concurrently(free == .max ? [] : mounts) {
+        let credits = await (free == .max ? [] : mounts).concurrentResults(
+            limit: DriveAccess.maxCalls
+        ) {
             mount -> UInt64 in
             let there = DriveAccess.Upload(
                 to: ItemPath(from: mount.number), in: mount.drive, by: subject)

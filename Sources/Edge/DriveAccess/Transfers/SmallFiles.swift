@@ -40,7 +40,7 @@ import Primitives
             case .version: return true
             }
         }
-        let results = await DriveAccess.concurrently(small, limit: Self.maxConcurrency) {
+        let results = await small.concurrentResults(limit: Self.maxConcurrency) {
             (place) async throws -> [UInt8] in
             let reader = try await self.open(try await self.object(of: sources[place]))
             return try await reader.collect(0..<reader.head.size)

@@ -21,7 +21,7 @@ extension Accounts {
             for principal in teams ?? [name] + (user?.teams.map(\.team) ?? []) {
                 let drives = try await brief.cluster.drives(
                     reachableBy: principal, deadline: brief.deadline)
-                _ = await DriveAccess.concurrently(drives) { [brief] drive in
+                _ = await drives.concurrentResults(limit: DriveAccess.maxCalls) { [brief] drive in
                     try await brief.submit(RevokeClaims(of: name, in: drive, keeping: remaining))
                 }
             }

@@ -312,9 +312,8 @@ package struct Accounts: Sendable {
     /// Returns the display names of users and teams, omitting those who have none or whose group is
     /// unavailable.
     package func displayNames(of names: Set<UserName>) async -> [UserName: String] {
-        let results = await DriveAccess.concurrently(
-            names.sorted(), limit: Self.maxConcurrentLookups
-        ) { name in
+        let results = await names.sorted().concurrentResults(limit: Self.maxConcurrentLookups) {
+            name in
             let user = try await self.find(UserQuery(name))
             if let user { return (name, user.displayName) }
             let team = try await self.find(TeamQuery(name))

@@ -32,7 +32,7 @@ extension UserImport {
             else { throw AccountError.nameTaken(name) }
             return .ready
         }
-        let results = await DriveAccess.concurrently(self.rows) { row -> Row in
+        let results = await self.rows.concurrentResults(limit: DriveAccess.maxCalls) { row -> Row in
             guard row.status == .ready, let user = row.user else { return row }
             var row = row
             row.isInterrupted = known[user.name] != nil
@@ -51,7 +51,7 @@ extension UserImport {
     /// - Parameter end: When to stop beginning rows. The rest stay `.ready`.
     package func added(to accounts: Accounts, until end: Instant?) async -> UserImport {
         guard self.count(.invalid) == 0 else { return self }
-        let results = await DriveAccess.concurrently(self.rows, limit: Self.maxConcurrentRows) {
+        let results = await self.rows.concurrentResults(limit: Self.maxConcurrentRows) {
             row -> Row in
             let now = accounts.environment.now
             guard row.status == .ready, end.map({ now < $0 }) ?? true, var user = row.user else {

@@ -117,7 +117,7 @@ struct BatchOperations: Sendable {
         if changes[0].verb == .restore {
             items = await self.restore(changes.map { DriveItem($0.path.start, in: $0.drive) })
         } else {
-            items = await DriveAccess.concurrently(changes) { change in
+            items = await changes.concurrentResults(limit: DriveAccess.maxCalls) { change in
                 try await self.perform(change)
             }
         }

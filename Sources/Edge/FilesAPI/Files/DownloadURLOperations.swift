@@ -50,7 +50,7 @@ enum DownloadURLOperations {
         let (wanted, drive) = try self.files(in: document)
         try await request.checkRestoreGeneration(try document.text("restore_generation"), of: drive)
         let (drives, subject, deadline) = (request.drives, try request.subject, request.deadline)
-        let results = await DriveAccess.concurrently(wanted, limit: Self.maxConcurrentLookups) {
+        let results = await wanted.concurrentResults(limit: Self.maxConcurrentLookups) {
             wanted in
             try await Self.find(wanted, for: subject, drives, deadline)
         }

@@ -111,7 +111,7 @@ struct UploadRequest {
                 "blocks must be all block hashes in Base64, at most \(FileBlocks.maxBlocks)"
             )
         }
-        return stride(from: 0, to: bytes.count, by: 32).map { Array(bytes[$0..<$0 + 32]) }
+        return bytes.batches(of: 32)
     }
 
     private static func base(in document: JSONBody, drive: BucketName) throws -> FileUpload.Base? {

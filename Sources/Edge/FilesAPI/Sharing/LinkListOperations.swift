@@ -5,6 +5,7 @@ import DriveAccess
 import Formats
 import Gateway
 import HTTPSyntax
+import IORuntime
 import ObjectAccess
 import Primitives
 
@@ -66,7 +67,7 @@ enum LinkListOperations {
     ) async throws {
         let (drives, deadline) = (request.drives, request.deadline)
         let rules = try await request.query(DriveRulesQuery()).links
-        let states = await DriveAccess.concurrently(page.items, limit: Self.maxConcurrentLookups) {
+        let states = await page.items.concurrentResults(limit: Self.maxConcurrentLookups) {
             try await drives.state(of: $0.link, deadline: deadline)
         }
         let links = try zip(page, states).map { named, state in

@@ -4,6 +4,7 @@ import DriveAccess
 import Formats
 import Gateway
 import HTTPSyntax
+import IORuntime
 import Primitives
 
 /// Lists what is shared with a user and by a user.
@@ -14,7 +15,7 @@ enum ShareOperations {
         let shares = try await request.userDrives.shares()
         let items = try await request.userDrives.find(shares.map(\.notice.item))
         let user = try request.userDrives
-        let uploaders = await DriveAccess.concurrently(shares) { share in
+        let uploaders = await shares.concurrentResults(limit: DriveAccess.maxCalls) { share in
             try await user.confirmsUploader(share)
         }
         for (share, (found, isUploader)) in zip(shares, zip(items, uploaders)) {

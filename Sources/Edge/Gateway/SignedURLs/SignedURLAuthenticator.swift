@@ -35,8 +35,7 @@ package final class SignedURLAuthenticator: Sendable {
     /// caller must have checked that the requester may do everything that they allow.
     package func sign(_ policies: [SignedURLPolicy], deadline: Instant) async throws -> [String] {
         var queries: [String] = []
-        for start in stride(from: 0, to: policies.count, by: SignURLRequest.maxPolicies) {
-            let batch = Array(policies[start...].prefix(SignURLRequest.maxPolicies))
+        for batch in policies.batches(of: SignURLRequest.maxPolicies) {
             let answer = try await self.cluster.signURLs(batch, deadline: deadline)
             switch answer {
             case .signed(let signed) where signed.count == batch.count: queries += signed

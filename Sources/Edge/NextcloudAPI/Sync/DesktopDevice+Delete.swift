@@ -76,11 +76,10 @@ extension DesktopDevice {
         if parts.isEmpty {
             try await self.renewETag(of: folder)
         }
-        for start in stride(from: 0, to: parts.count, by: Self.maxConcurrency) {
+        for batch in parts.batches(of: Self.maxConcurrency) {
             let (drives, deadline) = (self.request.drives, self.request.deadline)
             let (name, subject) = (self.drive, self.request.subject)
-            let batch = Array(parts[start...].prefix(Self.maxConcurrency))
-            let results = await DriveAccess.concurrently(batch) { part in
+            let results = await batch.concurrentResults { part in
                 try await drives.drive(name, for: subject, deadline: deadline).delete(
                     ItemPath(from: part.number), precondition: .change(part.change))
             }

@@ -45,7 +45,7 @@ struct DesktopDevice: SyncDevice {
         .map { (notes: DeviceNotes(self.request, in: $0), folders: $1.map(\.located.item)) }
         let deadline = self.request.deadline
         var etags: [DriveItem: String] = [:]
-        let outcomes = await DriveAccess.concurrently(drives, limit: Self.maxConcurrency) {
+        let outcomes = await drives.concurrentResults(limit: Self.maxConcurrency) {
             try await $0.notes.noteListing(
                 of: nil, entries: $0.folders, startingRunsAt: $0.folders, deadline: deadline)
         }

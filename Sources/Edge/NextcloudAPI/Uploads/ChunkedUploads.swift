@@ -89,7 +89,9 @@ struct ChunkedUploads {
         let mounts = try await self.request.mounts.list(
             of: subject, bypassCache: true, deadline: deadline)
         let others = Set(mounts.items.map(\.item.drive)).sorted()
-        let results = await DriveAccess.concurrently(others) { try await folder(in: $0) }
+        let results = await others.concurrentResults(limit: DriveAccess.maxCalls) {
+            try await folder(in: $0)
+        }
         // An unavailable drive matters only if no other has the folder.
         for case .success(let found?) in results { return found }
         for case .failure(let error) in results { throw error }

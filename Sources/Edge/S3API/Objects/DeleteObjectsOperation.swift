@@ -3,6 +3,7 @@ import DriveAccess
 import Formats
 import Gateway
 import HTTPSyntax
+import IORuntime
 import ObjectAccess
 import Primitives
 
@@ -56,9 +57,7 @@ enum DeleteObjectsOperation {
                 "deletion of \(bypasses.count { $0 }) versions, bypassing governance",
                 in: request.granted.bucket)
         }
-        let results = await DriveAccess.concurrently(
-            Array(items.indices), limit: self.deletesInFlight
-        ) {
+        let results = await items.indices.concurrentResults(limit: self.deletesInFlight) {
             // A condition on the ETag tells about the content.
             let (permission, isConditional) = (all[$0], items[$0].precondition != .none)
             guard permission.isGranted,

@@ -2,6 +2,7 @@ import Catalog
 import DriveAccess
 import Gateway
 import HTTPSyntax
+import IORuntime
 import ObjectAccess
 import Primitives
 
@@ -74,7 +75,7 @@ package struct FoundMounts {
         let list = try await mounts.list(of: subject, bypassCache: true, deadline: deadline)
         guard list.revision.rawValue != 0 else { return }
         var found: [FoundMount] = []
-        let locatedItems = await DriveAccess.concurrently(list.items, limit: Self.maxConcurrency) {
+        let locatedItems = await list.items.concurrentResults(limit: Self.maxConcurrency) {
             try await drives.drive($0.item.drive, for: subject, deadline: deadline)
                 .find(ItemPath(from: $0.item.number)).located
         }

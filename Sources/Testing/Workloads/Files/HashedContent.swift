@@ -20,9 +20,7 @@ struct HashedContent: Hashable, CustomStringConvertible {
     }
 
     static func hash(of bytes: [UInt8]) -> [UInt8] {
-        let blocks = stride(from: 0, to: bytes.count, by: Self.blockBytes).flatMap {
-            SHA256.hash(Array(bytes[$0...].prefix(Self.blockBytes)))
-        }
+        let blocks = bytes.batches(of: Self.blockBytes).flatMap { SHA256.hash($0) }
         return SHA256.hash(blocks)
     }
 }
