@@ -44,6 +44,16 @@ public enum PercentCoding {
         return bytes
     }
 
+    /// Like `decode`, but also returns `nil` if the result isn't UTF-8.
+    public static func decodeText(_ text: ArraySlice<UInt8>) -> String? {
+        Self.decode(text).flatMap { String(validating: $0, as: UTF8.self) }
+    }
+
+    /// Like `decode`, for a name or value of a form, in which `+` stands for a space.
+    public static func decodeForm(_ text: some Sequence<UInt8>) -> [UInt8]? {
+        Self.decode(text.map { $0 == UInt8(ascii: "+") ? UInt8(ascii: " ") : $0 }[...])
+    }
+
     /// Escapes only non-ASCII bytes, for URLs that a user typed without encoding them.
     public static func escapeBeyondASCII(_ text: some StringProtocol) -> String {
         let escaped = text.utf8.flatMap { $0 < 0x80 ? [$0] : Self.encode([$0]) }

@@ -72,7 +72,7 @@ import Wire
         let time = CalendarTime(
             year: number(0, 4), month: number(4), day: number(6), hour: number(8),
             minute: number(10), second: number(12), millisecond: number(14, 3))
-        return CalendarTime(time.timestamp) == time ? time.timestamp : nil
+        return time.exists ? time.timestamp : nil
     }
 
     /// Returns whether a file is a backup, and not what an interrupted write has left.
@@ -84,8 +84,8 @@ import Wire
 
     /// Returns a name of the form `000000042-20261227T103920.123Z`, which sorts by sequence.
     package static func name(_ sequence: UInt64, at time: Timestamp) -> String {
-        let zeros = String(repeating: "0", count: max(0, Self.sequenceDigits - "\(sequence)".count))
-        return "\(zeros)\(sequence)-" + ISOTime.text(time).filter { $0 != "-" && $0 != ":" }
+        String(sequence, width: Self.sequenceDigits) + "-"
+            + ISOTime.text(time).filter { $0 != "-" && $0 != ":" }
     }
 }
 

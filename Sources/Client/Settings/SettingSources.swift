@@ -139,9 +139,7 @@ package struct SettingSources: Sendable {
 
     /// Splits a comma-separated list and trims the items. The result has at least one item.
     package static func list(_ text: String) -> [String] {
-        text.split(separator: ",", omittingEmptySubsequences: false).map {
-            String(SettingsFile.trim($0))
-        }
+        text.split(separator: ",", omittingEmptySubsequences: false).map { $0.trimmed }
     }
 
     /// Returns the environment variable of a setting: `HOLDFAST_PART_MIB` for `part-mib`.

@@ -1,3 +1,5 @@
+import Primitives
+
 /// A settings file: `name = value` lines, blank lines, and comments that start with `#`.
 package struct SettingsFile: Equatable, Sendable {
     /// Why a settings file is invalid.
@@ -23,13 +25,13 @@ package struct SettingsFile: Equatable, Sendable {
         var values: [String: String] = [:]
         let lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
         for (index, line) in lines.enumerated() {
-            let trimmed = Self.trim(line)
+            let trimmed = line.trimmed
             if trimmed.isEmpty || trimmed.hasPrefix("#") { continue }
             guard let equals = trimmed.firstIndex(of: "=") else {
                 throw .malformed(line: index + 1)
             }
-            let name = String(Self.trim(trimmed[..<equals]))
-            let value = String(Self.trim(trimmed[trimmed.index(after: equals)...]))
+            let name = trimmed[..<equals].trimmed
+            let value = trimmed[trimmed.index(after: equals)...].trimmed
             guard !name.isEmpty, !value.isEmpty else { throw .malformed(line: index + 1) }
             guard known.contains(name) else { throw .unknown(name, line: index + 1) }
             guard values[name] == nil else { throw .repeated(name, line: index + 1) }
@@ -40,13 +42,6 @@ package struct SettingsFile: Equatable, Sendable {
     }
 
     package subscript(_ name: String) -> String? { self.values[name] }
-
-    static func trim(_ text: Substring) -> Substring {
-        var text = text
-        while text.first?.isWhitespace == true { text.removeFirst() }
-        while text.last?.isWhitespace == true { text.removeLast() }
-        return text
-    }
 }
 
 extension SettingsFile.Failure: CustomStringConvertible {

@@ -111,9 +111,7 @@ final class SegmentFiles: Sendable {
     private static let spare = "spare"
 
     private func path(_ number: UInt64) -> String {
-        let digits = String(number, radix: 16)
-        let padded = String(repeating: "0", count: 16 - digits.count) + digits
-        return self.directory + "/" + padded + Self.suffix
+        self.directory + "/" + String(number, radix: 16, width: 16) + Self.suffix
     }
 }
 

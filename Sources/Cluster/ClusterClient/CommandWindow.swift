@@ -66,14 +66,9 @@ package struct CommandWindow: Sendable {
     /// Releases a command's number once its result has arrived or its caller has given up.
     package mutating func end(_ identity: CommandIdentity) {
         guard case .open(identity.stream) = self.phase else { return }
-        var low = 0
-        var high = self.pending.count
-        while low < high {
-            let middle = (low + high) / 2
-            if self.pending[middle] < identity.sequence { low = middle + 1 } else { high = middle }
-        }
-        if low < self.pending.count, self.pending[low] == identity.sequence {
-            self.pending.remove(at: low)
+        let index = self.pending.partitioningIndex { $0 >= identity.sequence }
+        if index < self.pending.count, self.pending[index] == identity.sequence {
+            self.pending.remove(at: index)
         }
     }
 

@@ -1,3 +1,5 @@
+import Primitives
+
 /// A header value with its parameters (RFC 9110 §5.6.6), as browsers write them in forms: inside a
 /// quoted value, a quote is `%22` or `\"`.
 public struct HeaderParameters {
@@ -46,10 +48,7 @@ public struct HeaderParameters {
     }
 
     static func trimmed(_ text: Substring) -> Substring {
-        var text = text
-        while text.first == " " || text.first == "\t" { text.removeFirst() }
-        while text.last == " " || text.last == "\t" { text.removeLast() }
-        return text
+        text.trimming { $0 == " " || $0 == "\t" }
     }
 
     private static func unquoted(_ text: Substring) -> String {

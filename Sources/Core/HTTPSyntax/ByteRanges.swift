@@ -1,3 +1,5 @@
+import Primitives
+
 /// One range of a `Range` header (RFC 9110 §14.1.2).
 public enum ByteRangeSpecifier: Equatable, Sendable {
     /// `a-` or `a-b`, where `b` is inclusive.
@@ -162,9 +164,6 @@ extension ArraySlice<UInt8> {
 
     /// Returns the bytes without leading and trailing spaces and tabs.
     func trimmingWhitespace() -> ArraySlice<UInt8> {
-        var slice = self
-        while let first = slice.first, ByteClass.isWhitespace(first) { slice.removeFirst() }
-        while let last = slice.last, ByteClass.isWhitespace(last) { slice.removeLast() }
-        return slice
+        self.trimming(while: ByteClass.isWhitespace)
     }
 }

@@ -152,7 +152,7 @@ package struct FilesAPI: EdgeAPI {
         for segment in head.path.dropFirst(prefix)
             .split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: true)
         {
-            guard let text = FilesRequest.text(segment) else {
+            guard let text = PercentCoding.decodeText(segment) else {
                 throw Refusal.invalid("path", "The URL's path is not percent-encoded UTF-8")
             }
             path.append(text)

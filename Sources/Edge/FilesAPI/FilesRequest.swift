@@ -85,17 +85,14 @@ struct FilesRequest: DriveRequest {
     private static func parameters(_ query: ArraySlice<UInt8>?) throws -> [String: String] {
         var parameters: [String: String] = [:]
         for parameter in QueryParameter.split(query ?? []) {
-            guard let name = Self.text(parameter.name), let value = Self.text(parameter.value ?? [])
+            guard let name = PercentCoding.decodeText(parameter.name),
+                let value = PercentCoding.decodeText(parameter.value ?? [])
             else { throw Refusal.invalid("query", "The URL's query is not percent-encoded UTF-8") }
             guard parameters.updateValue(value, forKey: name) == nil else {
                 throw Refusal.invalid(name, "The parameter \(name) appears more than once")
             }
         }
         return parameters
-    }
-
-    static func text(_ escaped: ArraySlice<UInt8>) -> String? {
-        PercentCoding.decode(escaped).flatMap { String(validating: $0, as: UTF8.self) }
     }
 
     var cluster: ClusterClient { self.drives.objects.metadata.cluster }

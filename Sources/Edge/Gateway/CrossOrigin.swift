@@ -115,8 +115,7 @@ package struct CrossOriginGate: Sendable {
 
     /// Returns the bucket whose name a path begins with.
     static func bucket(at path: ArraySlice<UInt8>) -> BucketName? {
-        PercentCoding.decode(path.prefix { $0 != UInt8(ascii: "/") })
-            .flatMap { String(validating: $0, as: UTF8.self) }.flatMap(BucketName.init)
+        PercentCoding.decodeText(path.prefix { $0 != UInt8(ascii: "/") }).flatMap(BucketName.init)
     }
 
     /// Responds to a preflight, which is never signed, or adds the CORS headers to the response of

@@ -81,18 +81,9 @@ extension ObjectAttributes {
     /// is kept as it was signed.
     private static func withoutChunking(_ value: String) -> String {
         let codings = value.split(separator: ",", omittingEmptySubsequences: false)
-        let kept = codings.filter { $0.trimming(" ").lowercased() != "aws-chunked" }
+        let kept = codings.filter { $0.trimming { $0 == " " }.lowercased() != "aws-chunked" }
         return kept.count == codings.count
-            ? value : String(Substring(kept.joined(separator: ",")).trimming(" "))
-    }
-}
-
-extension Substring {
-    fileprivate func trimming(_ blank: Character) -> Substring {
-        var text = self
-        while text.first == blank { text.removeFirst() }
-        while text.last == blank { text.removeLast() }
-        return text
+            ? value : String(kept.joined(separator: ",").trimming { $0 == " " })
     }
 }
 

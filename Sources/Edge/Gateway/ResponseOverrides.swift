@@ -22,9 +22,8 @@ package enum ResponseOverrides {
                 !overrides.contains(where: { $0.name == known.header })
             else { continue }
             // A line break in a value would inject headers.
-            guard let bytes = PercentCoding.decode(piece.value ?? []),
-                let value = String(validating: bytes, as: UTF8.self),
-                bytes.allSatisfy({ $0 >= 0x20 && $0 != 0x7f || $0 == 0x09 })
+            guard let value = PercentCoding.decodeText(piece.value ?? []),
+                value.utf8.allSatisfy({ $0 >= 0x20 && $0 != 0x7f || $0 == 0x09 })
             else {
                 throw Refusal(.invalidArgument, "\(known.parameter) is not a valid header value")
             }

@@ -38,11 +38,9 @@ struct RequestParameters {
     }
 
     private mutating func read(_ text: ArraySlice<UInt8>) throws {
-        // Form encoding writes a space as a plus sign.
-        let plain = text.map { $0 == UInt8(ascii: "+") ? UInt8(ascii: " ") : $0 }
-        for parameter in QueryParameter.split(plain[...]) {
-            guard let name = PercentCoding.decode(parameter.name),
-                let value = PercentCoding.decode(parameter.value ?? [])
+        for parameter in QueryParameter.split(text) {
+            guard let name = PercentCoding.decodeForm(parameter.name),
+                let value = PercentCoding.decodeForm(parameter.value ?? [])
             else {
                 throw DAVProblem.malformed("A parameter has invalid percent-encoding")
             }

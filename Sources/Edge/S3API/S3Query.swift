@@ -19,12 +19,11 @@ package struct S3Query: Equatable, Sendable {
     package init(_ rawQuery: ArraySlice<UInt8>?, isPresigned: Bool = false) throws {
         var parameters: [Parameter] = []
         for piece in rawQuery.map(QueryParameter.split) ?? [] {
-            guard let name = PercentCoding.decode(piece.name),
-                let value = PercentCoding.decode(piece.value ?? []),
-                let text = String(validating: name, as: UTF8.self)
+            guard let name = PercentCoding.decodeText(piece.name),
+                let value = PercentCoding.decode(piece.value ?? [])
             else { throw S3Refusal(.malformedTarget) }
-            if isPresigned, SignedParameters.isHeader(text) { continue }
-            parameters.append(Parameter(name: text, value: value))
+            if isPresigned, SignedParameters.isHeader(name) { continue }
+            parameters.append(Parameter(name: name, value: value))
         }
         self.parameters = parameters
     }

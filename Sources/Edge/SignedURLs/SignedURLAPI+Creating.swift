@@ -65,7 +65,8 @@ package struct NewSignedURLRequest: Equatable, Sendable {
     private static func parameters(_ rawQuery: ArraySlice<UInt8>) throws -> [String: String] {
         var values: [String: String] = [:]
         for parameter in QueryParameter.split(rawQuery) {
-            guard let name = Self.text(parameter.name), let value = Self.text(parameter.value ?? [])
+            guard let name = PercentCoding.decodeText(parameter.name),
+                let value = PercentCoding.decodeText(parameter.value ?? [])
             else { throw Refusal(.malformedTarget) }
             guard values.updateValue(value, forKey: name) == nil else {
                 throw Refusal(.invalidArgument, "\(name) appears more than once")
@@ -92,10 +93,6 @@ package struct NewSignedURLRequest: Equatable, Sendable {
                 "A URL needs a bucket and either a key or a prefix that ends in /")
         }
         return path
-    }
-
-    private static func text(_ raw: ArraySlice<UInt8>) -> String? {
-        PercentCoding.decode(raw).flatMap { String(validating: $0, as: UTF8.self) }
     }
 
     private static func readMethods(_ text: String) throws -> SignedURLMethods {

@@ -39,8 +39,7 @@ package struct DAVPath: Equatable {
         // §4.2).
         for segment in path.split(separator: UInt8(ascii: "/"))
         where !segment.elementsEqual([UInt8(ascii: ".")]) {
-            guard let bytes = PercentCoding.decode(segment),
-                let word = String(validating: bytes, as: UTF8.self)
+            guard let word = PercentCoding.decodeText(segment)
             else { throw DAVProblem.malformed("The URL path is not percent-encoded UTF-8") }
             words.append(word)
         }

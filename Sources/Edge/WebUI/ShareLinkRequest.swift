@@ -37,8 +37,7 @@ struct ShareLinkRequest {
         let secret = (segments.first ?? []).prefix(BearerToken.textBytes)
         self.secret = String(decoding: secret, as: UTF8.self)
         let names = segments.dropFirst().compactMap { segment in
-            PercentCoding.decode(segment).flatMap { String(validating: $0, as: UTF8.self) }
-                .flatMap { ItemName($0) }
+            PercentCoding.decodeText(segment).flatMap { ItemName($0) }
         }
         let isValid = names.count == segments.dropFirst().count
         self.names = isValid && names.count <= CatalogLimits.itemDepth ? names : nil

@@ -93,12 +93,10 @@ extension WebUI {
 
     private static func password(in exchange: APIExchange) async throws -> String {
         let form = try await Self.body(of: exchange)
-        // Form encoding writes a space as a plus sign.
-        let plain = form.map { $0 == UInt8(ascii: "+") ? UInt8(ascii: " ") : $0 }
-        let parameter = QueryParameter.split(plain[...]).first {
+        let parameter = QueryParameter.split(form[...]).first {
             $0.name.elementsEqual("password".utf8)
         }
-        let value = parameter.flatMap { PercentCoding.decode($0.value ?? []) }
+        let value = parameter.flatMap { PercentCoding.decodeForm($0.value ?? []) }
         return String(decoding: value ?? [], as: UTF8.self)
     }
 }

@@ -88,15 +88,15 @@ import Primitives
         // Swift treats CRLF as one character that isn't equal to "\n".
         let lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
         for (number, line) in lines.enumerated() {
-            let trimmed = Self.trim(line)
+            let trimmed = line.trimmed
             if trimmed.isEmpty || trimmed.hasPrefix("#") { continue }
             guard let equals = trimmed.firstIndex(of: "=") else {
                 throw .malformedLine(number: number + 1)
             }
-            let name = Self.trim(trimmed[..<equals])
+            let name = trimmed[..<equals].trimmed
             guard Self.names.contains(name) else { throw .unknownName(name) }
             guard values[name] == nil else { throw .repeatedName(name) }
-            values[name] = Self.trim(trimmed[trimmed.index(after: equals)...])
+            values[name] = trimmed[trimmed.index(after: equals)...].trimmed
         }
         func read<Value>(_ name: String, _ parse: (String) -> Value?) throws(Failure) -> Value {
             guard let text = values[name] else { throw .missing(name) }
@@ -176,15 +176,9 @@ import Primitives
     private static func list<Item>(_ text: String, _ parse: (String) -> Item?) -> [Item]? {
         var items: [Item] = []
         for part in text.split(separator: ",", omittingEmptySubsequences: false) {
-            guard let item = parse(self.trim(part)) else { return nil }
+            guard let item = parse(part.trimmed) else { return nil }
             items.append(item)
         }
         return items.isEmpty ? nil : items
-    }
-
-    private static func trim(_ text: some StringProtocol) -> String {
-        let kept = text.drop { $0.isWhitespace }
-        let trailing = kept.reversed().prefix { $0.isWhitespace }.count
-        return String(kept.dropLast(trailing))
     }
 }

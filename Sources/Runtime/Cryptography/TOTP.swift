@@ -19,8 +19,7 @@ public struct TOTP: Sendable {
         let hash = HMACSHA1.authenticate(counter, key: self.secret)
         let offset = Int(hash[hash.count - 1] & 0x0f)
         let word = hash[offset..<(offset + 4)].reduce(UInt32(0)) { $0 << 8 | UInt32($1) }
-        let text = String((word & 0x7fff_ffff) % 1_000_000)
-        return String(repeating: "0", count: Self.digits - text.utf8.count) + text
+        return String((word & 0x7fff_ffff) % 1_000_000, width: Self.digits)
     }
 
     /// Returns the time step that a code belongs to, or `nil` if it is wrong or expired.

@@ -39,8 +39,6 @@ package final class SimulationTrace {
     /// Formats a time as seconds with six decimal places.
     private static func seconds(_ now: Instant) -> String {
         let microseconds = now.nanoseconds / 1000
-        let fraction = String(microseconds % 1_000_000)
-        let zeros = String(repeating: "0", count: 6 - fraction.count)
-        return "\(microseconds / 1_000_000).\(zeros)\(fraction)"
+        return "\(microseconds / 1_000_000)." + String(microseconds % 1_000_000, width: 6)
     }
 }

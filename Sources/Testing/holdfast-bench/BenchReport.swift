@@ -76,8 +76,6 @@ struct BenchReport {
     /// Formats a number with three decimal places.
     static func decimal(_ value: Double) -> String {
         let thousandths = Int((value * 1000).rounded())
-        let digits = String(thousandths % 1000)
-        return "\(thousandths / 1000)." + String(repeating: "0", count: 3 - digits.utf8.count)
-            + digits
+        return "\(thousandths / 1000)." + String(thousandths % 1000, width: 3)
     }
 }

@@ -184,9 +184,7 @@ struct BenchObjects: Sendable {
 
     private func name(_ number: Int) -> (Bucket, ObjectKey) {
         let number = number % self.keys
-        let digits = String(number)
-        let padded = String(repeating: "0", count: max(0, 10 - digits.utf8.count)) + digits
-        guard let key = ObjectKey("bench/" + padded) else {
+        guard let key = ObjectKey("bench/" + String(number, width: 10)) else {
             brokenInvariant("the key is valid")
         }
         return (self.buckets[number % self.buckets.count], key)

@@ -71,8 +71,7 @@ package struct ListingPage: Equatable, Sendable {
         guard let text = element?.text else { return nil }
         guard isEncoded else { return text }
         // Amazon S3 encodes a space as "+", and a plus sign as "%2B".
-        let bytes = text.utf8.map { $0 == UInt8(ascii: "+") ? UInt8(ascii: " ") : $0 }
-        guard let decoded = PercentCoding.decode(bytes[...]) else { return nil }
+        guard let decoded = PercentCoding.decodeForm(text.utf8) else { return nil }
         return String(validating: decoded, as: UTF8.self)
     }
 }

@@ -41,17 +41,12 @@ package struct SignedURLClient: Sendable {
         for numbers in Array(0..<count).batches(of: self.jobs) {
             let results = await numbers.concurrentResults { number throws(FileClientError) in
                 var numbered = wanted
-                numbered.path = wanted.path.with(key: wanted.path.key + Self.eightDigits(number))
+                numbered.path = wanted.path.with(key: wanted.path.key + String(number, width: 8))
                 return try await self.create(numbered)
             }
             for result in results { urls.append(try result.get()) }
         }
         return urls
-    }
-
-    private static func eightDigits(_ number: Int) -> String {
-        let digits = String(number)
-        return String(repeating: "0", count: max(0, 8 - digits.utf8.count)) + digits
     }
 
     /// Revokes a signed URL, which every edge rejects within a second. Only the bucket's owner may

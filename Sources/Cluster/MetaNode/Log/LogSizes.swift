@@ -51,13 +51,7 @@ package struct LogSizes: Sendable {
     /// can.
     package func index(keeping bytes: UInt64) -> LogIndex {
         guard let end = self.ends.last, end - self.start > bytes else { return .zero }
-        // Binary search for the number of entries that end at or before the mark.
-        let mark = end - bytes
-        var (low, high) = (0, self.ends.count)
-        while low < high {
-            let middle = (low + high) / 2
-            if self.ends[middle] <= mark { low = middle + 1 } else { high = middle }
-        }
-        return low == 0 ? .zero : LogIndex(self.before.rawValue + UInt64(low))
+        let count = self.ends.partitioningIndex { $0 > end - bytes }
+        return count == 0 ? .zero : LogIndex(self.before.rawValue + UInt64(count))
     }
 }

@@ -59,8 +59,7 @@ import Wire
             separator: UInt8(ascii: " "), omittingEmptySubsequences: false
         )
         .map { String(decoding: PercentCoding.encode($0, keepingSlashes: true), as: UTF8.self) }
-        let digits = String(self.id.position, radix: 16, uppercase: true)
-        let sequencer = JSONValue.text(String(repeating: "0", count: 16 - digits.count) + digits)
+        let sequencer = JSONValue.text(String(self.id.position, radix: 16, width: 16).uppercased())
         var object = [JSONValue.Member("key", .text(key.joined(separator: "+")))]
         if let sizeBytes { object.append(.init("size", .integer(sizeBytes))) }
         if let etag { object.append(.init("eTag", .text(etag.text))) }

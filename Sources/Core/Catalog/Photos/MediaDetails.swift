@@ -65,7 +65,7 @@ import Wire
                 let day = number(2, in: 1...31)
             else { continue }
             var time = CalendarTime(year: year, month: month, day: day, hour: 12)
-            guard CalendarTime(time.timestamp) == time else { continue }
+            guard time.exists else { continue }
             // Otherwise the digits are part of a counter or a hash.
             let standsAlone = rest.first.map(" -_.,()".utf8.contains) ?? true
             if let hour = number(2, in: 0...23, gap: 4)

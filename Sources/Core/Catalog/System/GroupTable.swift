@@ -46,14 +46,9 @@ import Wire
 
     /// Returns the group that owns `slot`, or `nil` if it is unassigned.
     public func group(owning slot: Slot) -> GroupID? {
-        var low = 0
-        var high = self.slots.count
-        while low < high {
-            let middle = (low + high) / 2
-            if self.slots[middle].slots.last < slot { low = middle + 1 } else { high = middle }
-        }
-        guard low < self.slots.count, self.slots[low].slots.contains(slot) else { return nil }
-        return self.slots[low].group
+        let index = self.slots.partitioningIndex { $0.slots.last >= slot }
+        guard index < self.slots.count, self.slots[index].slots.contains(slot) else { return nil }
+        return self.slots[index].group
     }
 
     /// Returns whether no slot has been in transit since an earlier table. Otherwise a pass over

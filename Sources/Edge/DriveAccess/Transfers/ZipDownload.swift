@@ -157,12 +157,7 @@ import Wire
 
     /// Returns the index of the last file that begins at or before an offset.
     private func file(at place: UInt64) -> Int {
-        var (low, high) = (0, self.layout.files.count)
-        while high - low > 1 {
-            let middle = (low + high) / 2
-            if self.layout.files[middle].start <= place { low = middle } else { high = middle }
-        }
-        return low
+        max(0, self.layout.files.partitioningIndex { $0.start > place } - 1)
     }
 
     private func read(_ place: Int, _ content: Range<UInt64>) async throws -> ArraySlice<UInt8>? {

@@ -44,7 +44,7 @@ package struct UserImport: Sendable {
     package init(csv text: String) throws(Problem) {
         let records = try Self.records(in: text)
         let header = (records.first?.fields ?? []).map {
-            String(Self.trimmed($0).lowercased().map { $0 == " " ? "_" : $0 })
+            String($0.trimmed.lowercased().map { $0 == " " ? "_" : $0 })
         }
         let named = header.filter { !$0.isEmpty }
         guard named.contains("username"), named.allSatisfy(Self.columns.contains),
@@ -56,7 +56,7 @@ package struct UserImport: Sendable {
         }
         var seen: [String: Int] = [:]
         for record in records.dropFirst() {
-            let cells = record.fields.map(Self.trimmed)
+            let cells = record.fields.map(\.trimmed)
             let values = Dictionary(zip(header, cells).filter { !$0.1.isEmpty }) { one, _ in one }
             let name = (values["username"] ?? "").lowercased()
             var row = Row(number: record.number, name: name.prefix(bytes: 64))
@@ -89,10 +89,6 @@ package struct UserImport: Sendable {
             case .tooManyRows: throw Problem("Split the file into parts of \(Self.maxRows) users")
             }
         }
-    }
-
-    private static func trimmed(_ text: String) -> String {
-        String(text.drop(while: \.isWhitespace).reversed().drop(while: \.isWhitespace).reversed())
     }
 
     private static func user(_ text: String, _ values: [String: String]) throws(Problem)

@@ -77,7 +77,7 @@ enum SignOnOperations {
         let field = QueryParameter.split(form[...]).first {
             $0.name.elementsEqual("logout_token".utf8)
         }
-        guard let token = field?.value.flatMap(FilesRequest.text) else {
+        guard let token = field?.value.flatMap(PercentCoding.decodeText) else {
             throw Refusal.invalid("logout_token", "The body must be a form with a logout_token")
         }
         try await request.users.logOut(token: token, request.exchange)

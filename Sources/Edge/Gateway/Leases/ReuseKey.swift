@@ -66,8 +66,7 @@ package struct ReuseKey: Hashable, Sendable {
         let present = Set(parameters.map(\.name))
         guard present.count == parameters.count, !present.contains(ArraySlice("Key-Pair-Id".utf8)),
             !present.contains(where: { $0.contains(UInt8(ascii: "%")) }),
-            let decoded = PercentCoding.decode(self.query),
-            String(validating: decoded, as: UTF8.self) != nil
+            PercentCoding.decodeText(self.query) != nil
         else { return }
         self.query = []
         for name in names {

@@ -42,8 +42,7 @@ enum SearchMethods {
     /// Resolves a search scope such as `/files/ada/photos`.
     private static func top(_ scope: String, _ request: DAVRequest) async throws -> DAVPath {
         // Some clients percent-encode the scope.
-        let text = PercentCoding.decode(Array(scope.utf8)[...])
-            .flatMap { String(validating: $0, as: UTF8.self) }
+        let text = PercentCoding.decodeText(Array(scope.utf8)[...])
         let words = (text ?? scope).splitBytes(separator: "/")
         guard words.count >= 2, words[0] == "files", words[1] == request.user.text else {
             throw DAVProblem(.notFound, "Only /files/\(request.user) can be searched")

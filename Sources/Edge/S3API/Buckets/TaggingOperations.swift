@@ -95,7 +95,7 @@ enum TaggingOperations {
             return
         }
         func text(_ raw: ArraySlice<UInt8>) throws -> String {
-            let bytes = PercentCoding.decode(raw.map { $0 == UInt8(ascii: "+") ? 0x20 : $0 }[...])
+            let bytes = PercentCoding.decodeForm(raw)
             guard let text = bytes.flatMap({ String(validating: $0, as: UTF8.self) }) else {
                 throw S3Refusal(.invalidArgument, "x-amz-tagging must be URL-encoded UTF-8")
             }

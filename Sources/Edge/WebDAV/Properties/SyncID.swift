@@ -18,9 +18,7 @@ package struct SyncID: Equatable {
 
     /// The textual ID (`oc:id`): the zero-padded number, `oc`, and the drive's name.
     package var text: String {
-        let digits = String(self.number)
-        return String(repeating: "0", count: max(0, 8 - digits.utf8.count)) + digits
-            + "oc\(self.drive.text)"
+        String(self.number, width: 8) + "oc\(self.drive.text)"
     }
 
     private static func mark(of drive: BucketName) -> UInt64 {
