@@ -36,7 +36,7 @@ extension WebUI {
             return false
         }
         if ShareLinkCookie.isPresented(by: head, for: record, link) { return true }
-        if let password = Self.basicPassword(in: head),
+        if let password = UserAuthenticator.credentials(of: head)?.password,
             try await self.key(of: password, record, link, exchange) != nil
         {
             return true
@@ -74,16 +74,6 @@ extension WebUI {
     private func sendPasswordForm(isWrong: Bool, _ exchange: APIExchange) async {
         let form = await self.page("Password required").passwordForm(isWrong: isWrong)
         await Self.send(isWrong ? .forbidden : .ok, form, exchange)
-    }
-
-    /// Returns the password of HTTP Basic (RFC 7617), whatever the user name.
-    private static func basicPassword(in head: RequestHead) -> String? {
-        let words = head.headers.text("authorization")?.splitBytes(separator: " ") ?? []
-        guard words.count == 2, words[0].lowercased() == "basic",
-            let plain = Base64.decode(String(words[1])),
-            let colon = plain.firstIndex(of: UInt8(ascii: ":"))
-        else { return nil }
-        return String(decoding: plain[(colon + 1)...], as: UTF8.self)
     }
 
     /// Reads a small request body.

@@ -186,7 +186,7 @@ package final class UserAuthenticator: Sendable {
     }
 
     /// Returns the credentials of HTTP Basic authentication (RFC 7617).
-    static func credentials(of request: RequestHead) -> (name: String, password: String)? {
+    package static func credentials(of request: RequestHead) -> (name: String, password: String)? {
         guard let header = request.headers.text("authorization") else { return nil }
         let words = header.split(separator: " ", maxSplits: 1)
         guard words.count == 2, words[0].lowercased() == "basic",
