@@ -1,4 +1,5 @@
 import Catalog
+import ClusterClient
 import Cryptography
 import IORuntime
 import ObjectAccess

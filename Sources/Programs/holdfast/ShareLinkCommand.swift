@@ -1,5 +1,6 @@
 import APIDocuments
 import Catalog
+import ClusterClient
 import DriveAccess
 import FileClient
 import IORuntime

@@ -67,7 +67,7 @@ struct MailComposer {
             purpose == .confirmation ? .confirmation : .invitation, in: mail.user.slot,
             random: Array(random.prefix(BearerToken.randomBytes)))
         let outcome = try await self.lead.submit(
-            IssueMailToken(TokenHash(hashing: secret.text), for: mail))
+            IssueMailToken(TokenHash(of: secret.text), for: mail))
         return outcome == .tokenIssued ? text.token(purpose, secret) : nil
     }
 

@@ -92,7 +92,7 @@ package final class MetaSecrets: Sendable {
         if let step = TOTP(secret: secret).step(of: code, at: time) {
             return .code(step: step)
         }
-        let hash = TokenHash(hashing: code.lowercased())
+        let hash = TokenHash(of: code.lowercased())
         return factor.recoveryCodes.contains(hash) ? .recoveryCode(hash) : nil
     }
 

@@ -92,7 +92,7 @@ struct IdentityProvider: Sendable {
 
     /// Returns the ID of one of this provider's subjects or sessions. No issuer has a line break.
     func id(_ claim: String, _ value: String) -> TokenHash {
-        TokenHash(hashing: "\(claim)\n\(self.settings.issuer)\n\(value)")
+        TokenHash(of: "\(claim)\n\(self.settings.issuer)\n\(value)")
     }
 
     func discover(maxAge: Duration = Self.cacheLifetime) async throws -> Discovery {
@@ -231,14 +231,5 @@ struct IdentityProvider: Sendable {
             }
         }
         return findings
-    }
-}
-
-extension TokenHash {
-    init(hashing text: String) {
-        guard let hash = Self(sha256: SHA256.hash(Array(text.utf8))) else {
-            brokenInvariant("a SHA-256 digest must have 32 bytes")
-        }
-        self = hash
     }
 }

@@ -31,7 +31,7 @@ struct ProviderSignIn {
         self.id = provider.id("sub", claims.subject)
         self.groups = claims.groups(in: provider.settings.values["groups_claim"])
         self.record = IdentityClaim.SignIn(
-            nonce: TokenHash(hashing: flow.hash("nonce")),
+            nonce: TokenHash(of: flow.hash("nonce")),
             attempt: provider.meta.environment.randomNumber(),
             session: claims.session.map { provider.id("sid", $0) })
     }
@@ -43,14 +43,14 @@ struct ProviderSignIn {
         }
         let random = self.environment.randomBytes(BearerToken.randomBytes)
         var secret = BearerToken(.session, in: name.slot, random: random).text
-        var (token, lifetime) = (TokenHash(hashing: secret), lifetimeSeconds)
+        var (token, lifetime) = (TokenHash(of: secret), lifetimeSeconds)
         var options = SessionOptions()
         options.origin = self.origin
         var authenticated = self.claims.authenticated
         switch self.flow.purpose {
         case .browser, .invitation: break
         case .session(let existing):
-            (token, secret, options.purpose) = (TokenHash(hashing: existing), "", .reauthentication)
+            (token, secret, options.purpose) = (TokenHash(of: existing), "", .reauthentication)
             if authenticated == nil, self.provider.settings.values.flag("trust_max_age") {
                 authenticated = self.provider.meta.clock.time
             }
@@ -98,11 +98,11 @@ struct ProviderSignIn {
             try await self.claim(for: owner.name, replacing: claimant)
             return owner.name
         case .invitation(let token, let invited):
-            (name, proof) = (invited, TokenHash(hashing: token))
+            (name, proof) = (invited, TokenHash(of: token))
             // Only `LinkIdentity` can check it, and a wrong one must not leave a claim behind.
             claimsFirst = false
         case .session(let token):
-            proof = TokenHash(hashing: token)
+            proof = TokenHash(of: token)
             guard let slot = BearerToken(token)?.slot,
                 let signedIn = try await self.find(UserSessionQuery(proof, in: slot))
             else { throw SignOnError.disabled }

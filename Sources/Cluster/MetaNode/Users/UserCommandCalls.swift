@@ -44,7 +44,7 @@ struct UserCommandCalls: Sendable {
     /// Verifies a token. Returns `nil` if it is invalid, or its session is restricted.
     func proof(by text: String) async throws(ClusterError) -> VerifiedCredential? {
         guard let secret = BearerToken(text) else { return nil }
-        let token = TokenHash(hashing: text)
+        let token = TokenHash(of: text)
         let environment = self.meta.environment
         if secret.kind == .confirmation {
             let found = try await self.meta.cluster.query(

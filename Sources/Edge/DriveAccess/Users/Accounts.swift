@@ -410,12 +410,4 @@ package struct Accounts: Sendable {
 extension TokenHash {
     /// The public ID of a session or link. It can't be used as a credential.
     package var id: String { Hex.encode(self.sha256.prefix(12)) }
-
-    /// Hashes a secret token.
-    package init(of secret: String) {
-        guard let token = Self(sha256: SHA256.hash(Array(secret.utf8))) else {
-            brokenInvariant("a SHA-256 digest must have 32 bytes")
-        }
-        self = token
-    }
 }

@@ -1,4 +1,5 @@
 import Catalog
+import ClusterClient
 import Cryptography
 import DriveAccess
 import IORuntime

@@ -1,4 +1,5 @@
 import Catalog
+import ClusterClient
 import DriveAccess
 import Formats
 import Gateway

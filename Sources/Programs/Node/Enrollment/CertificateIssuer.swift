@@ -95,8 +95,8 @@ struct CertificateIssuer: Sendable {
         _ application: Application, _ applicant: Applicant, isForwarded: Bool
     ) async throws(EnrollmentError) -> NodeRecord {
         let (node, deadline) = (application.node, self.environment.now + Self.clusterTimeout)
-        let key = TokenHash(hashing: applicant.publicKey)
-        let secret = application.secret.map { TokenHash(hashing: $0) }
+        let key = TokenHash(of: applicant.publicKey)
+        let secret = application.secret.map { TokenHash(of: $0) }
         // A stale replica is enough for a renewal: keys never change, and peers reject a removed
         // node whatever certificate it has.
         let known = try await self.read(node, secret == nil ? .local : .linearizable, by: deadline)

@@ -39,15 +39,6 @@ extension JoinToken {
     }
 }
 
-extension TokenHash {
-    init(hashing bytes: [UInt8]) {
-        guard let hash = TokenHash(sha256: SHA256.hash(bytes)) else {
-            brokenInvariant("a SHA-256 has 32 bytes")
-        }
-        self = hash
-    }
-}
-
 extension SocketAddress {
     fileprivate func encode(into writer: inout ByteWriter) { writer.writeString(self.description) }
 

@@ -35,7 +35,7 @@ package struct OperatorAuthority: Sendable {
         let environment = self.admin.environment
         let secret = environment.randomBytes(JoinToken.secretBytes)
         let offer = JoinOffer(
-            secret: TokenHash(hashing: secret), expires: environment.wallClock + lifetime,
+            secret: TokenHash(of: secret), expires: environment.wallClock + lifetime,
             roles: roles, zone: zone, cacheSite: site)
         var contacts: [JoinToken.Contact] = []
         for contact in Self.contacts(roles == .cache ? .edge : .meta, among: nodes)
