@@ -10,11 +10,10 @@ public enum ChunkedEncoding {
     /// The CRLF that follows each chunk's data.
     public static let chunkEnd: [UInt8] = [ByteClass.carriageReturn, ByteClass.lineFeed]
 
-    /// Appends the last chunk, the trailers and the final empty line.
-    public static func appendEnd(trailers: HeaderBlock = HeaderBlock(), to output: inout [UInt8]) {
+    /// Appends the last chunk and the final empty line.
+    public static func appendEnd(to output: inout [UInt8]) {
         output.append(UInt8(ascii: "0"))
         output.append(contentsOf: Self.chunkEnd)
-        output.append(contentsOf: trailers.bytes)
         output.append(contentsOf: Self.chunkEnd)
     }
 }

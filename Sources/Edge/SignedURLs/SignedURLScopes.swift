@@ -76,8 +76,7 @@ package final class SignedURLScopes: Sendable {
     private let environment: any Environment
     private let source: any SignedURLScopeSource
     private let lists = TTLCache<ListName, List>(
-        lifetime: SignedURLScopes.listLifetime, maxEntries: SignedURLScopes.maxLists,
-        maxNegativeEntries: 0)
+        lifetime: SignedURLScopes.listLifetime, maxEntries: SignedURLScopes.maxLists)
     private let scopes = TTLCache<BucketName, SignedURLScope>(
         lifetime: SignedURLScopes.lifetime, maxStaleAge: SignedURLScopes.maxStaleAge,
         maxEntries: SignedURLScopes.maxBuckets,

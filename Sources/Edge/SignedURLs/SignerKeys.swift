@@ -25,7 +25,7 @@ struct Signer: Sendable {
 
 /// Caches the keys that verify CloudFront signatures. A removed key keeps working for about a
 /// second, or for up to 5 s if metadata is unavailable.
-final class SignerKeys: Sendable {
+@Memberwise final class SignerKeys: Sendable {
     typealias Signers = [String: Signer]
 
     /// The keys are refreshed after half of this time.
@@ -38,12 +38,7 @@ final class SignerKeys: Sendable {
     private let source: any URLKeySource
     private let cache = TTLCache<Name, Signers>(
         lifetime: SignerKeys.lifetime, maxStaleAge: SignerKeys.maxStaleAge,
-        maxEntries: 1, maxNegativeEntries: 0)
-
-    init(environment: any Environment, source: any URLKeySource) {
-        self.environment = environment
-        self.source = source
-    }
+        maxEntries: 1)
 
     func signers(deadline: Instant) async throws -> Signers {
         let signers = try await self.cache.valueOrStale(

@@ -109,7 +109,7 @@ package struct NoisyNeighbor: Sendable {
     private func png(side: Int) async throws -> [UInt8] {
         let path = "\(self.cluster.plan.directory)/\(side).png"
         try await self.cluster.environment.execute("vips", ["black", path, "\(side)", "\(side)"])
-        return try await self.cluster.withFiles { files throws(FileError) in
+        return try await self.cluster.environment.withFiles { files in
             try files.contents(of: path, limit: 64 << 20)
         }
     }

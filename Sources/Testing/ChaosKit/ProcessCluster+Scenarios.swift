@@ -15,16 +15,6 @@ extension ProcessCluster {
         return leaders
     }
 
-    /// Works with files on a thread that may block.
-    package nonisolated func withFiles<Value: Sendable>(
-        _ work: @escaping @Sendable (any FileSystem) throws(FileError) -> Value
-    ) async throws -> Value {
-        let files = self.environment.files
-        return try await self.environment.blocking(.disk) { () throws(FileError) in
-            try work(files)
-        }
-    }
-
     /// The path of chaos/tools, in the source tree that this program was built from.
     static let tools =
         "/\(#filePath.splitBytes(separator: "/").dropLast(4).joined(separator: "/"))/chaos/tools"

@@ -127,7 +127,7 @@ package actor ProcessCluster: TestCluster {
 
     /// Replaces a file's content.
     func write(_ text: String, to path: String) async throws {
-        try await self.withFiles { files throws(FileError) in
+        try await self.environment.withFiles { files in
             try files.replace(path, with: Array(text.utf8))
         }
     }

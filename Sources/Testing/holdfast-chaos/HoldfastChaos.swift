@@ -180,7 +180,7 @@ enum HoldfastChaos {
                     return 1
                 }
             }
-            try await cluster.withFiles { files throws(FileError) in
+            try await cluster.environment.withFiles { files in
                 try files.removeTree(cluster.plan.directory)
             }
             return 0

@@ -52,10 +52,7 @@ enum HoldfastFuzz {
     private static func contents(of path: String?, _ environment: RealEnvironment) async -> [UInt8]?
     {
         guard let path else { return [] }
-        let files = environment.files
-        return try? await environment.blocking(.disk) { () throws(FileError) in
-            try files.contents(of: path, limit: 16 << 20)
-        }
+        return try? await environment.withFiles { try $0.contents(of: path, limit: 16 << 20) }
     }
 
     private static func check(_ recorded: RecordedMessages) -> Int32 {

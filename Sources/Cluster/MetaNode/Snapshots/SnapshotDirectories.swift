@@ -29,9 +29,7 @@ struct SnapshotDirectories: Sendable {
 
     /// Removes a snapshot's directory, and logs a failure.
     func discard(_ directory: String) async {
-        let files = self.environment.files
-        do { try await self.environment.blocking(.disk) { try files.removeTree(directory) } } catch
-        {
+        do { try await self.environment.withFiles { try $0.removeTree(directory) } } catch {
             self.logger.warning(
                 "cannot remove snapshot files; will retry at the next start",
                 ["directory": directory, "reason": "\(error)"])

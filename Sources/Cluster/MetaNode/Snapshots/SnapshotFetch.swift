@@ -48,7 +48,7 @@ struct SnapshotFetch: Sendable {
         try await self.prepare(for: manifest)
         for position in manifest.files.indices { try await self.fetch(position, of: manifest) }
         let directory = self.directory
-        try await self.onDisk { files in try files.syncDirectory(directory) }
+        try await self.environment.withFiles { files in try files.syncDirectory(directory) }
         return manifest
     }
 
@@ -67,7 +67,7 @@ struct SnapshotFetch: Sendable {
         let directory = self.directory
         let sizes = Dictionary(
             uniqueKeysWithValues: manifest.files.map { ($0.name, $0.sizeBytes) })
-        try await self.onDisk { files in
+        try await self.environment.withFiles { files in
             try files.makeDirectoryDurably(directory)
             for name in try files.list(directory) {
                 let path = "\(directory)/\(name)"
@@ -87,14 +87,15 @@ struct SnapshotFetch: Sendable {
         let file = manifest.files[position]
         let path = "\(self.directory)/\(file.name)"
         for _ in 0..<SnapshotLimits.fileAttempts {
-            var (size, checksum) = try await self.onDisk { files -> (UInt64, UInt32) in
+            var (size, checksum) = try await self.environment.withFiles {
+                files -> (UInt64, UInt32) in
                 try files.status(path) == nil ? (0, 0) : try files.checksum(of: path)
             }
             self.counters.bytesResumed.add(size)
             while size < file.sizeBytes {
                 let bytes = try await self.piece(position, at: size, of: file)
                 let offset = size
-                try await self.onDisk { files in
+                try await self.environment.withFiles { files in
                     let file = try files.open(path, .openOrCreate)
                     defer { file.close() }
                     try file.write(bytes, at: offset)
@@ -103,7 +104,7 @@ struct SnapshotFetch: Sendable {
                 size += UInt64(bytes.count)
             }
             let isComplete = size == file.sizeBytes && checksum == file.checksum
-            try await self.onDisk { files in
+            try await self.environment.withFiles { files in
                 guard isComplete else { return try files.remove(path) }
                 let file = try files.open(path, .openOrCreate)
                 defer { file.close() }
@@ -169,12 +170,5 @@ struct SnapshotFetch: Sendable {
             attempt += 1
             try await self.loop.sleep(for: SnapshotLimits.callPause)
         }
-    }
-
-    private func onDisk<Value: Sendable>(
-        _ work: @escaping @Sendable (any FileSystem) throws -> Value
-    ) async throws -> Value {
-        let files = self.environment.files
-        return try await self.environment.blocking(.disk) { try work(files) }
     }
 }

@@ -70,7 +70,7 @@ extension MachineRun {
         for path in try await self.cluster.environment.execute("find", search).split(
             separator: "\n")
         {
-            let records = try await self.cluster.withFiles { files throws(FileError) in
+            let records = try await self.cluster.environment.withFiles { files in
                 try Self.records(in: String(path), files)
             }
             for record in records {

@@ -27,7 +27,7 @@ enum FaultLibrary: FaultMechanism {
     fileprivate static func set(
         _ field: Field, to value: Int64, for nodes: [NodeID], in run: MachineRun
     ) async throws -> [Int64] {
-        try await run.cluster.withFiles { files throws(FileError) in
+        try await run.cluster.environment.withFiles { files in
             try nodes.map { node throws(FileError) in
                 let file = try files.open(run.cluster.directory(of: node) + "/control", .update)
                 let old = try file.read(8, at: 8 * field.rawValue)

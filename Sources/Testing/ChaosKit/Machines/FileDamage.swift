@@ -75,7 +75,7 @@ extension MachineScenario.Fault {
     private static func delete(_ name: String, of node: NodeID, _ run: MachineRun) async throws {
         let path = run.cluster.directory(of: node) + "/" + name
         try await run.cluster.kill([node])
-        try await run.cluster.withFiles { files throws(FileError) in try files.removeTree(path) }
+        try await run.cluster.environment.withFiles { files in try files.removeTree(path) }
         try await run.start([node])
     }
 
@@ -125,7 +125,7 @@ extension MachineScenario.Fault {
         let paths = try await run.cluster.environment.execute("sh", ["-c", script, root, suffix])
             .split(separator: "\n").map(String.init).prefix(onlyLargest ? 1 : .max)
         guard !paths.isEmpty else { throw ChaosError.expected("files to corrupt in \(root)") }
-        try await run.cluster.withFiles { files throws(FileError) in
+        try await run.cluster.environment.withFiles { files in
             var generator = SeededGenerator(seed: run.seed ^ UInt64(node.rawValue))
             for path in paths {
                 let file = try files.open(path, .update)

@@ -50,7 +50,7 @@ enum LoopDisk: FaultMechanism {
     ) async throws {
         for node in nodes {
             let path = try await Self.path(of: node, in: run)
-            try await run.cluster.withFiles { files throws(FileError) in
+            try await run.cluster.environment.withFiles { files in
                 // Never fill another file system.
                 try files.open(path + "/scratch-disk", .read).close()
                 let space = try files.space(path)
@@ -68,7 +68,7 @@ enum LoopDisk: FaultMechanism {
     fileprivate static func free(_ node: NodeID, in run: MachineRun) async throws -> Bool {
         guard await run.status(of: node) != nil else { return false }
         let path = try await Self.path(of: node, in: run) + "/filler"
-        try await run.cluster.withFiles { files throws(FileError) in try files.remove(path) }
+        try await run.cluster.environment.withFiles { files in try files.remove(path) }
         return true
     }
 }

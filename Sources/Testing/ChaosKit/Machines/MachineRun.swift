@@ -153,7 +153,7 @@ package struct MachineRun: Sendable {
         try await self.awaitWrites()
         try await self.holdfast(["node", "remove", "\(node)", "--lost"])
         let directory = self.cluster.directory(of: node)
-        try await self.cluster.withFiles { files throws(FileError) in
+        try await self.cluster.environment.withFiles { files in
             for name in ["data", "identity"] { try files.removeTree("\(directory)/\(name)") }
         }
         let words = try await self.holdfast(["node", "add", "--zone", "node-\(node)"])
