@@ -188,7 +188,7 @@ extension ClusterOperator {
     private func ledgers() async throws(OperatorError) -> [RepairLedger] {
         var ledgers: [RepairLedger] = []
         for group in self.cluster.dataGroups {
-            ledgers.append(try await self.read(RepairLedgerQuery(), in: group).ledger)
+            ledgers.append(try await self.read(RepairLedgerQuery(), in: group))
         }
         return ledgers
     }

@@ -295,7 +295,7 @@ import Wire
             .found(AnyAnswer(ChunkSizes(totalBytes: 2, largeBytes: 1), to: ChunkSizesQuery.self)),
             .found(
                 AnyAnswer(
-                    RepairReport(RepairLedger(), underReplicatedSince: Timestamp(milliseconds: 3)),
+                    RepairLedger(),
                     to: RepairLedgerQuery.self)),
             .found(
                 AnyAnswer(

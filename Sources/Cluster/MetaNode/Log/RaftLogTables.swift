@@ -13,15 +13,13 @@ import Wire
 /// |--------|------------------|--------------------------------|
 /// | `log`  | group, index     | version 1, entry               |
 /// | `hard` | group            | version 1, `Metadata`, CRC-32C |
-/// | `node` | -                | reserved                       |
 ///
 /// Every write to a log also writes its metadata, which records the last entry. If the two
 /// disagree, the disk has lost acknowledged data. See `ReplicaFinding`.
 package struct RaftLogTables: Sendable {
     package static let log = Family(index: 0, name: "log")
     package static let hard = Family(index: 1, name: "hard")
-    package static let node = Family(index: 2, name: "node")
-    package static let options = StoreOptions(families: [log, hard, node], isLogged: true)
+    package static let options = StoreOptions(families: [log, hard], isLogged: true)
 
     package let store: any OrderedStore
 

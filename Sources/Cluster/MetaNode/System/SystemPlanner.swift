@@ -215,9 +215,7 @@ final class SystemPlanner {
                 let answer = try await self.cluster.query(
                     RepairLedgerQuery(), in: group, freshness: .leaderLocal,
                     deadline: self.environment.now + self.cluster.settings.attemptTimeout)
-                guard let report = answer.found,
-                    report.ledger.isSettled(by: version)
-                else { return false }
+                guard answer.found?.isSettled(by: version) == true else { return false }
             } catch { return false }
         }
         return true

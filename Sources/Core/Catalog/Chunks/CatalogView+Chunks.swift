@@ -45,12 +45,6 @@ extension CatalogView {
         try self.get(Tables.repairLedger.key) ?? RepairLedger()
     }
 
-    /// Returns the log time at which the oldest repair of an under-replicated chunk began, or `nil`
-    /// if there is none.
-    public func underReplicatedSince() throws(StoreError) -> Timestamp? {
-        try self.scan(Tables.chunkQueues.prefix(.underReplicated)).next()?.fields().1
-    }
-
     func hasPendingCopies(_ node: NodeID) throws(StoreError) -> Bool {
         try self.contains(Tables.pendingCopies.prefix(node))
     }

@@ -6,17 +6,7 @@ import Wire
 @Wire public struct RepairLedgerQuery: Query {
     public static let rules = QueryRules(tag: 131, mayAnswerFromMemory: false)
 
-    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<RepairReport> {
-        .found(
-            RepairReport(
-                try view.repairLedger(), underReplicatedSince: try view.underReplicatedSince()))
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<RepairLedger> {
+        .found(try view.repairLedger())
     }
-}
-
-/// The result of a `RepairLedgerQuery`.
-@Wire public struct RepairReport: WireMessage, Equatable {
-    @Label("_") public let ledger: RepairLedger
-    /// The log time at which the oldest repair of an under-replicated chunk began, or `nil` if
-    /// there is none.
-    public let underReplicatedSince: Timestamp?
 }
