@@ -50,7 +50,7 @@ package final class SignedURLAPI: EdgeAPI {
         self.authority = Authority(access) { [scopes] in
             try await scopes.scope(of: $0, deadline: $1).permissions
         }
-        self.signers = SignerKeys(environment: environment, source: cluster)
+        self.signers = SignerKeys(environment: environment, cluster: cluster)
     }
 
     package func respond(to exchange: APIExchange) async throws {

@@ -35,7 +35,7 @@ struct Signer: Sendable {
     private enum Name { case all }
 
     private let environment: any Environment
-    private let source: any URLKeySource
+    private let cluster: ClusterClient
     private let cache = TTLCache<Name, Signers>(
         lifetime: SignerKeys.lifetime, maxStaleAge: SignerKeys.maxStaleAge,
         maxEntries: 1)
@@ -57,7 +57,7 @@ struct Signer: Sendable {
     }
 
     private func fetch(deadline: Instant) async throws -> Signers {
-        Self.usable(try await self.source.urlKeys(deadline: deadline))
+        Self.usable(try await self.cluster.urlKeys(deadline: deadline))
     }
 
     static func usable(_ keys: [URLKey]) -> Signers {

@@ -20,7 +20,7 @@ package final class SignedURLAuthenticator: Sendable {
     package init(environment: any Environment, cluster: ClusterClient, registry: MetricsRegistry) {
         self.environment = environment
         self.cluster = cluster
-        self.keys = URLKeyRing(environment: environment, source: cluster)
+        self.keys = URLKeyRing(environment: environment, cluster: cluster)
         self.allowedCount = registry.counter(
             "holdfast_signed_urls_allowed_total", help: "Requests allowed by a signed URL.")
         self.refusedCount = registry.counter(

@@ -7,13 +7,6 @@ import Primitives
 import Signing
 import Synchronization
 
-/// A source of the public keys that verify signed URLs.
-package protocol URLKeySource: Sendable {
-    func urlKeys(deadline: Instant) async throws -> [URLKey]
-}
-
-extension ClusterClient: URLKeySource {}
-
 /// Caches the public keys that verify signed URLs. If metadata is unavailable, the cached keys are
 /// used for up to 5 s, and then all signed URLs fail.
 @Memberwise package final class URLKeyRing: Sendable {
@@ -22,7 +15,7 @@ extension ClusterClient: URLKeySource {}
     private enum Name { case all }
 
     private let environment: any Environment
-    private let source: any URLKeySource
+    private let cluster: ClusterClient
     private let cache = TTLCache<Name, Keys>(
         lifetime: .seconds(5), refreshAge: .seconds(1), maxEntries: 1)
     /// For keys that are newer than `cache`, so that their first signed URL works immediately. Its
@@ -49,7 +42,7 @@ extension ClusterClient: URLKeySource {}
     }
 
     private func fetch(deadline: Instant) async throws -> Keys {
-        Self.usable(try await self.source.urlKeys(deadline: deadline))
+        Self.usable(try await self.cluster.urlKeys(deadline: deadline))
     }
 
     /// Returns the cluster's own keys.
