@@ -16,11 +16,11 @@ struct TTLCacheLoadTests {
 
         /// Looks up the key. The load takes `delay`, and fails if that exceeds `timeout`.
         func ask(
-            for timeout: Duration, _ value: Int = 7, after delay: Duration
+            for timeout: Duration, _ value: Int = 7, after delay: Duration, bypass: Bool = false
         ) async throws -> Int? {
             let deadline = self.loop.now + timeout
             return try await self.cache.value(
-                "k", in: self.environment, deadline: deadline
+                "k", in: self.environment, deadline: deadline, bypassCache: bypass
             ) { () async throws(Failure) -> Int? in
                 let end = min(self.loop.now + delay, deadline)
                 do { try await self.loop.sleep(for: end - self.loop.now) } catch { throw .silent }
@@ -123,6 +123,17 @@ struct TTLCacheLoadTests {
             #expect(after == 2)
             #expect(try await before == 1)
             #expect(try await world.ask(for: .seconds(30), 3, after: .milliseconds(10)) == 2)
+        }
+    }
+
+    @Test func `callers that bypass the cache share a load that begins after them`() {
+        self.run { world in
+            async let before = world.ask(for: .seconds(10), 1, after: .milliseconds(100))
+            try await world.loop.sleep(for: .milliseconds(10))
+            async let first = world.ask(for: .seconds(20), 2, after: .seconds(1), bypass: true)
+            async let second = world.ask(for: .seconds(20), 3, after: .seconds(1), bypass: true)
+            let values = try await [before, first, second]
+            #expect(values == [1, 2, 2] || values == [1, 3, 3])
         }
     }
 

@@ -118,15 +118,19 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
     ///
     /// - Parameters:
     ///   - deadline: When `fetch` gives up.
-    ///   - bypassCache: Whether to load even if the value is cached.
+    ///   - bypassCache: Whether the value must come from a load that begins after this call.
+    ///   - acceptsEarlierLoad: Whether a bypass is content with a load that is in progress.
     /// - Throws: The error of `fetch`, or of the shared load that this call joined.
     @inlinable package func value(
         _ key: Key, in environment: any Environment, deadline: Instant, bypassCache: Bool = false,
-        fetch: () async throws -> Value?
+        acceptsEarlierLoad: Bool = false, fetch: () async throws -> Value?
     ) async throws -> Value? {
         // A miss from a load that began before this call may already be out of date.
         var acceptsAbsence = false
         var mustLoad = bypassCache
+        let needsNewLoad = bypassCache && !acceptsEarlierLoad
+        // An earlier load is still awaited, so that all who arrive during it share the next one.
+        let lastUnusableLoad = needsNewLoad ? self.state.withLock { $0.loads } : 0
         var hasRetried = false
         let isSystem = self.maxEntries == 1
         while true {
@@ -138,7 +142,7 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
             case .wait(let load, let end):
                 switch await self.wait(for: load, of: key) {
                 case .success(let value)?:
-                    if value != nil || acceptsAbsence { return value }
+                    if load > lastUnusableLoad, value != nil || acceptsAbsence { return value }
                 case .failure(let failure)?:
                     // The loading caller had an earlier deadline. Retry once with the time left.
                     let hasTimeLeft = environment.now >= end && environment.now < deadline
@@ -148,7 +152,7 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
                 case nil: break
                 }
                 acceptsAbsence = true
-                mustLoad = false
+                mustLoad = needsNewLoad
             case .fetch(let load):
                 do {
                     let value = try await Self.run(asSystem: isSystem, fetch)
@@ -233,7 +237,8 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
         let now = environment.now
         if let cached = self.valid(key, at: now), now - cached.loadedAt < self.refreshAge { return }
         _ = try await self.value(
-            key, in: environment, deadline: deadline, bypassCache: true, fetch: fetch)
+            key, in: environment, deadline: deadline, bypassCache: true, acceptsEarlierLoad: true,
+            fetch: fetch)
     }
 
     @usableFromInline static func run(
