@@ -44,6 +44,8 @@ final class GroupDriver {
     /// Whether the state differs from the majority's. A fenced replica neither leads nor serves
     /// reads.
     var isFenced = false
+    /// Whether the state has a corrupt block. Matching digests then don't lift the fence.
+    var isCorrupt = false
     /// Whether the log differs from the majority's. The replica then sends nothing and is rebuilt.
     var hasLogDiverged = false
     var logClock = LogClock()

@@ -114,6 +114,7 @@ final class ReplicaComparison: Sendable {
         }
         if let reason, let driver = meta.groups[group], driver.state.generation == state.generation
         {
+            driver.isCorrupt = true
             self.fence(driver, because: "is corrupt (\(reason))", at: driver.applied, on: meta)
         }
         do { try await meta.loop.sleep(for: Self.verificationPause) } catch { return }
@@ -158,7 +159,7 @@ final class ReplicaComparison: Sendable {
     }
 
     private func unfence(_ driver: GroupDriver, on meta: isolated MetaNode) {
-        guard driver.isFenced else { return }
+        guard driver.isFenced, !driver.isCorrupt else { return }
         driver.isFenced = false
         self.fenced.withLock { _ = $0.remove(driver.group) }
         self.logger.info("replica no longer fenced", ["group": "\(driver.group)"])
@@ -169,6 +170,7 @@ final class ReplicaComparison: Sendable {
     func restart(_ driver: GroupDriver, digest: UInt64, on meta: isolated MetaNode) {
         driver.beginComparison(digest: digest)
         driver.hasLogDiverged = false
+        driver.isCorrupt = false
         self.unfence(driver, on: meta)
     }
 }
