@@ -114,6 +114,14 @@ import Testing
         }
     }
 
+    @Test func `a policy grants nothing to a name that is still free`() throws {
+        try Self.run { site in
+            try await site.ada.expect(
+                400, "PUT /site?policy", ["Statement": Self.statement(to: ["ben", "zoe"])])
+            try await site.setPolicy(Self.statement(to: "ben"), Self.statement("Deny", to: "zoe"))
+        }
+    }
+
     @Test func `a cache node never lists, and never vouches for its client`() throws {
         try Self.run { site in
             let cached = site.visitor.through(try await site.ada.testbed.addCache())

@@ -20,6 +20,11 @@ public struct BucketPolicy: Sendable {
     /// Whether each statement allows something to everyone, under whatever conditions.
     public var allowsEveryone: [Bool] { self.statements.map { $0.isAllow && $0.isForEveryone } }
 
+    /// The sorted names that are allowed something, or exempt from a Deny.
+    public var grantees: [OwnerID] {
+        Set(self.statements.flatMap(\.grantees)).sorted().compactMap { OwnerID($0) }
+    }
+
     /// Parses a policy.
     ///
     /// - Throws: `PolicyError` for any element, action, operator or key that isn't understood.
@@ -60,6 +65,10 @@ struct PolicyStatement: Sendable {
     }
 
     var isForEveryone: Bool { self.principals.names.contains("*") }
+
+    var grantees: Set<String> {
+        self.isAllow || self.principals.isNegated ? self.principals.names.subtracting(["*"]) : []
+    }
 
     /// Returns whether the statement lists the requester, or a team of theirs, by name.
     func names(_ request: AccessRequest) -> Bool {

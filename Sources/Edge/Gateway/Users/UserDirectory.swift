@@ -107,6 +107,22 @@ import Primitives
     /// Evicts the branding from this edge's cache after it has changed.
     package func forgetBrand() { self.brands.forget(.all) }
 
+    /// Returns the first name that belongs to no user, team or owner of an access key.
+    package func firstUnknown(of owners: [OwnerID], deadline: Instant) async throws -> OwnerID? {
+        var keys: [AccessKey]?
+        for owner in owners {
+            if try await self.cluster.user(owner, deadline: deadline) != nil { continue }
+            if let name = UserName(owner.text),
+                try await self.find(TeamQuery(name), deadline: deadline)?.isRemoved == false
+            {
+                continue
+            }
+            if keys == nil { keys = try await self.cluster.accessKeys(deadline: deadline) }
+            guard keys?.contains(where: { $0.owner == owner }) == true else { return owner }
+        }
+        return nil
+    }
+
     /// Looks up a username or confirmed email address, ignoring case. Returns `nil` if the text
     /// can be neither.
     func account(_ login: String, deadline: Instant) async throws -> Account? {

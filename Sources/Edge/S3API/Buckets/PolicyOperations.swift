@@ -16,14 +16,17 @@ enum PolicyOperations {
     }
 
     static func put(_ name: BucketName, _ request: S3Request) async throws {
-        let change = try await request.document(limitBytes: S3Request.documentLimitBytes) {
+        let (text, policy) = try await request.document(limitBytes: S3Request.documentLimitBytes) {
             guard let text = String(validating: $0, as: UTF8.self) else {
                 throw S3Refusal(.malformedPolicy)
             }
-            return ConfigureBucket.Change.policy(
-                text, isPublic: try BucketPolicy(text, of: name).isPublic)
+            return (text, try BucketPolicy(text, of: name))
         }
-        try await request.configure(change, .noContent)
+        // Anybody could take a free name at single sign-on.
+        let unknown = try await request.directory.firstUnknown(
+            of: policy.grantees, deadline: request.deadline)
+        if let unknown { throw PolicyError("The principal \(unknown.text) doesn't exist") }
+        try await request.configure(.policy(text, isPublic: policy.isPublic), .noContent)
     }
 
     static func getStatus(_ name: BucketName, _ request: S3Request) async throws {
