@@ -34,6 +34,9 @@ extension ClusterTests {
             _ = try await fixture.key(["revoke", id])
             for edge in fixture.edges { try await fixture.until { try await !opens(edge) } }
             #expect(!(try await fixture.key(["list"]).contains(id)))
+            let add = ["user", "add", "bob", "--dir", fixture.cluster.plan.directory]
+            #expect(try await !fixture.succeeds(add), "a new user would get bob's bucket")
+            #expect(try await fixture.succeeds(add + ["--adopt"]))
         }
     }
 

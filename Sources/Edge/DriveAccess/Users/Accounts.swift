@@ -130,6 +130,7 @@ package struct Accounts: Sendable {
             guard !keys.contains(where: { $0.owner == name.owner }) else {
                 throw AccountError.nameTaken(name)
             }
+            try await self.requireNoBuckets(of: name)
         }
         // Claimed first, so that an address in use doesn't leave a user without a profile.
         try await self.claimEmail(in: user.changes, for: name)
@@ -147,6 +148,12 @@ package struct Accounts: Sendable {
             }
         }
         if user.changes != UserChanges() { try await self.change(name, user.changes, isNew: true) }
+    }
+
+    /// Throws `.nameTaken` if a new user of this name would get another owner's buckets.
+    func requireNoBuckets(of name: UserName) async throws {
+        let owned = try await self.cluster.buckets(of: name.owner, deadline: self.deadline)
+        guard owned.allSatisfy(\.isDrive) else { throw AccountError.nameTaken(name) }
     }
 
     /// Changes a user's profile, permissions or status.

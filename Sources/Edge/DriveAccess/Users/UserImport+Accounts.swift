@@ -59,12 +59,13 @@ extension UserImport {
             }
             var (row, accounts) = (row, accounts)
             accounts.deadline = now + Self.rowTimeout
-            // `checked` has looked for such an owner.
+            // `checked` has looked for the keys of such an owner.
             user.adoptsOwner = true
             do {
                 if row.isInterrupted {
                     try await accounts.change(user.name, user.changes, isNew: true)
                 } else {
+                    try await accounts.requireNoBuckets(of: user.name)
                     try await accounts.create(user)
                 }
                 let address = try await accounts.invitationAddress(of: user.name)
