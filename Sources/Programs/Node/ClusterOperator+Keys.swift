@@ -39,11 +39,7 @@ extension ClusterOperator {
         guard let id = AccessKeyID(name) else {
             brokenInvariant("\(name) is a valid access key ID")
         }
-        let user = try await self.mappingErrors { () async throws(ClusterError) in
-            try await self.cluster.user(owner, deadline: self.deadline)
-        }
-        guard user?.isRemoved != true else { throw .refused("user \(owner) was deleted") }
-        let epoch = user?.keyEpoch ?? 0
+        let epoch = try await self.undeletedUser(owner)?.keyEpoch ?? 0
         let made = try await self.addCredential(.accessKey(id)) {
             made async throws(OperatorError) in
             let key = AccessKey(
@@ -60,6 +56,15 @@ extension ClusterOperator {
             }
         }
         return (id, String(decoding: made.revealed, as: UTF8.self))
+    }
+
+    /// Returns the user, or `nil` if the owner isn't one. Throws if the user was deleted.
+    private func undeletedUser(_ owner: OwnerID) async throws(OperatorError) -> User? {
+        let user = try await self.mappingErrors { () async throws(ClusterError) in
+            try await self.cluster.user(owner, deadline: self.deadline)
+        }
+        guard user?.isRemoved != true else { throw .refused("user \(owner) was deleted") }
+        return user
     }
 
     /// Disables or enables an access key.
@@ -93,10 +98,12 @@ extension ClusterOperator {
     /// Registers an external public key for CloudFront-style signed URLs.
     ///
     /// - Parameter id: The key pair ID that signers use, or `nil` to generate one.
-    /// - Throws: `OperatorError.refused` if the ID is invalid or taken, or there are too many keys.
+    /// - Throws: `OperatorError.refused` if the ID is invalid or taken, the owner is a deleted
+    ///   user, or there are too many keys.
     package func addSigner(
         _ publicKey: SignerPublicKey, id: String?, grant: URLKeyGrant
     ) async throws(OperatorError) -> URLKey {
+        _ = try await self.undeletedUser(grant.owner)
         let id = id ?? "K" + Hex.encode(self.environment.randomBytes(7)).uppercased()
         guard Self.isSignerID(id) else {
             throw .refused(

@@ -103,9 +103,13 @@ def test_remove_without_a_new_owner_needs_confirmation(cluster, user):
     assert user.name not in cluster.admin("user", "list")
 
 
-def test_a_deleted_user_gets_no_access_key(cluster, user):
+def test_a_deleted_user_gets_no_key(cluster, user, tmp_path):
     cluster.admin("user", "remove", user.name, "--transfer-to", "nobody", "--yes")
     assert "was deleted" in cluster.admin("key", "create", user.name, fails=True)
+    private, public = tmp_path / "signer.pem", tmp_path / "signer.pub"
+    subprocess.run(["openssl", "genrsa", "-out", private, "2048"], check=True)
+    subprocess.run(["openssl", "pkey", "-in", private, "-pubout", "-out", public], check=True)
+    assert "was deleted" in cluster.admin("key", "add-signer", public, "--owner", user.name, fails=True)
 
 
 def test_only_administrators_get_a_password_while_passwords_are_off(own_cluster):
