@@ -15,6 +15,7 @@ extension DriveAccess {
         package var createsParents = false
         /// The precondition on the target, if a file is copied.
         package var precondition: ItemPrecondition = .absent
+        package var sourcePrecondition: ItemPrecondition = .none
         /// Whether this belongs to a larger copy that is already in the audit log.
         package var isPart = false
         /// Whether this is a move or a step of one, so that the file keeps its author.
@@ -118,6 +119,7 @@ extension DriveAccess {
         let item = try await self.drive(copy.sourceDrive, for: copy.subject)
             .find(copy.source).located
         guard item.isPresent else { throw DriveRefusal.noSuchItem }
+        guard copy.sourcePrecondition.holds(for: item.item) else { throw DriveRefusal.changed }
         return item
     }
 

@@ -53,6 +53,21 @@ import Testing
         }
     }
 
+    @Test func `of a move and a write that expect the same ETag, only one succeeds`() throws {
+        try DAVClient.run(.plain) { dora, _ in
+            for round in 0..<10 {
+                try await dora.create("a\(round)")
+                let etag = try await dora.expect(200, "GET a\(round)").requiredHeader("etag")
+                let client = dora.with(headers: ["If-Match": etag])
+                async let moved = client.status(
+                    "MOVE a\(round)", headers: ["Destination": dora.url("b\(round)")])
+                try await dora.api.wait(.microseconds(300 * round))
+                let written = try await client.status("PUT a\(round)", "new")
+                expectEqual(try await [moved, written].filter { $0 >= 300 }, [412])
+            }
+        }
+    }
+
     @Test func `moves that lose a race for their destination fail with 412`() throws {
         try DAVClient.run(.plain) { dora, _ in
             try await dora.create("a", "b", "c", "d")

@@ -99,11 +99,16 @@ package enum CopyMoveMethods {
         _ source: DAVTarget, to target: DAVTarget, if precondition: ItemPrecondition,
         _ request: DAVRequest
     ) async throws -> LocatedItem {
+        // `prepareToMove` may itself have changed a folder.
+        let isPrepared = source.item?.isFolder == true && request.device(in: source.drive) != nil
+        let unchanged = isPrepared ? .none : request.precondition(of: source)
         guard source.drive != target.drive else {
-            return try await request.drive(source.drive)
-                .move(source.path, to: target.path, replaces: precondition != .absent)
+            return try await request.drive(source.drive).move(
+                source.path, to: target.path, replaces: precondition != .absent,
+                precondition: unchanged)
         }
-        let copy = self.copy(of: source, to: target, if: precondition, request)
+        var copy = self.copy(of: source, to: target, if: precondition, request)
+        copy.sourcePrecondition = unchanged
         return try await request.drives.move(copy, on: request.exchange.loop)
     }
 
