@@ -4,17 +4,21 @@ import Primitives
 
 /// A small file of the agent with one JSON value per line. A line that a crash has torn is skipped.
 struct JSONFile<Value: Codable> {
-    private static var maxBytes: UInt64 { 16 << 20 }
+    private static var maxBytes: UInt64 { 1 << 30 }
 
     let tree: any FolderTree
     let path: [UInt8]
 
-    /// Returns the values, of which a missing file has none.
+    /// Returns the values, of which a missing file has none. Fails with EFBIG above `maxBytes`.
     func read() throws(FileError) -> [Value] {
         let file: any File
         do { file = try self.tree.open(self.path, .read) } catch .notFound { return [] }
         defer { file.close() }
-        return try file.read(Int(min(file.sizeBytes(), Self.maxBytes)), at: 0)
+        let sizeBytes = try file.sizeBytes()
+        guard sizeBytes <= Self.maxBytes else {
+            throw .system(call: "read", path: String(decoding: self.path, as: UTF8.self), errno: 27)
+        }
+        return try file.read(Int(sizeBytes), at: 0)
             .split(separator: UInt8(ascii: "\n"))
             .compactMap { JSONValue(Array($0))?.decode(as: Value.self) }
     }
