@@ -20,7 +20,8 @@ import Primitives
 
     /// Whether the host is a loopback address (RFC 1122 §3.2.1.3, RFC 4291 §2.5.3).
     public var isLoopback: Bool {
-        self.host == "::1" || self.host == "localhost" || self.host.hasPrefix("127.")
+        self.host == "::1" || self.host == "localhost"
+            || self.host.hasPrefix("127.") && self.host.utf8.allSatisfy("0123456789.".utf8.contains)
     }
 
     /// Whether a listener on this address accepts connections on all interfaces.

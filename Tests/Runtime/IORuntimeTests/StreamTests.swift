@@ -5,6 +5,11 @@ import Synchronization
 import Testing
 
 @Suite struct StreamTests {
+    @Test func `a host name that begins like a loopback address isn't one`() {
+        #expect(SocketAddress(host: "127.0.0.2", port: 0).isLoopback)
+        #expect(!SocketAddress(host: "127.0.0.1.example.com", port: 0).isLoopback)
+    }
+
     /// Echoes until the end of the stream.
     private static func echo(_ stream: any ByteStream, _ environment: RealEnvironment) async {
         defer { stream.close() }
