@@ -49,7 +49,7 @@ final class SignInCalls: Sendable {
             factor = try await meta.read(TwoFactorQuery(of: user), of: request.group)
             if let factor, let code = request.code {
                 options.proof = try meta.secrets.proof(
-                    code, of: user, by: factor, at: meta.environment.wallClock)
+                    code, of: user, by: factor, at: meta.clock.time)
             }
         } catch {
             forgive()

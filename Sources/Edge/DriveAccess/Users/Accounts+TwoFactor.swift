@@ -22,7 +22,7 @@ extension Accounts {
     package func setTwoFactor(
         _ secret: [UInt8], code: String, of user: UserName
     ) async throws -> [String] {
-        let now = self.environment.wallClock
+        let now = self.cluster.clock.time
         guard secret.count == TOTP.secretBytes,
             let step = TOTP(secret: secret).step(of: code, at: now)
         else { throw AccountError.wrongCode }
