@@ -17,6 +17,8 @@ extension ChunkStore {
         /// Segments that compaction cannot empty, because a corrupt header hides a record that must
         /// not vanish silently. They are retried after a restart.
         var stuck: Set<UInt64> = []
+        /// Segments that compaction failed to read, and when it may try them again.
+        var postponed: [UInt64: Instant] = [:]
         /// The candidates for compaction, so that a delete needn't read every segment's usage.
         var sparse: [UInt64: SegmentUsage]
         /// The callers of `maintenanceFinished`.
@@ -26,6 +28,7 @@ extension ChunkStore {
     /// The maximum number of holes per round. A round syncs each segment once.
     private static let holesPerRound = 256
     private static let roundPause = Duration.milliseconds(20)
+    private static let readErrorPause = Duration.seconds(600)
 
     func scheduleMaintenance() {
         self.maintenance.isWanted = true
@@ -93,7 +96,9 @@ extension ChunkStore {
     /// compaction cannot continue now.
     private func compactSparsest() async -> Bool {
         let index = self.index
-        let (current, stuck) = (self.writer.current?.number, self.maintenance.stuck)
+        let (current, now) = (self.writer.current?.number, self.loop.now)
+        self.maintenance.postponed = self.maintenance.postponed.filter { $0.value > now }
+        let stuck = self.maintenance.stuck.union(self.maintenance.postponed.keys)
         let candidates = self.maintenance.sparse.values.lazy.filter {
             $0.segment != current && !stuck.contains($0.segment)
         }
@@ -148,7 +153,7 @@ extension ChunkStore {
                 }
                 if batch.isLast { return compaction.seen }
             }
-        } catch { self.maintenance.stuck.insert(segment) }
+        } catch { self.maintenance.postponed[segment] = self.loop.now + Self.readErrorPause }
         return nil
     }
 
