@@ -97,7 +97,7 @@ struct DiskCommand: Sendable {
     }
 
     private func drain() async throws {
-        let disks = try await self.reports()
+        let disks = try await self.reportsOnceOpen()
         let id = try await self.edit { list in
             let id = try self.operand(in: list).id
             if let cause = disks.first(where: { $0.id == id && $0.state == .offline })?.cause {
@@ -109,7 +109,10 @@ struct DiskCommand: Sendable {
             try list.drain(id)
             guard needed <= free else {
                 throw CommandError.failed(
-                    "the other disks lack \(TransferText.size(needed - free)); add one first")
+                    disks.contains { $0.state == .opening }
+                        ? "a disk is still opening; try again when `holdfast disk list` shows it "
+                            + "as online"
+                        : "the other disks lack \(TransferText.size(needed - free)); add one first")
             }
             return id
         }
@@ -206,6 +209,16 @@ struct DiskCommand: Sendable {
             if let store = report.store { return store.disks }
         }
         throw CommandError.failed("the node isn't responding; start it, or pass --admin")
+    }
+
+    /// Waits up to `maxPolls` for disks that are opening, whose free space is still unknown.
+    private func reportsOnceOpen() async throws -> [NodeReport.ChunkDisk] {
+        for _ in 0..<Self.maxPolls {
+            let disks = try await self.reports()
+            guard disks.contains(where: { $0.state == .opening }) else { return disks }
+            try await self.call.environment.loops[0].sleep(for: .milliseconds(500))
+        }
+        return try await self.reports()
     }
 
     private func reportsIfRunning() async -> [NodeReport.ChunkDisk]? {
