@@ -42,6 +42,8 @@ export class ActivityView {
     #entries = [];
     /** The next cursor of each drive or account whose log has more entries. */
     #cursors = new Map();
+    /** The cursors whose next pages are being read. */
+    #loading = new Set();
     #grid;
     #more = button("Show more", () => this.#load().catch(error => showError(error)), {hidden: true});
     #message = element("div", {class: "message"});
@@ -90,6 +92,8 @@ export class ActivityView {
 
     async #load() {
         const cursors = this.#cursors;
+        if (this.#loading.has(cursors)) return;
+        this.#loading.add(cursors);
         const read = this.#drive === allAccounts.key ? auditOfAccount : audit;
         const pending = [...cursors];
         const readNext = async () => {
@@ -103,7 +107,8 @@ export class ActivityView {
                 else cursors.set(name, page.next_cursor);
             }
         };
-        await Promise.all(Array.from({length: maxConcurrentRequests}, readNext));
+        await Promise.all(Array.from({length: maxConcurrentRequests}, readNext))
+            .finally(() => this.#loading.delete(cursors));
         if (this.#cursors === cursors) this.#show();
     }
 
