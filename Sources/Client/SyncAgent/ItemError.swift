@@ -59,17 +59,18 @@ struct ItemError: Error, Equatable, Sendable {
     static let newlyIgnored = ItemError(
         code: "newly-ignored",
         message: ".holdfastignore was changed elsewhere, so your edits stay on this device; "
-            + "remove the pattern, or accept it with holdfast sync confirm")
+            + "remove the pattern, or accept it with holdfast sync confirm FOLDER")
     static let hiddenByMove = ItemError(
         code: Self.newlyIgnored.code,
         message: "its folder was moved elsewhere, and now matches .holdfastignore, so your edits "
-            + "stay on this device; remove the pattern, or accept it with holdfast sync confirm")
+            + "stay on this device; remove the pattern, "
+            + "or accept it with holdfast sync confirm FOLDER")
     static let awaitsTrash = ItemError(
         code: "waiting", message: "it is waiting for space in the local trash")
     static let localTrashFull = ItemError(
         code: "local-trash-full",
         message: "the server no longer has this content, and the local trash is full; "
-            + "run holdfast sync confirm to move it there anyway")
+            + "run holdfast sync confirm FOLDER to move it there anyway")
 
     /// Whether the drive has no space for the file, and so none for a larger one.
     var isOverQuota: Bool { self.code == "quota-exceeded" || self.code == "trash-full" }

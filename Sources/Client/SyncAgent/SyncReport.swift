@@ -139,7 +139,7 @@ package struct SyncReport: Codable, Equatable, Sendable {
 
     static func heldText(_ count: Int) -> String {
         "\(TransferText.counted(count, "deletion")) not sent to the server; "
-            + "run holdfast sync confirm or holdfast sync restore"
+            + "run holdfast sync confirm FOLDER or holdfast sync restore FOLDER"
     }
 
     /// Returns the folder's paragraph in `sync status`.

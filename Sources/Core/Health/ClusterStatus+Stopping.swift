@@ -10,7 +10,7 @@ extension ClusterStatus {
         let remaining = self.nodes.filter {
             $0.id != node && $0.state == .up && $0.staleSeconds == nil
         }
-        var reasons = self.groups.compactMap { self.riskToQuorum(of: $0, node, remaining) }
+        var reasons = self.risksToQuorums(node, remaining)
         if roles.contains("store") {
             reasons += self.risksToChunks(remaining)
         }
@@ -24,11 +24,22 @@ extension ClusterStatus {
             + remaining.filter(\.hasDiskTrouble).map { "a disk of node \($0.id) is unavailable" }
     }
 
+    /// Returns each risk once, with the groups that run it.
+    private func risksToQuorums(_ node: UInt32, _ remaining: [Member]) -> [String] {
+        let byRisk = Dictionary(grouping: self.groups) {
+            self.riskToQuorum(of: $0, node, remaining)
+        }
+        return byRisk.sorted { $0.value[0].id < $1.value[0].id }.compactMap { risk, groups in
+            let ids = groups.map { "\($0.id)" }.joined(separator: ", ")
+            return risk.map { "\(groups.count == 1 ? "group" : "each of groups") \(ids) \($0)" }
+        }
+    }
+
     private func riskToQuorum(of group: Group, _ node: UInt32, _ remaining: [Member]) -> String? {
         guard let leader = self.leaderReplica(of: group) else {
-            return "group \(group.id) has no leader that responds"
+            return "has no leader that responds"
         }
-        guard !leader.isReconfiguring else { return "group \(group.id) is changing its voters" }
+        guard !leader.isReconfiguring else { return "is changing its voters" }
         guard group.voters.contains(node) else { return nil }
         let able = remaining.count { member in
             guard group.voters.contains(member.id), !member.isMetadataStalled,
@@ -39,8 +50,7 @@ extension ClusterStatus {
         }
         return able >= group.majority
             ? nil
-            : "group \(group.id) would have \(able) of \(group.voters.count) voters, "
-                + "and needs \(group.majority)"
+            : "would have \(able) of \(group.voters.count) voters, and needs \(group.majority)"
     }
 
     private func risksToChunks(_ remaining: [Member]) -> [String] {

@@ -102,10 +102,12 @@ public enum HealthCheck: String, CaseIterable, Codable, Sendable {
         case .scrubErrors: "Check the node's disk. After the repair, holdfast scrub clears this."
         case .signOnFailing: "Run holdfast config test sso, and fix what it reports."
         case .noBackup: "Set up a schedule: see holdfast help backup."
-        case .backupIncomplete: "Start all stores. holdfast backup create lists the files."
-        case .backupDamaged: "Check its disk, and run holdfast backup create --repair."
-        case .backupForeign: "Stop any clone, and run holdfast backup create --adopt."
-        case .backupTooOld: "Run holdfast backup create, and fix any error that it reports."
+        case .backupIncomplete:
+            "Start all stores. holdfast backup create --to PLACE lists the files."
+        case .backupDamaged: "Check its disk, and run holdfast backup create --to PLACE --repair."
+        case .backupForeign: "Stop any clone, and run holdfast backup create --to PLACE --adopt."
+        case .backupTooOld:
+            "Run holdfast backup create --to PLACE, and fix any error that it reports."
         case .mailFailing: "Run holdfast config test mail ADDRESS, and fix what it reports."
         case .eventsFailing: "Run holdfast config test bucket_events, and fix what it reports."
         }

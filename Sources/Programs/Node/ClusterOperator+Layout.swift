@@ -202,7 +202,9 @@ extension ClusterOperator {
         guard count.chunksUnplaced > 0 || ledgers.contains(where: { !$0.isSettled(by: version) })
         else { return nil }
         let isCounting = ledgers.contains { $0.layout < version || $0.scanNeededFrom != nil }
-        return "\(count.copiesPending) copies missing, \(count.bytesPending >> 20) MiB"
+        guard count.copiesPending > 0 else { return "still counting the copies" }
+        let copies = count.copiesPending == 1 ? "1 copy" : "\(count.copiesPending) copies"
+        return "\(copies) missing, \(max(1, count.bytesPending >> 20)) MiB"
             + (isCounting ? ", still counting" : "")
     }
 }

@@ -52,7 +52,7 @@ extension ClusterOperator {
         let need =
             groups.isEmpty
             ? try await self.copiesNeeded(of: node)
-            : "votes in groups \(groups.joined(separator: ","))"
+            : "votes in group\(groups.count == 1 ? "" : "s") \(groups.joined(separator: ","))"
         if let need {
             throw .refused(
                 "node \(node) \(need); run `holdfast node drain` first, or pass --lost if it is "

@@ -205,7 +205,7 @@ package struct ClusterOperator: Sendable {
         }
         guard !record.roles.contains(.meta) || able.count >= Self.minVoters || force else {
             throw .refused(
-                "without node \(node), only \(able.count) would be left to vote, and one more "
+                "without node \(node), only \(able.count) of the nodes could vote, and one more "
                     + "failure would stop all writes; run `holdfast node add` first, or pass "
                     + "--force")
         }
@@ -220,8 +220,8 @@ package struct ClusterOperator: Sendable {
         let stores = Self.stores(besides: node, in: nodes)
         guard !record.roles.contains(.store) || stores >= Self.minStores || force else {
             throw .refused(
-                "without node \(node), only \(stores) would be left to store three copies; run "
-                    + "`holdfast node add` first, or pass --force")
+                "without node \(node), only \(stores) of the nodes would be left to store three "
+                    + "copies; run `holdfast node add` first, or pass --force")
         }
         if record.roles.contains(.store),
             let obstacle = try await self.codingObstacle(without: node, ignoringZones: force)
@@ -262,7 +262,7 @@ package struct ClusterOperator: Sendable {
             let groups = (member?.votesIn ?? []) + (member?.learnsIn ?? [])
             var left = groups.map(\.description).joined(separator: ",")
             if !groups.isEmpty {
-                left = "is still a member of groups \(left)"
+                left = "is still a member of group\(groups.count == 1 ? "" : "s") \(left)"
             } else if let copies = try await self.copiesNeeded(of: node) {
                 left = copies
             }

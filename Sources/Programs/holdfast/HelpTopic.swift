@@ -62,7 +62,7 @@ struct HelpTopic: Sendable {
               holdfast put photos/. backup    the contents of photos, in backup
 
             With an access key, every path is BUCKET[/KEY]. With a session, only
-            holdfast mkdir --bucket creates a bucket.
+            holdfast bucket create and holdfast mkdir --bucket create a bucket.
 
             """)
 

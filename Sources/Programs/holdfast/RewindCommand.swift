@@ -42,10 +42,11 @@ enum RewindCommand {
             let folder = try await drives.file(named: options.operands.first ?? ".")
             let client = RewindClient(folder, drives)
             if let time, options.flag("yes") {
-                try await client.rewind(to: time) {
+                let isChanged = try await client.rewind(to: time) {
                     ErrorLine.note("to undo: holdfast rewind \(folder.id) --to \($0) --yes")
                 }
-                OutputLine.write("rewound \(TransferText.printable(folder.path)) to \(time)")
+                let path = TransferText.printable(folder.path)
+                OutputLine.write(isChanged ? "rewound \(path) to \(time)" : "nothing to rewind")
             } else if let time {
                 try await RewindCommand.preview(client, to: time)
             } else {

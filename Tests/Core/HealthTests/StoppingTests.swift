@@ -15,8 +15,7 @@ struct StoppingTests {
         cluster.silence(4)
         #expect(
             cluster.check(after: 1).reasonsNotToStop(3) == [
-                "group 0 would have 2 of 5 voters, and needs 3",
-                "group 1 would have 2 of 5 voters, and needs 3",
+                "each of groups 0, 1 would have 2 of 5 voters, and needs 3",
                 "uploads need 3 of the stores, and 2 would accept them",
                 "some chunks might have no copy on a running store",
             ])
@@ -28,7 +27,7 @@ struct StoppingTests {
         cluster.reports[3]?.groups[1].isRecovering = true
         #expect(
             cluster.check().reasonsNotToStop(1)
-                == [0, 1].map { "group \($0) would have 1 of 3 voters, and needs 2" })
+                == ["each of groups 0, 1 would have 1 of 3 voters, and needs 2"])
     }
 
     @Test func `no store may stop while a chunk has one copy, or might have`() {

@@ -85,7 +85,7 @@ struct NetworkHealthTests {
             #expect(status.problems.contains { $0.check == .metadataDiskSlow })
             #expect(status.groups.allSatisfy { $0.leader == 1 || $0.leader == 2 })
             #expect(
-                status.reasonsNotToStop(1).first == "group 0 would have 1 of 3 voters, and needs 2")
+                status.reasonsNotToStop(1).first?.hasSuffix("1 of 3 voters, and needs 2") == true)
             for limit in [4, 1, 1] {
                 let (name, begun) = (try key("file"), testbed.simulator.now)
                 try await testbed.retry {

@@ -124,7 +124,7 @@ struct SplitScenarioTests {
             #expect(
                 status.reasonsNotToStop(second[0]).contains(
                     "group 1 would have 2 of 5 voters, and needs 3"))
-            #expect(!status.reasonsNotToStop(first[0]).contains { $0.hasPrefix("group") })
+            #expect(!status.reasonsNotToStop(first[0]).contains { $0.contains("group") })
 
             // Without that set's quorum, the edges stay ready for the users of the other.
             testbed[Int(second[0]) - 1].crash()

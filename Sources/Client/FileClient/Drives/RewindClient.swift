@@ -29,16 +29,19 @@ package struct RewindClient: Sendable {
     /// Rewinds the folder, and waits until that is done.
     ///
     /// - Parameter onStart: Receives the time that undoes the rewind.
+    /// - Returns: `false` if there was nothing to change.
     /// - Throws: `.refused` if any item was skipped.
     package func rewind(
         to time: String, onStart: (String) -> Void
-    ) async throws(FileClientError) {
+    ) async throws(FileClientError) -> Bool {
         let response = try await self.drives.send(
             .post, self.path, ["to": .text(time)], about: self.folder.path)
-        guard let undoTime = try response.decode(JobDocument.self).undoTo else {
+        let job = try response.decode(JobDocument.self)
+        guard let undoTime = job.undoTo else {
             throw .malformedResponse(subject: self.folder.path)
         }
-        onStart(undoTime)
+        if job.totalItems > 0 { onStart(undoTime) }
         try await self.drives.finish(response, about: self.folder.path)
+        return job.totalItems > 0
     }
 }

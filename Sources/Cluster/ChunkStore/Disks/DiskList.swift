@@ -121,7 +121,8 @@ package struct DiskList: Equatable, Sendable {
         }
         let hint = " (`holdfast disk add --force` accepts that)"
         if isNew, let other = ["/", self.directory].first(where: isOnDevice) {
-            throw Refusal("no disk is mounted at \(path): it is on that of \(other)" + hint)
+            throw Refusal(
+                "no disk is mounted at \(path): it is on the same file system as \(other)" + hint)
         }
         if let other = self.entries.map(\.path).first(where: isOnDevice) {
             throw Refusal("\(path) and \(other) are one file system, and would count twice" + hint)

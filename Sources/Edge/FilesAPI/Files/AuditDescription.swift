@@ -25,8 +25,19 @@ struct AuditDescription {
 
     /// A phrase such as `Shared “photos” with anna as editor`.
     var text: String {
-        self.action + (self.entry.count > 1 ? ", \(self.entry.count) times" : "")
+        (self.entry.count > 1 ? self.countedAction : self.action)
             + self[.omitted, " (and ", " similar events that didn't fit into the log)"]
+    }
+
+    /// The phrase for several events. See `AuditEntry.count`.
+    private var countedAction: String {
+        let (count, name) = (self.entry.count, "“\(self.name)”")
+        let phrases: [AuditAction: String] = [
+            .created: "Added \(count) files to \(name)",
+            .changed: "Edited \(count) files in \(name)",
+            .versionsDeleted: "Deleted \(count) versions of \(name)",
+        ]
+        return phrases[self.entry.action] ?? "\(self.action), \(count) times"
     }
 
     private var action: String {
