@@ -118,3 +118,9 @@ def test_only_administrators_get_a_password_while_passwords_are_off(own_cluster)
     assert len(own_cluster.admin("user", "add", "boss", "--administrator")) >= 16
     assert "turned off" in own_cluster.admin(
         "user", "add", "carl", "--password-file", "/dev/stdin", input="a long password\n", fails=True)
+
+
+def test_a_team_cannot_take_the_name_of_an_owner_of_access_keys(cluster):
+    name = unique("reports")
+    cluster.admin("key", "create", name)
+    cluster.add_user("--administrator").send("POST", "teams", {"name": name}, status=409)

@@ -31,6 +31,7 @@ extension Accounts {
     /// - Throws: `.nameTaken` or `.nameReserved` if the name isn't available.
     package func createTeam(_ name: UserName, quotaBytes: UInt64?) async throws {
         guard !UserName.reserved.contains(name.text) else { throw AccountError.nameReserved(name) }
+        try await self.requireNoOwner(name)
         try await self.withNewKey(for: name.drive) { key in
             let create = CreateTeam(name, wrappedKey: key, quotaBytes: quotaBytes)
             switch try await self.submit(create) {

@@ -124,14 +124,7 @@ package struct Accounts: Sendable {
     package func create(_ user: NewUser) async throws {
         let name = user.name
         guard !UserName.reserved.contains(name.text) else { throw AccountError.nameReserved(name) }
-        if !user.adoptsOwner {
-            let keys = try await self.cluster.accessKeys(deadline: self.deadline)
-            // Such a key would have access to the new drive.
-            guard !keys.contains(where: { $0.owner == name.owner }) else {
-                throw AccountError.nameTaken(name)
-            }
-            try await self.requireNoBuckets(of: name)
-        }
+        if !user.adoptsOwner { try await self.requireNoOwner(name) }
         // Claimed first, so that an address in use doesn't leave a user without a profile.
         try await self.claimEmail(in: user.changes, for: name)
         var record: PasswordRecord?
@@ -148,6 +141,13 @@ package struct Accounts: Sendable {
             }
         }
         if user.changes != UserChanges() { try await self.change(name, user.changes, isNew: true) }
+    }
+
+    /// Throws `.nameTaken` if the name has buckets, or access keys, which would open its new drive.
+    func requireNoOwner(_ name: UserName) async throws {
+        let keys = try await self.cluster.accessKeys(deadline: self.deadline)
+        if keys.contains(where: { $0.owner == name.owner }) { throw AccountError.nameTaken(name) }
+        try await self.requireNoBuckets(of: name)
     }
 
     /// Throws `.nameTaken` if a new user of this name would get another owner's buckets.
