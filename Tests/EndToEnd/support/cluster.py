@@ -87,6 +87,7 @@ class Cluster:
         self.nodes = range(1, nodes + 1)
         self.node_options = node_options
         self.prefix = prefix
+        self.node_env = None  # That of this process, when a node starts.
         self.processes = {}
 
     def create(self):
@@ -144,7 +145,8 @@ class Cluster:
             with open(home / "log", "ab") as log:
                 self.processes[node] = subprocess.Popen(
                     [*self.prefix, PROGRAM, "server", "--identity", home / "identity", "--data", home / "data",
-                     *options, *self.node_options], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+                     *options, *self.node_options],
+                    env=self.node_env, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         for node in nodes if wait else ():
             wait_for(f"node {node} is ready", lambda: self.is_ready(node), seconds=60)
 

@@ -5,6 +5,7 @@ import contextlib
 import csv
 import functools
 import itertools
+import os
 import socket
 import threading
 import time
@@ -73,6 +74,8 @@ class ProxiedCluster(Cluster):
         self.is_sudden = self.is_stopped = False
         self.wake = threading.Event()
         self.killing = threading.Lock()
+        # Edges restart during any test, and must not inherit its variables, such as a shifted clock.
+        self.node_env = dict(os.environ)
 
     def __enter__(self):
         with contextlib.ExitStack() as stack:
