@@ -326,7 +326,7 @@ paths:
               type: object
               required: [token]
               properties:
-                token: {type: string, maxLength: 200}
+                token: {type: string, maxLength: 256}
       responses:
         "204": {description: The address is confirmed}
         default: {$ref: "#/components/responses/Problem"}
@@ -417,7 +417,7 @@ paths:
               required: [username, token, password]
               properties:
                 username: {type: string, maxLength: 40}
-                token: {type: string, maxLength: 200}
+                token: {type: string, maxLength: 256}
                 password: {type: string, minLength: 8, maxLength: 200}
       responses:
         "204": {description: The password is set}
@@ -438,7 +438,7 @@ paths:
               required: [username, token, password]
               properties:
                 username: {type: string, maxLength: 40}
-                token: {type: string, maxLength: 200}
+                token: {type: string, maxLength: 256}
                 password: {type: string, minLength: 8, maxLength: 200}
                 label: {type: string, maxLength: 256, nullable: true}
       responses:
@@ -1041,9 +1041,10 @@ paths:
             schema:
               type: object
               properties:
-                display_name: {type: string, maxLength: 256}
+                display_name: {type: string, maxLength: 256, nullable: true}
                 member_links:
                   type: boolean
+                  nullable: true
                   description: Whether the team's editors may create links. While it is off, theirs don't work
       responses:
         "204": {description: The settings are changed}
@@ -2842,7 +2843,10 @@ paths:
                           description: What an administrator changed in the account
                           items:
                             type: string
-                            enum: [created, promoted, demoted, disabled, enabled, profile, quota, buckets]
+                            enum:
+                              [created, promoted, demoted, disabled, enabled, profile, quota, buckets, branding,
+                               directory-on, directory-off, member-links-on, member-links-off, two-factor-required,
+                               two-factor-optional]
                         file_id: {type: string, nullable: true}
                         count: {type: integer, description: Reads of a file within 10 seconds are counted together}
                         address: {type: string, description: The client's address}
@@ -3382,15 +3386,15 @@ components:
       nullable: true
       description: Limits what a session can do. A scoped session can't use accounts, teams or jobs
       properties:
-        role: {type: string, nullable: true, enum: [uploader, viewer, editor, manager]}
+        role: {type: string, nullable: true, enum: [uploader, viewer, editor, manager, null]}
         folder: {type: string, nullable: true, description: "The ID of the only folder that the session can access, or null for all"}
     Branding:
       type: object
       description: What is empty or missing stays Holdfast's own
       properties:
-        name: {type: string}
-        color: {type: string, description: "As #rrggbb. Pages darken it until white text is legible on it"}
-        logo: {type: string, description: "A PNG image of up to 96 KiB, in Base64"}
+        name: {type: string, nullable: true}
+        color: {type: string, nullable: true, description: "As #rrggbb. Pages darken it until white text is legible on it"}
+        logo: {type: string, nullable: true, description: "A PNG image of up to 96 KiB, in Base64"}
     ConfigSection:
       type: object
       required: [name, title, help, operator_only, test_help, test_input, changed_at, fields]

@@ -1,6 +1,7 @@
 """The web app in a network with a cache node."""
 
 import os
+import re
 
 import pytest
 from playwright.sync_api import expect
@@ -37,8 +38,9 @@ def test_thumbnails_and_previews_come_from_the_cache_node_and_its_hits_are_shown
     assert admin.page.locator("img.thumbnail").get_attribute("src").startswith(cluster.cache_url)
     admin.open("photo.png")
     preview = admin.page.get_by_role("img", name="photo.png")
+    # The viewer shows a thumbnail first.
+    expect(preview).to_have_attribute("src", re.compile("^blob:"))
     expect(preview).to_have_js_property("naturalWidth", 60)
-    assert preview.get_attribute("src").startswith("blob:")
     admin.press("Close")
     admin.go("Admin console", "Status")
     expect(admin.page.get_by_role("row").filter(has_text=cluster.cache_url)).to_contain_text("% hits", timeout=20_000)

@@ -228,7 +228,12 @@ def test_deleting_a_team_transfers_its_drives(admin, ada, crew):
     assert "--transfer-to" in admin.stderr(USAGE, "team", "delete", crew)
     admin.run("team", "delete", crew, "--transfer-to", admin)
     wait_for("ls shows the drive", lambda: crew in [line.get("bucket") for line in admin.json("ls", "/")])
-    wait_for("the edge knows the new owner", lambda: admin.attempt("cat", f"{crew}/a").stdout == "ours")
+    wait_for("the edge knows the new owner", lambda: admin.attempt("cat", f"/{crew}/a").stdout == "ours")
+    # As with any shared drive, the leading slash is required until it is accepted.
+    assert wait_for("the new owner is told", lambda: shared_with(admin).get(crew))["state"] == "pending"
+    assert "ambiguous" in admin.stderr(FAILED, "cat", f"{crew}/a")
+    admin.run("share", "accept", crew)
+    assert admin.run("cat", f"{crew}/a") == "ours"
 
 
 @pytest.mark.long

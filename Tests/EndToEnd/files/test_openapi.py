@@ -32,4 +32,4 @@ def test_responses_conform_to_the_description(own_cluster, tmp_path, phases):
          "--exclude-checks", "positive_data_acceptance,ignored_auth",
          "--continue-on-failure", "--no-color", "--seed", "1"],
         cwd=tmp_path, capture_output=True, text=True, timeout=300)
-    assert result.returncode == 0, result.stdout[-6000:]
+    assert result.returncode == 0, result.stdout.partition("= WARNINGS =")[0] + result.stderr

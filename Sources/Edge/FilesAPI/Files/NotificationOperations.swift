@@ -186,7 +186,7 @@ private final class ChangeView {
 
     private static func inbox(_ request: FilesRequest) async throws -> Inbox? {
         let subject = try request.subject
-        guard request.parameter("account") == "true", subject.scope == nil else { return nil }
+        guard try request.flag("account"), subject.scope == nil else { return nil }
         return try await request.query(InboxQuery(of: subject.user))
     }
 
