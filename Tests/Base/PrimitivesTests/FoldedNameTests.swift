@@ -26,6 +26,6 @@ struct FoldedNameTests {
     /// The tables come from the Swift runtime and utf8proc, and change with their Unicode versions.
     @Test func `every character of the first two planes folds as in the first release`() {
         let characters = (0..<0x2_0000).compactMap { Unicode.Scalar(UInt32($0)) }
-        #expect(CRC32C.of(characters.flatMap { FoldedName.of(String($0)) }) == 0)
+        #expect(CRC32C.of(characters.flatMap { FoldedName.of(String($0)) }) == 0xee5f92e5)
     }
 }
