@@ -198,7 +198,9 @@ struct DamageScenarioTests {
                 }
                 let meta = try #require(testbed.cluster.node(on: testbed[4])?.meta)
                 #expect(meta.counters.damagedReplicas.value > 0)
-                #expect(meta.counters.snapshots.installed.value > 0)
+                try await testbed.wait("a snapshot is installed") { _ in
+                    meta.counters.snapshots.installed.value > 0
+                }
                 try await testbed.expect(try await load.end())
             }
         } catch { Issue.record(error) }
