@@ -7,8 +7,8 @@ struct SizeTests {
     private static let storedProperties = 25
     /// The lines of code that each layer may have. A commit that raises one says why.
     private static let lineBudgets = [
-        "C": 3_050, "Base": 4_000, "Core": 51_000, "Runtime": 16_500, "Cluster": 25_800,
-        "Web": 15_000, "Edge": 48_400, "Client": 24_000, "Programs": 17_200, "Testing": 23_400,
+        "C": 2_950, "Base": 3_900, "Core": 49_900, "Runtime": 16_400, "Cluster": 25_150,
+        "Web": 14_950, "Edge": 47_350, "Client": 23_600, "Programs": 16_850, "Testing": 22_750,
     ]
 
     private static let modifiers =
