@@ -18,7 +18,7 @@ import Synchronization
     private let cluster: ClusterClient
     private let cache = TTLCache<Name, Keys>(
         lifetime: .seconds(5), refreshAge: .seconds(1), maxEntries: 1)
-    /// For keys that are newer than `cache`, so that their first signed URL works immediately. Its
+    /// The keys that are newer than `cache`, so that their first signed URL works immediately. Its
     /// lifetime limits the queries that clients can cause with made-up key IDs.
     private let recent = TTLCache<Name, Keys>(lifetime: .milliseconds(100), maxEntries: 1)
 
