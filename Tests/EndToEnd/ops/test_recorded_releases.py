@@ -32,7 +32,7 @@ VOLATILE = {"cursor", "restore_generation"}
 
 
 def fill(cluster, ada):
-    """Uses most features that store something. Returns the facts that `check` needs."""
+    """Uses most features that store something. Returns what `check` needs."""
     api = ada.api
     bob = cluster.sign_in("bob", cluster.admin("user", "add", "bob"))
     secret = bob.send("POST", "me/two-factor", {}, status=201)["secret"]
@@ -72,15 +72,15 @@ def record(archive, directory):
     with cluster:
         ada = Shell(cluster, directory / "home", "ada", cluster.admin("user", "add", "ada", "--administrator"))
         ada.login(cluster.url())
-        facts = fill(cluster, ada)
-        facts["signed_url"] = ada.run("link", facts["object"][1:], "--expires", "7d", **cluster.env).strip()
+        expected = fill(cluster, ada)
+        expected["signed_url"] = ada.run("link", expected["object"][1:], "--expires", "7d", **cluster.env).strip()
         ada.run("sync", "folder", "ada/work", "--once")
         cluster.admin("backup", "create", "--to", directory / "backup")
         # Two nodes have flushed their state, and two must replay their logs.
         for node, number in enumerate([signal.SIGTERM, signal.SIGTERM, signal.SIGKILL, signal.SIGKILL], 1):
             cluster.kill(node, number)
             cluster.processes[node].wait(60)
-        (directory / "facts.json").write_text(json.dumps(facts | {"time": int(time.time())}, indent=1))
+        (directory / "expected.json").write_text(json.dumps(expected | {"time": int(time.time())}, indent=1))
         subprocess.run(["tar", "--create", "--xz", "--sparse", "--exclude=log", "--exclude=LOG*", "--exclude=socket",
                         "--sort=name", "--file", archive, "--directory", directory, "."], check=True)
 
@@ -97,15 +97,15 @@ def assert_includes(actual, recorded, place):
         assert actual == recorded, place
 
 
-def check(cluster, facts):
-    ada, visitor = cluster.sign_in("ada", facts["password"]), Client(cluster)
-    for path, response in facts["responses"].items():
+def check(cluster, expected):
+    ada, visitor = cluster.sign_in("ada", expected["password"]), Client(cluster)
+    for path, response in expected["responses"].items():
         assert_includes(ada.send("GET", path), response, path)
     for name, content in FILES.items():
         assert ada.send("GET", f"content/ada/work/{name.lower()}") == content
-    assert visitor.send("GET", facts["link"]) == FILES["coded.bin"]
-    assert visitor.send("GET", facts["object"]) == FILES["compressed.txt"]
-    visitor.send("POST", "sessions", facts["bob"], status=201)
+    assert visitor.send("GET", expected["link"]) == FILES["coded.bin"]
+    assert visitor.send("GET", expected["object"]) == FILES["compressed.txt"]
+    visitor.send("POST", "sessions", expected["bob"], status=201)
     ada.send("PUT", "content/ada/new", os.urandom(100_000), status=201)
 
 
@@ -125,13 +125,13 @@ def check_sync(ada):
 
 def check_release(archive, directory):
     subprocess.run(["tar", "--extract", "--no-same-owner", "--file", archive, "--directory", directory], check=True)
-    facts = json.loads((directory / "facts.json").read_text())
+    expected = json.loads((directory / "expected.json").read_text())
     # It is always an hour later, so nothing has expired.
-    with shifted_clock(directory, facts["time"] + 3_600 - int(time.time())):
+    with shifted_clock(directory, expected["time"] + 3_600 - int(time.time())):
         with Cluster(directory / "cluster", nodes=4) as cluster:
-            check(cluster, facts)
-            assert Client(cluster).send("GET", "/" + facts["signed_url"].split("/", 3)[3]) == FILES["compressed.txt"]
-            ada = Shell(cluster, directory / "home", "ada", facts["password"])
+            check(cluster, expected)
+            assert Client(cluster).send("GET", "/" + expected["signed_url"].split("/", 3)[3]) == FILES["compressed.txt"]
+            ada = Shell(cluster, directory / "home", "ada", expected["password"])
             ada.env["LD_PRELOAD"] = os.environ["LD_PRELOAD"]
             check_sync(ada)
             logs = "".join(log.read_text() for log in cluster.directory.glob("node-*/log"))
@@ -139,7 +139,7 @@ def check_release(archive, directory):
         with Cluster(directory / "restored", nodes=1) as restored:
             restored.admin("backup", "restore", "--from", directory / "backup",
                            "--master-keys", cluster.directory / "node-1/identity/master.keys")
-            check(restored, facts)
+            check(restored, expected)
 
 
 def test_this_build_opens_what_every_release_has_stored(tmp_path_factory):

@@ -6,7 +6,8 @@ import Testing
 package enum FormatManifest {
     /// Fails the test unless the formats are the recorded ones.
     ///
-    /// `REWRITE=1` records them again, while the changelog calls the newest release unreleased.
+    /// `REWRITE=1` records those of the newest version again, while the changelog calls its release
+    /// unreleased. All others are frozen.
     ///
     /// - Parameters:
     ///   - formats: All formats. Those that aren't in `added` belong to the first version.
@@ -24,8 +25,8 @@ package enum FormatManifest {
         let changes = lines.symmetricDifference(recorded.map(String.init)).sorted()
 
         let isOpen = try Checkout.text("CHANGELOG.md").contains("## \(newest.release) (unreleased)")
-        try #require(
-            isOpen || changes == [], "these need a new cluster version; see CONTRIBUTING.md")
+        let frozen = changes.filter { !isOpen || !$0.hasPrefix("\(newest.version) ") }
+        try #require(frozen == [], "these need a new cluster version; see CONTRIBUTING.md")
         if ProcessInfo.processInfo.environment["REWRITE"] == "1" {
             try lines.sorted().map { $0 + "\n" }.joined()
                 .write(toFile: "\(Checkout.root)/\(path)", atomically: true, encoding: .utf8)
