@@ -36,7 +36,14 @@ class FakeElement {
     }
 }
 
+// Debian 12 has Node.js 18, which lacks these two.
 globalThis.crypto ??= webcrypto;
+globalThis.CustomEvent ??= class extends Event {
+    constructor(type, {detail} = {}) {
+        super(type);
+        this.detail = detail;
+    }
+};
 Object.assign(globalThis, {
     document: {body: new FakeElement("body"), createElement: tag => new FakeElement(tag), querySelectorAll: () => []},
     location: new URL("http://localhost/ui/"),
