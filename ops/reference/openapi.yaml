@@ -879,7 +879,13 @@ paths:
           description: The branding
           content:
             application/json:
-              schema: {required: [name, color, logo], allOf: [{$ref: "#/components/schemas/Branding"}]}
+              schema:
+                type: object
+                required: [name, color, logo]
+                properties:
+                  name: {type: string}
+                  color: {type: string}
+                  logo: {type: string}
         default: {$ref: "#/components/responses/Problem"}
     put:
       summary: Replace the branding. Administrators only. Sensitive

@@ -35,7 +35,8 @@ extension ClusterTests {
             for edge in fixture.edges { try await fixture.until { try await !opens(edge) } }
             #expect(!(try await fixture.key(["list"]).contains(id)))
             let add = ["user", "add", "bob", "--dir", fixture.cluster.plan.directory]
-            #expect(try await !fixture.succeeds(add), "a new user would get bob's bucket")
+            // A new user would get bob's bucket.
+            #expect(try await !fixture.succeeds(add, orFailsWith: "already used"))
             #expect(try await fixture.succeeds(add + ["--adopt"]))
         }
     }
@@ -104,12 +105,14 @@ extension ClusterFixture {
     }
 
     /// Runs `holdfast`, and returns `false` if it exits with "permission denied".
-    fileprivate func succeeds(_ words: [String]) async throws -> Bool {
+    fileprivate func succeeds(
+        _ words: [String], orFailsWith message: String = "exit status 5"
+    ) async throws -> Bool {
         do {
             _ = try await self.holdfast(words)
             return true
         } catch let error as TestError {
-            guard error.description.contains("exit status 5") else { throw error }
+            guard error.description.contains(message) else { throw error }
             return false
         }
     }

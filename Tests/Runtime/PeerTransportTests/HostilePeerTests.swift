@@ -83,7 +83,7 @@ import Wire
             Self.hello(cluster: world.cluster) + Self.bytes(Self.request(call: 77)), in: world)
         #expect(answer.frames.map(\.kind) == [.hello, .responseHead])
         #expect(
-            Hex.encode(answer.frames[0].payload.prefix(11)) == "0500" + "01" + "02000000"
+            Hex.encode(answer.frames[0].payload.prefix(11)) == "0100" + "01" + "02000000"
                 + "01000000")
         #expect(answer.frames[1].call == 77)
         #expect(answer.frames[1].isLast)
