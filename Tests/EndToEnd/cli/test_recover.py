@@ -61,6 +61,9 @@ class Operator:
         self.stack.callback(process.wait)
         self.stack.callback(process.kill)
         directory = "$NEW" if "$NEW" in line else "$IDENTITY"
+        if "$NEW" in line:
+            # Until then, commands use the default ports, where `cluster/up` may have started other nodes.
+            wait_for("the node has recorded its ports", (self.home / "new/identity/running.conf").exists, seconds=60)
         wait_for("the node is healthy", lambda: self.run(f'holdfast status --dir "{directory}"', None), seconds=60)
 
     def exported(self):
