@@ -188,7 +188,7 @@ extension ClusterOperator {
     private static let concurrentKey = OperatorError.refused(
         "a key with the same ID was created concurrently; try again")
 
-    /// - Parameter add: Stores the credential, or returns `false` if it must be wrapped anew.
+    /// - Parameter add: Stores the credential, or returns `false` if it must be rewrapped.
     private func addCredential(
         _ credential: NewCredential,
         _ add: (GeneratedCredential) async throws(OperatorError) -> Bool
