@@ -1,10 +1,9 @@
 import CLinux
 import Glibc
 import Primitives
-import Synchronization
 
 /// An IPv4 or IPv6 socket address in the kernel's representation.
-struct NumericAddress: Sendable {
+package struct NumericAddress: Sendable {
     /// The maximum number of addresses tried for a host name.
     private static let addressesPerName = 8
 
@@ -20,7 +19,7 @@ struct NumericAddress: Sendable {
 
     /// Resolves a host, which may block for many seconds unless it must be `numeric`. The result is
     /// empty on failure.
-    static func resolve(_ address: SocketAddress, numeric: Bool) -> [NumericAddress] {
+    package static func resolve(_ address: SocketAddress, numeric: Bool) -> [NumericAddress] {
         withUnsafeTemporaryAllocation(
             of: holdfast_address.self, capacity: Self.addressesPerName
         ) { found in
@@ -48,13 +47,15 @@ struct NumericAddress: Sendable {
 
 /// A DNS lookup with a deadline that does not depend on the resolver. `@unchecked Sendable`: it is
 /// used only on its loop's thread.
-final class NameLookup: TimerTarget, @unchecked Sendable {
-    var timerPosition = TimerHeap.unarmed
+package final class NameLookup: TimerTarget, @unchecked Sendable {
+    package var timerPosition = TimerHeap.unarmed
     private var waiter: UnsafeContinuation<[NumericAddress]?, Never>?
 
-    /// The most lookups that a process runs at once. Further ones fail.
-    private static let maxRunning = 256
-    private static let running = Atomic(0)
+    /// The running lookups of peers and servers. Users can't take any, so their hanging names can't
+    /// cut the node off.
+    static let ofPeers = FairBudget(capacity: 128, reserve: 32)
+    /// The running lookups for outbound calls, whose names users may choose.
+    package static let outbound = FairBudget(capacity: 96, reserve: 32)
 
     private init() {}
 
@@ -63,14 +64,15 @@ final class NameLookup: TimerTarget, @unchecked Sendable {
     /// Each lookup has its own thread. In a pool, the names of dead peers, whose lookups can block
     /// for many seconds, would keep those of live ones waiting.
     ///
-    /// - Parameter isTrusted: Whether the operator chose the name. Others get half of the lookups,
-    ///   so that a user's hanging names can't cut the node off from its peers.
-    static func addresses(
-        of name: SocketAddress, isTrusted: Bool, on loop: EpollLoop, deadline: Instant
+    /// - Parameter budget: Charges the current tenant until the thread ends, which may be long
+    ///   after the deadline. A lookup beyond the tenant's share fails.
+    package static func addresses(
+        of name: SocketAddress, within budget: FairBudget, on loop: EpollLoop, deadline: Instant,
+        resolve: @escaping @Sendable (SocketAddress) -> [NumericAddress] = {
+            NumericAddress.resolve($0, numeric: false)
+        }
     ) async throws(StreamError) -> [NumericAddress] {
-        let limit = isTrusted ? Self.maxRunning : Self.maxRunning / 2
-        guard Self.running.add(1, ordering: .relaxed).newValue <= limit else {
-            Self.running.subtract(1, ordering: .relaxed)
+        guard let ticket = budget.takeNow(1) else {
             throw .system(call: "getaddrinfo", errno: EAGAIN)
         }
         let lookup = NameLookup()
@@ -78,8 +80,8 @@ final class NameLookup: TimerTarget, @unchecked Sendable {
             lookup.waiter = waiter
             loop.schedule(deadline, lookup)
             PosixThread.start(name: "resolver") {
-                let found = NumericAddress.resolve(name, numeric: false)
-                Self.running.subtract(1, ordering: .relaxed)
+                let found = resolve(name)
+                budget.release(ticket)
                 loop.execute {
                     loop.disarm(lookup)
                     lookup.end(found)
@@ -91,7 +93,7 @@ final class NameLookup: TimerTarget, @unchecked Sendable {
         return found
     }
 
-    func timerExpired(at now: Instant) { self.end(nil) }
+    package func timerExpired(at now: Instant) { self.end(nil) }
 
     private func end(_ found: [NumericAddress]?) { self.waiter.take()?.resume(returning: found) }
 }

@@ -97,7 +97,7 @@ extension RealEnvironment {
                     [numeric]
                 } else {
                     try await NameLookup.addresses(
-                        of: address, isTrusted: true, on: loop, deadline: deadline)
+                        of: address, within: NameLookup.ofPeers, on: loop, deadline: deadline)
                 }
             return try await TCPStream.connect(
                 to: addresses, named: address, on: loop, deadline: deadline)
@@ -110,8 +110,10 @@ extension RealEnvironment {
         let (loop, name) = (self.ours(loop), SocketAddress(host: host, port: 0))
         if let numeric = NumericAddress(name) { return [numeric.text.host] }
         return try await loop.run { () async throws(StreamError) -> [String] in
-            try await NameLookup.addresses(of: name, isTrusted: false, on: loop, deadline: deadline)
-                .map(\.text.host)
+            try await NameLookup.addresses(
+                of: name, within: NameLookup.outbound, on: loop, deadline: deadline
+            )
+            .map(\.text.host)
         }
     }
 

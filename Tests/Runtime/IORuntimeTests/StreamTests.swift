@@ -147,6 +147,31 @@ import Testing
         }
     }
 
+    @Test func `one user's hanging DNS lookups leave room for another's`() async throws {
+        try await withEnvironment { environment in
+            let loop = try #require(environment.loops[0] as? EpollLoop)
+            let hang = DispatchGroup()
+            hang.enter()
+            defer { hang.leave() }
+            var errors: [StreamError?] = []
+            for user in Array(repeating: "eve", count: 200) + ["ada"] {
+                let error = await failure(StreamError.self) {
+                    _ = try await TenantContext(.user(user)).run {
+                        try await NameLookup.addresses(
+                            of: loopback, within: NameLookup.outbound, on: loop, deadline: loop.now
+                        ) { _ in
+                            hang.wait()
+                            return []
+                        }
+                    }
+                }
+                errors.append(error)
+            }
+            let refused = StreamError.system(call: "getaddrinfo", errno: EAGAIN)
+            #expect(errors.suffix(2) == [refused, .deadlineExceeded])
+        }
+    }
+
     @Test func `a deadline ends a wait, for reading and for writing`() async throws {
         try await withEnvironment { environment in
             let (client, server) = try await connectedPair(environment)
