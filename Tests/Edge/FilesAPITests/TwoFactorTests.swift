@@ -62,6 +62,17 @@ import Testing
         }
     }
 
+    @Test(arguments: [1, 2]) func `a node with a wrong clock accepts correct codes`(node: Int)
+        throws
+    {
+        try APIClient.run { _, ben in
+            ben.testbed[node].jumpWallClock(by: .seconds(3_600))
+            try await ben.wait(.seconds(10))
+            let (secret, _) = try await Self.enable(ben.at(node))
+            try await ben.at(node).signIn(["code": Self.code(secret, 0, ben)])
+        }
+    }
+
     @Test func `a recovery code works once`() throws {
         try APIClient.run { _, ben in
             let (_, recovery) = try await Self.enable(ben)
