@@ -28,7 +28,7 @@ def run(tmp_path):
     """Runs a shell command in the repository's root. Its build script builds nothing."""
     shutil.copytree(ROOT / "chaos", tmp_path / "chaos", ignore=shutil.ignore_patterns("*.md"))
     scripts = {f".build/release/{name}": text for name, text in PROGRAMS.items()}
-    for name, text in {**scripts, "ops/setup/build": ""}.items():
+    for name, text in {**scripts, "ops/setup/build": "", "ops/setup/install-packages": 'echo "$@" >installed'}.items():
         path = tmp_path / name
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(f"#!/bin/sh\n{text}\n")
@@ -58,6 +58,12 @@ def test_a_report_has_commands_that_work_from_the_root(run, tmp_path, variables,
 
 def test_a_soak_does_not_start_without_a_place_for_its_report(run):
     assert run("chaos/soak --hours 1 --report missing/report.md").returncode == 2
+
+
+@pytest.mark.parametrize("command", ["chaos/run kill-nodes", "chaos/soak --hours 0.001"])
+def test_the_scenarios_get_their_packages(run, tmp_path, command):
+    run(command)
+    assert (tmp_path / "installed").read_text() == "chaos\n"
 
 
 def test_check_gets_only_its_file(run):
