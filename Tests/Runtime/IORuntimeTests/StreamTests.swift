@@ -147,7 +147,7 @@ import Testing
         }
     }
 
-    @Test func `one user's hanging DNS lookups leave room for another's`() async throws {
+    @Test func `one user's hanging DNS lookups don't stop another's`() async throws {
         try await withEnvironment { environment in
             let loop = try #require(environment.loops[0] as? EpollLoop)
             let hang = DispatchGroup()
