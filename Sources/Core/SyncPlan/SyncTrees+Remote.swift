@@ -157,11 +157,14 @@ extension SyncTrees {
         var sender: EntryID?
         if let candidates = unconfirmed[item.name], let parent = self.id(ofNumber: item.parent) {
             let place = Place(parent, item.name)
-            sender = candidates.first { id in
-                self[id]?.remoteStamp == nil
-                    && self[id]?.sent.contains { $0.place == place && $0.content == item.content }
-                        == true
+            let creates = { (sent: SentChange) in
+                sent.place == place && sent.content == item.content
             }
+            let senders = candidates.lazy.compactMap { self[$0] }.filter {
+                $0.remoteStamp == nil && $0.sent.contains(where: creates)
+            }
+            // An entry is sent again only if its earlier attempt seems to have failed.
+            sender = (senders.first { $0.sent.last.map(creates) == true } ?? senders.first)?.id
         }
         let id = sender ?? self.create(isFolder: item.content == nil)
         self.update(id) { $0.remoteStamp = item.stamp }

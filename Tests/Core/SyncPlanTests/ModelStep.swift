@@ -47,8 +47,11 @@ struct ModelStep {
         case .hash(.local): return self.unchanged(on: .local, in: disk)
         case .hash(.remote), .checkHistory: return self.sameVersion(on: server)
         case .download(let keepsLocal):
-            guard let number = self.sameVersion(on: server), let item = server.items[number]
+            guard let number = self.sameVersion(on: server), var item = server.items[number],
+                let planned = self.entry.remote
             else { return nil }
+            // The agent learns of attributes only from the feed.
+            item.attributes = planned.attributes
             return self.download(item, to: &disk, keepsLocal: keepsLocal)
         case .upload:
             guard let inode = self.unchanged(on: .local, in: disk), let item = disk.items[inode]

@@ -129,6 +129,17 @@ struct SyncTreesTests {
         #expect(self.steps(of: id, in: trees).map(\.operation) == [.setAttributes(.local, to: new)])
     }
 
+    @Test func `a new item confirms a current attempt rather than a superseded one`() throws {
+        let trees = try self.committedTrees()
+        let (first, second) = (trees.create(isFolder: true), trees.create(isFolder: true))
+        for (id, name) in [(first, "c"), (first, "d"), (second, "c")] {
+            trees.update(id) { $0.local = TreeNode(Place(.root, name)) }
+            #expect(self.steps(of: id, in: trees).compactMap(trees.willSend).count == 1)
+        }
+        #expect(self.apply([self.item(4, in: 1, "c"), self.item(5, in: 1, "d")], to: trees))
+        #expect([4, 5].map { trees.entry(withNumber: $0)?.id } == [second, first])
+    }
+
     @Test func `a new folder is not deleted because another entry was given its item`() throws {
         let trees = try self.committedTrees()
         let (first, second) = (trees.create(isFolder: true), trees.create(isFolder: true))
