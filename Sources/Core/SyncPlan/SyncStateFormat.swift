@@ -78,6 +78,8 @@ enum SyncStateFormat {
         case byHash = 6
         /// The ID of a local conflict copy, without a value.
         case conflict = 7
+        /// The ID of the file from which this device last removed a content, by that one's hash.
+        case displaced = 8
     }
 
     /// Smaller files are cheaper to send again than to index.

@@ -8,10 +8,10 @@ extension SyncTrees {
     public func willSend(_ step: Step) -> SentChange? {
         guard let entry = self[step.id] else { return nil }
         if let old = entry.synced?.content, old != entry.local?.content,
-            self.displaced.count < Self.maxDisplaced,
+            let hash = old.hash,
             step.operation == .upload || step.operation == .delete(.remote)
         {
-            self.displaced[old] = step.id
+            self.willDisplace(hash, from: step.id)
         }
         var change = SentChange()
         switch step.operation {
@@ -75,11 +75,11 @@ extension SyncTrees {
         // Going back to older content is an edit. A version without a hash may be the base.
         let base = self[id]?.synced?.content?.hash
         let newer = versions.prefix { base == nil || ($0.hash ?? base) != base }
-        guard let ours = self[id]?.local?.content, ours.hash != nil,
-            newer.contains(where: { $0.hash == ours.hash })
+        guard let ours = self[id]?.local?.content, let hash = ours.hash,
+            newer.contains(where: { $0.hash == hash })
         else { return }
         // So is moving a conflict copy over the file, or it would be left only as a version.
-        guard self.displaced[ours] ?? id == id else { return }
+        guard self.displaced[hash] ?? id == id else { return }
         let isMovedIn = self.openIDs.contains { other in
             guard other != id, let entry = self[other] else { return false }
             return entry.synced?.content == ours && entry.local?.content != ours

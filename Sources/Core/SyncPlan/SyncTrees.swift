@@ -14,7 +14,8 @@ public final class SyncTrees {
     /// The maximum depth of a path. It is twice what a drive allows.
     public static let maxDepth = 128
     static let maxSentChanges = 4
-    static let maxDisplaced = 16_384
+    /// At half of this, all are forgotten once every entry is settled.
+    private static let maxDisplaced = 32_768
     private static let maxCachedEntries = 16_384
 
     private typealias Format = SyncStateFormat
@@ -35,9 +36,10 @@ public final class SyncTrees {
     /// Whether the store has children of a folder, which saves most lookups in a new one.
     private var hasStoredChildren: [EntryID: Bool] = [:]
     private var conflicts: Set<EntryID> = []
-    /// The contents that this device has replaced or deleted on the server since all was settled,
-    /// with their files. The user may have moved them to another file.
-    var displaced: [Content: EntryID] = [:]
+    /// The hashes of the contents that this device has replaced or deleted on the server, with
+    /// their files. The user may have moved them to another file, which may be synced much later.
+    private(set) var displaced: [[UInt8]: EntryID] = [:]
+    private var newDisplaced = WriteBatch()
     private var failure: StoreError?
     /// Whether a local item has become excluded since the last commit. Commit before removing it,
     /// or a crash could make that look like the user's deletion.
@@ -67,9 +69,12 @@ public final class SyncTrees {
         self.scan(Format.key(.pending)) { row in
             if let entry = self.decode(row.value) { self.add(entry) }
         }
-        self.scan(Format.key(.conflict)) {
-            self.conflicts.insert(
-                EntryID(rawValue: $0.key.dropFirst().reduce(0) { $0 << 8 | UInt64($1) }))
+        let id = { (bytes: [UInt8]) in
+            EntryID(rawValue: bytes.suffix(8).reduce(0) { $0 << 8 | UInt64($1) })
+        }
+        self.scan(Format.key(.conflict)) { self.conflicts.insert(id($0.key)) }
+        self.scan(Format.key(.displaced)) {
+            self.displaced[Array($0.key.dropFirst())] = id($0.value)
         }
         try self.check()
     }
@@ -201,12 +206,23 @@ public final class SyncTrees {
         self.openIDs = self.openIDs.filter { !pending.contains($0) } + pending.sorted()
     }
 
+    /// Notes that a file's content is about to be replaced or deleted on the server.
+    func willDisplace(_ hash: [UInt8], from id: EntryID) {
+        guard self.displaced.count < Self.maxDisplaced else { return }
+        self.displaced[hash] = id
+        self.newDisplaced.put(
+            Format.family, Format.key(.displaced, nil, hash),
+            withUnsafeBytes(of: id.rawValue.bigEndian) { Array($0) })
+    }
+
     /// Makes all changes durable, atomically.
     public func commit() throws(StoreError) {
         try self.check()
-        guard !self.changed.isEmpty || self.header != self.storedHeader else { return }
+        guard
+            !self.changed.isEmpty || !self.newDisplaced.isEmpty || self.header != self.storedHeader
+        else { return }
         // All deletions come first, since one entry may have taken over another's keys.
-        var (batch, puts) = (WriteBatch(), WriteBatch())
+        var (batch, puts) = (WriteBatch(), exchange(&self.newDisplaced, with: WriteBatch()))
         puts.put(Format.family, Format.key(.header), Format.encode(self.header))
         for id in self.changed.keys.sorted() {
             guard let entry = self.open[id], let old = self.changed[id] else { continue }
@@ -230,6 +246,10 @@ public final class SyncTrees {
             self.open[id] = nil
         }
         batch.append(puts)
+        if self.open.isEmpty, self.displaced.count >= Self.maxDisplaced / 2 {
+            batch.delete(Format.family, in: KeyRange(prefix: Format.key(.displaced)))
+            self.displaced = [:]
+        }
         do { try self.store.write(batch, .synced) } catch {
             self.failure = error
             throw error
@@ -240,7 +260,7 @@ public final class SyncTrees {
         if self.open.isEmpty {
             // Release the capacity that a large change has left behind.
             (self.open, self.openIDs, self.names) = ([:], [], [:])
-            (self.inodes, self.numbers, self.displaced) = ([:], [:], [:])
+            (self.inodes, self.numbers) = ([:], [:])
         } else if self.open.count < self.openIDs.count {
             self.openIDs.removeAll { self.open[$0] == nil }
         }

@@ -267,6 +267,24 @@ struct PlannerTests {
         #expect(try self.result(world) == "a/ a/c/ a/x=2 b/ f=1")
     }
 
+    @Test(arguments: [false, true])
+    func `a file that was moved to an unsynced path isn't taken for an old version there`(
+        restarts: Bool
+    ) throws {
+        let world = try self.world()
+        let ann = world.devices[0]
+        world.exclude(["f"], on: ann)
+        world.edit(nil, "write f 3; write g 3")
+        world.edit(nil, "write f 4")
+        try world.settle()
+        world.edit(ann, "mv g g.tmp")
+        try world.settle()
+        if restarts { try ann.restart() }
+        world.edit(ann, "mv g.tmp f")
+        world.exclude([], on: ann)
+        #expect(try self.result(world) == "a/ a/x=2 b/ f(conflict)=3 f=4")
+    }
+
     @Test func `an excluded copy that was removed just before a crash is not a deletion`() throws {
         let world = try self.world()
         world.exclude(["f"], on: world.devices[0])

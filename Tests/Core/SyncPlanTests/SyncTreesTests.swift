@@ -129,6 +129,19 @@ struct SyncTreesTests {
         #expect(self.steps(of: id, in: trees).map(\.operation) == [.setAttributes(.local, to: new)])
     }
 
+    @Test func `the record of replaced contents is bounded`() throws {
+        let trees = try self.committedTrees()
+        let id = try #require(trees.openIDs.first)
+        let upload = try #require(self.steps(of: id, in: trees).first { $0.operation == .upload })
+        for value in 3...20_000 {
+            trees.update(id) { $0.synced = TreeNode(Place(.root, "g"), content: Content(value)) }
+            _ = trees.willSend(upload)
+        }
+        trees.untrack(id)
+        try trees.commit()
+        #expect(try self.rows().count < 100)
+    }
+
     @Test func `a new item confirms a current attempt rather than a superseded one`() throws {
         let trees = try self.committedTrees()
         let (first, second) = (trees.create(isFolder: true), trees.create(isFolder: true))
