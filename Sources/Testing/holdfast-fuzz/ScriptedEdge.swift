@@ -99,6 +99,9 @@ final class ScriptedEdge: HTTPResponder, @unchecked Sendable {
             }
         }
         Self.finish(simulator)
+        // A request that is still on its way must not take a response from the next input.
+        self.bodies = []
+        _ = simulator.run(for: .seconds(1)) { false }
         return isAccepted.withLock { $0 }
     }
 
