@@ -64,8 +64,6 @@ package final class APIExchange {
     /// The maximum number of bytes sent between two authorization checks, however slow the client
     /// is.
     private static let maxWriteBytes = 256 << 10
-    /// How long a response waits for its authorization to be confirmed.
-    private static let confirmationTimeout: Duration = .seconds(5)
     private static let reads: [Method] = [.get, .head, Method("PROPFIND")]
 
     let exchange: HTTPExchange
@@ -238,7 +236,7 @@ package final class APIExchange {
         let isRead = Self.reads.contains(self.head.method)
         if revealsNothing || (self.authorization.hasWritten && !isRead) { return true }
         do {
-            try await self.authorization.confirm(by: self.loop.now + Self.confirmationTimeout)
+            try await self.authorization.confirm(by: self.deadline)
             return true
         } catch {
             // A read gets what a new one would: 404 if its file is gone.
