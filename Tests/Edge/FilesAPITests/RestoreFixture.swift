@@ -195,14 +195,16 @@ struct RestoreFixture: Sendable {
         """
 
     /// Omits what a restore changes on purpose: a drive's restore generation, which is its root's
-    /// creation time.
+    /// creation time, and the end of a lock, which doesn't age meanwhile. Users also sign in again.
     private static func lasting(_ value: JSONValue) -> JSONValue {
         switch value {
         case .array(let elements): return .array(elements.map(Self.lasting))
         case .object(let members):
             let isRoot = value["id"]?.text?.hasSuffix(":1") ?? false
+            let isLock = value["locked_by"] != nil
+            let omitted = isRoot ? "created_at" : isLock ? "expires_at" : "last_sign_in_at"
             return .object(
-                members.filter { !(isRoot && $0.name == "created_at") }
+                members.filter { $0.name != omitted }
                     .map { .init($0.name, Self.lasting($0.value)) })
         case _: return value
         }

@@ -117,6 +117,7 @@ def test_rights_end_with_their_groups(cluster, provider, team):
 def test_signing_out_at_the_provider_signs_the_browser_out(cluster, provider, browse):
     name = provider.add_user()
     zoe = sign_in_as(name, browse(f"{cluster.url()}/ui/"), provider)
+    zoe.allow += ["WebSocket"]  # It may connect only after the session has ended.
     sid = next(cookie["value"] for cookie in zoe.context.cookies() if cookie["name"] == "GLEWLWYD_SID")
     assert zoe.context.request.delete(f"{provider.url}/api/oidc/session/{sid}").ok
     expect(zoe.button(CONTINUE)).to_be_visible()

@@ -172,6 +172,8 @@ def test_uploads_survive_an_expired_session_and_a_new_tab_offers_the_rest(user, 
     expect(uploading).to_have_text("Uploading 35 files")
     for route in held:
         route.abort()
+    # On a busy machine, Chromium closes a tab without waiting for this event's handlers.
+    ada.page.evaluate("dispatchEvent(new Event('pagehide'))")
     ada.page.close()
 
     ada.open_tab(f"{user.url}/ui/")
