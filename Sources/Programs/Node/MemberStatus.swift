@@ -31,6 +31,7 @@ final class MemberStatus: AdminSource {
     private let space = Mutex<NodeReport.Store?>(nil)
     private let isStopping = Atomic(false)
     private let lossesShownUntil = Mutex<Instant?>(nil)
+    private let logsRecovered = Atomic<UInt64>(0)
     let isBackupFailing = Atomic(false)
 
     init(
@@ -142,6 +143,14 @@ final class MemberStatus: AdminSource {
         report.tenants = self.startup.meter.heaviest
         report.spaceWarningPercent = self.startup.options.disk.warningPercent
         report.isBackupFailing = self.isBackupFailing.load(ordering: .relaxed)
+        report.groups = await self.meta?.replicaReports() ?? []
+        // A log that had lost entries suggests a restored snapshot, which lacks chunks too. Looking
+        // here leaves no healthy report between the log's recovery and the chunks' count.
+        if let count = self.meta?.counters.logsRecovered.value,
+            self.logsRecovered.max(count, ordering: .relaxed).oldValue < count
+        {
+            self.store?.noteLoss()
+        }
         report.hasLostChunks =
             self.store?.hasUnreportedLosses == true
             || self.lossesShownUntil.withLock { $0 }.map { self.startup.loop.now < $0 } == true
@@ -154,7 +163,6 @@ final class MemberStatus: AdminSource {
         report.newestMasterKey = meta.masterKeys.ring.ids.last?.description
         report.signOnProblem = meta.dutyReports.signOnProblem.map(NodeReport.text)
         report.splitProblem = meta.dutyReports.splitProblem.withLock { $0 }.map(NodeReport.text)
-        report.groups = await meta.replicaReports()
         report.disk = await meta.diskReport
         report.growth = self.growth.latest
         // The keys' state is read from the disk, which may hang.

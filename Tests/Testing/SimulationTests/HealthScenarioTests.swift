@@ -52,6 +52,28 @@ struct HealthScenarioTests {
         }
     }
 
+    @Test func `a restored voter isn't healthy until it has looked for lost chunks`() throws {
+        try Testbed(Self.settings).run { testbed in
+            let (ada, machine) = (try await APIClient(testbed, "ada"), testbed[4])
+            let snapshot = machine.snapshotDisk()
+            for name in 1...8 {
+                try await ada.put("ada/\(name)", String(repeating: "\(name)", count: 100_000))
+            }
+            machine.crash()
+            try await ada.wait(.seconds(7))
+            machine.restoreDisk(snapshot)
+            testbed.cluster.restart(machine)
+
+            var (status, hasLooked) = (try await testbed.status(), false)
+            while status.isDegraded {
+                hasLooked = hasLooked || status.reports.contains(where: \.hasLostChunks)
+                try await ada.wait(.milliseconds(100))
+                status = try await testbed.status()
+            }
+            #expect(hasLooked)
+        }
+    }
+
     @Test func `the status is degraded for as long as a removed node is a voter`() throws {
         try Testbed(SimulatedClusterSettings()).run { testbed in
             let (cluster, loop) = (testbed.cluster, testbed.simulator.loop)
