@@ -43,7 +43,12 @@ final class MemoryEnvironment: Environment, @unchecked Sendable {
         to address: SocketAddress, on loop: any EventLoop, deadline: Instant
     ) async throws(StreamError) -> any ByteStream { try self.connectNow(to: address) }
 
-    func resolve(_ host: String, on loop: any EventLoop, deadline: Instant) -> [String] { [host] }
+    func resolve(_ host: String, on loop: any EventLoop, deadline: Instant) throws(StreamError)
+        -> [String]
+    {
+        guard host != "refused.example" else { throw .system(call: "getaddrinfo", errno: 11) }
+        return [host]
+    }
 
     func connectNow(to address: SocketAddress) throws(StreamError) -> MemoryStream {
         guard let listener = self.listeners[address.port] else { throw .refused(address) }

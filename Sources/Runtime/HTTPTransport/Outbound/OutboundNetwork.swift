@@ -51,7 +51,10 @@ public final class OutboundNetwork: Sendable {
                     entry.addresses = try await environment.resolve(
                         host, on: loop, deadline: now + Self.lookupTimeout
                     ).compactMap { IPAddress($0) }
-                } catch {}
+                } catch {
+                    // A tenant can provoke this by using up its share of the lookups.
+                    if case .system = error { return nil }
+                }
                 entry.expires = now + Self.addressLifetime
                 self.nodes.withLock { [entry] in
                     $0 = $0.filter { hosts.contains($0.key) }
