@@ -52,7 +52,8 @@ struct HealthScenarioTests {
         }
     }
 
-    @Test func `a restored voter isn't healthy until it has looked for lost chunks`() throws {
+    @Test func `a voter whose log went back isn't healthy before it looks for lost chunks`() throws
+    {
         try Testbed(Self.settings).run { testbed in
             let (ada, machine) = (try await APIClient(testbed, "ada"), testbed[4])
             let snapshot = machine.snapshotDisk()
@@ -64,11 +65,11 @@ struct HealthScenarioTests {
             machine.restoreDisk(snapshot)
             testbed.cluster.restart(machine)
 
-            var (status, hasLooked) = (try await testbed.status(), false)
-            while status.isDegraded {
+            let monitor = HealthMonitor(try testbed.node(0).cluster)
+            var hasLooked = false
+            while let status = monitor.latest, status.isDegraded {
                 hasLooked = hasLooked || status.reports.contains(where: \.hasLostChunks)
                 try await ada.wait(.milliseconds(100))
-                status = try await testbed.status()
             }
             #expect(hasLooked)
         }

@@ -103,17 +103,18 @@ import Testing
         }
     }
 
-    @Test func `a small edit reads the feed once`() throws {
+    /// If a notification overtakes the upload's response, the agent can't know that it is its own.
+    @Test func `a small edit reads the feed once, unless its notification comes first`() throws {
         try SyncStory.run { story in
             _ = story.startAgent()
-            var before = 0
-            for name in ["a", "b", "c", "d"] {
-                before = story.network.receivedBytes(of: story.laptop)
-                try story.write(name, "text")
+            var sizes: [Int] = []
+            for name in 1...10 {
+                let before = story.network.receivedBytes(of: story.laptop)
+                try story.write("\(name)", "text")
                 try await story.pause(.seconds(2))
+                sizes.append(story.network.receivedBytes(of: story.laptop) - before)
             }
-            #expect(
-                (1_000..<2_600).contains(story.network.receivedBytes(of: story.laptop) - before))
+            #expect(sizes.count(where: (1_000..<2_600).contains) >= 3, "\(sizes)")
         }
     }
 
