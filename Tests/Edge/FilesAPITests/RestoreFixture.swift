@@ -199,6 +199,8 @@ struct RestoreFixture: Sendable {
     private static func lasting(_ value: JSONValue) -> JSONValue {
         switch value {
         case .array(let elements): return .array(elements.map(Self.lasting))
+        // This user's usage grows during the backup, and their files are checked separately.
+        case _ where value["username"] == "writer": return "writer"
         case .object(let members):
             let isRoot = value["id"]?.text?.hasSuffix(":1") ?? false
             let isLock = value["locked_by"] != nil
