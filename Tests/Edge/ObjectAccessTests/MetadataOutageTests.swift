@@ -105,6 +105,19 @@ struct MetadataOutageTests {
         }
     }
 
+    @Test func `a request goes on waiting if the stale value expires meanwhile`() {
+        self.run(Self.cache(lifetime: .seconds(1))) { metadata, loop, ask in
+            _ = try await ask()
+            try await loop.sleep(for: .milliseconds(4_800))
+            metadata.state.withLock { $0.isSilent = true }
+            async let late = ask()
+            try await loop.sleep(for: .milliseconds(100))
+            metadata.state.withLock { $0 = Metadata.State(value: 8) }
+            let value = try await late
+            #expect(value == 8)
+        }
+    }
+
     @Test func `other errors don't fall back on a stale value`() {
         self.run(Self.cache(lifetime: .zero)) { metadata, _, ask in
             let first = try await ask()

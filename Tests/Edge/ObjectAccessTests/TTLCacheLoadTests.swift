@@ -101,6 +101,27 @@ struct TTLCacheLoadTests {
         }
     }
 
+    @Test(arguments: [Duration.zero, .milliseconds(40)])
+    func `a patient caller outlasts a series of hasty loads`(givingUpEarly: Duration) {
+        self.run { world in
+            @Sendable func hurry() async {
+                for _ in 0..<5 {
+                    let deadline = world.loop.now + .milliseconds(500)
+                    _ = try? await world.cache.value("k", in: world.environment, deadline: deadline)
+                    {
+                        try await world.loop.sleep(for: .milliseconds(500) - givingUpEarly)
+                        throw Failure.silent
+                    }
+                }
+            }
+            async let hasty: Void = hurry()
+            try await world.loop.sleep(for: .milliseconds(1))
+            let patient = try await world.ask(for: .seconds(30), 8, after: .seconds(1))
+            #expect(patient == 8)
+            await hasty
+        }
+    }
+
     @Test func `a caller never waits past its own deadline for another's load`() {
         self.run { world in
             async let patient = world.ask(for: .seconds(30), after: .seconds(20))

@@ -131,12 +131,14 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
         let needsNewLoad = bypassCache && !acceptsEarlierLoad
         // An earlier load is still awaited, so that all who arrive during it share the next one.
         let lastUnusableLoad = needsNewLoad ? self.state.withLock { $0.loads } : 0
-        var hasRetried = false
+        // Set for the one retry, which must not depend on another caller that is in a hurry.
+        var minDeadline: Instant?
         let isSystem = self.maxEntries == 1
         while true {
             let now = environment.now
             switch self.find(
-                key, at: now, deadline: deadline, mustLoad: mustLoad, isSystem: isSystem)
+                key, at: now, deadline: deadline, minDeadline: minDeadline, mustLoad: mustLoad,
+                isSystem: isSystem)
             {
             case .cached(let value): return value
             case .wait(let load, let end):
@@ -144,10 +146,10 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
                 case .success(let value)?:
                     if load > lastUnusableLoad, value != nil || acceptsAbsence { return value }
                 case .failure(let failure)?:
-                    // The loading caller had an earlier deadline. Retry once with the time left.
-                    let hasTimeLeft = environment.now >= end && environment.now < deadline
-                    guard hasTimeLeft, !hasRetried else { throw failure }
-                    hasRetried = true
+                    // The load may have run out of time, even shortly before its deadline.
+                    let failedAt = environment.now
+                    guard max(failedAt, end) < deadline, minDeadline == nil else { throw failure }
+                    minDeadline = failedAt + (deadline - failedAt) / 2
                     continue
                 case nil: break
                 }
@@ -210,20 +212,22 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
             }
             return value
         }
-        let hasStale = self.stale(key, at: now) != nil
-        let end = hasStale ? min(deadline, timeout) : deadline
-        do {
-            // Otherwise a tenant could keep a stale value in use by making its own load fail.
-            return try await Self.run(asSystem: hasStale) {
-                try await self.value(key, in: environment, deadline: end) {
-                    try await fetchOrPostpone(end)
+        if self.stale(key, at: now) != nil {
+            let end = min(deadline, timeout)
+            do {
+                // Otherwise a tenant could keep a stale value in use by making its own load fail.
+                return try await Self.run(asSystem: true) {
+                    try await self.value(key, in: environment, deadline: end) {
+                        try await fetchOrPostpone(end)
+                    }
                 }
+            } catch let error where isUnavailable(error) {
+                if let last = self.stale(key, at: environment.now) { return last.value }
+                if environment.now >= deadline { throw error }
             }
-        } catch {
-            guard isUnavailable(error), let last = self.stale(key, at: environment.now) else {
-                throw error
-            }
-            return last.value
+        }
+        return try await self.value(key, in: environment, deadline: deadline) {
+            try await fetchOrPostpone(deadline)
         }
     }
 
@@ -274,7 +278,8 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
     }
 
     @inlinable func find(
-        _ key: Key, at now: Instant, deadline: Instant, mustLoad: Bool, isSystem: Bool
+        _ key: Key, at now: Instant, deadline: Instant, minDeadline: Instant? = nil,
+        mustLoad: Bool, isSystem: Bool
     ) -> Lookup {
         // Without a lifetime, results can't be shared.
         if self.lifetime == .zero { return .fetch(load: 0) }
@@ -285,7 +290,10 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
                     cached.value != nil && now - cached.attemptedAt >= self.refreshAge
                     && loads == nil
                 guard isDue else { return .cached(cached.value) }
-            } else if let load = loads?.last(where: { $0.mayBeJoined }), load.deadline <= deadline {
+            } else if let load = loads?.last(where: {
+                $0.mayBeJoined && $0.deadline <= deadline
+                    && $0.deadline >= minDeadline ?? $0.deadline
+            }) {
                 return .wait(load: load.number, until: load.deadline)
             }
             state.loads += 1
