@@ -7,7 +7,7 @@ struct SizeTests {
     private static let storedProperties = 25
     /// The lines of code that each layer may have. A commit that raises one says why.
     private static let lineBudgets = [
-        "C": 2_950, "Base": 3_900, "Core": 49_900, "Runtime": 16_400, "Cluster": 25_150,
+        "C": 2_950, "Base": 3_900, "Core": 49_910, "Runtime": 16_400, "Cluster": 25_150,
         "Web": 14_950, "Edge": 47_350, "Client": 23_600, "Programs": 16_850, "Testing": 22_750,
     ]
 

@@ -5,6 +5,8 @@ import Primitives
 package struct HoldingsSchedule: Sendable {
     private static let minPause = Duration.seconds(15)
 
+    /// When the leaders' reports will include the chunks that scans have found missing.
+    var countedAt: Instant?
     private var first: Instant
     private var lastLoss: Instant?
     private var due: [GroupID: Instant] = [:]
@@ -32,6 +34,9 @@ package struct HoldingsSchedule: Sendable {
     package func isDue(_ group: GroupID, at now: Instant) -> Bool {
         now >= self.due[group] ?? self.first
     }
+
+    /// Returns whether a scan of the group has ended since the last restart.
+    package func hasScanned(_ group: GroupID) -> Bool { self.due[group] != nil }
 
     /// Records a checked batch, and returns whether it completes a scan.
     package mutating func checked(_ batch: HoldingsBatch, nextDue: Instant) -> Bool {

@@ -17,6 +17,15 @@ import Telemetry
 extension StoreMaintenance {
     /// The number of missing chunks in one batch that counts as the loss of a disk.
     private static let massLoss = 64
+    /// How long a reported loss may take to reach the cluster's status.
+    private static let statusLag = Duration.seconds(10)
+
+    /// Whether the check after a start or a loss is unfinished, so the groups' counts may be high.
+    package var isCheckingHoldings: Bool {
+        let (schedule, now) = (self.holdings.withLock { $0 }, self.environment.now)
+        return !self.cluster.isStarted || now < schedule.countedAt ?? now
+            || !self.cluster.dataGroups.allSatisfy(schedule.hasScanned)
+    }
 
     /// Asks every group for a new scan at the next poll.
     package func checkHoldingsSoon() {
@@ -104,6 +113,7 @@ extension StoreMaintenance {
         // The slot's new owner may have been checked already.
         if outcome.verdicts.contains(.slotNotOwned) { self.store.noteLoss() }
         self.counters.lost.add(UInt64(chunks.count))
+        self.holdings.withLock { $0.countedAt = self.environment.now + Self.statusLag }
     }
 
     private func log(lost count: Int) {

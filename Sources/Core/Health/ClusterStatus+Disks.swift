@@ -111,6 +111,9 @@ extension ClusterStatus.Member {
         self.hasOfflineChunks || self.disks.contains { $0.state == .opening }
     }
 
+    /// Whether the groups may count copies that the store lacks, as after restoring a snapshot.
+    public var isCheckingHoldings: Bool { self.report?.store?.isCheckingHoldings == true }
+
     var hasOfflineChunks: Bool { self.disks.contains { $0.state == .offline && $0.chunks > 0 } }
 }
 

@@ -55,9 +55,7 @@ extension ClusterStatus {
 
     private func risksToChunks(_ remaining: [Member]) -> [String] {
         let repairs = self.repairs
-        guard let copies = self.copies, self.hasCountedCopies,
-            !self.reports.contains(where: \.hasLostChunks)
-        else {
+        guard let copies = self.copies, self.hasCountedCopies else {
             return ["the copies of chunks are still being counted"]
         }
         var reasons: [String] = []
@@ -73,11 +71,15 @@ extension ClusterStatus {
         // chunk by its margin, like one with as many spare copies.
         let fewestCopies =
             repairs.chunksWithOneCopy > 0 ? 1 : repairs.copiesPending > 0 ? min(2, copies) : copies
-        if self.stores.count - stores.count(where: { !$0.hasUnavailableChunks }) >= fewestCopies {
+        let readable = stores.filter { !$0.hasUnavailableChunks }
+        let margin = fewestCopies - (self.stores.count - readable.count)
+        if margin < 1 {
             let lack =
                 repairs.chunksCoded == 0
                 ? "no copy on a running store" : "too few copies or fragments on running stores"
             reasons.append("some chunks might have " + lack)
+        } else if margin == 1, let store = readable.first(where: \.isCheckingHoldings) {
+            reasons.append("node \(store.id) is still checking that it has all of its chunks")
         }
         return reasons
     }

@@ -160,6 +160,8 @@ import Wire
         public var badChunks: UInt64 = 0
         /// All disks, including those that are offline.
         @Limit(NodeReport.maxCount) public var disks: [ChunkDisk] = []
+        /// Whether it has yet to check, after a start or a loss, that it has all of its chunks.
+        public var isCheckingHoldings = false
     }
 
     /// One of a store's disks. The sizes are the last ones known.

@@ -31,7 +31,6 @@ final class MemberStatus: AdminSource {
     private let space = Mutex<NodeReport.Store?>(nil)
     private let isStopping = Atomic(false)
     private let lossesShownUntil = Mutex<Instant?>(nil)
-    private let logsRecovered = Atomic<UInt64>(0)
     let isBackupFailing = Atomic(false)
 
     init(
@@ -144,17 +143,11 @@ final class MemberStatus: AdminSource {
         report.spaceWarningPercent = self.startup.options.disk.warningPercent
         report.isBackupFailing = self.isBackupFailing.load(ordering: .relaxed)
         report.groups = await self.meta?.replicaReports() ?? []
-        // A log that had lost entries suggests a restored snapshot, which lacks chunks too. Looking
-        // here leaves no healthy report between the log's recovery and the chunks' count.
-        if let count = self.meta?.counters.logsRecovered.value,
-            self.logsRecovered.max(count, ordering: .relaxed).oldValue < count
-        {
-            self.store?.noteLoss()
-        }
         report.hasLostChunks =
             self.store?.hasUnreportedLosses == true
             || self.lossesShownUntil.withLock { $0 }.map { self.startup.loop.now < $0 } == true
         report.store = self.space.withLock { $0 }
+        report.store?.isCheckingHoldings = self.maintenance?.isCheckingHoldings == true
         report.clockOffsetMilliseconds = self.cluster.clock.verdict.offset.map {
             $0.wholeNanoseconds / 1_000_000
         }

@@ -103,6 +103,14 @@ struct StatusTableTests {
         }
     }
 
+    @Test func `no durability is promised while a store may lack chunks`() {
+        var status = self.status
+        status.nodes[1].report?.store?.isCheckingHoldings = true
+        let lines = StatusTable(status).lines
+        #expect(lines.contains("holdings check: looking for missing chunks on node 2"))
+        #expect(!lines.contains { $0.hasPrefix("durability") })
+    }
+
     @Test func `a cache node is up if any edge has heard from it`() {
         let views = [false, true].map { isUp in
             var status = self.status

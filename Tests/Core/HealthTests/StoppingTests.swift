@@ -21,6 +21,18 @@ struct StoppingTests {
             ])
     }
 
+    @Test func `the last copy is not left to a store that may have been restored`() {
+        var cluster = Cluster()
+        cluster.reports[4]?.store?.isCheckingHoldings = true
+        #expect(cluster.check().reasonsNotToStop(3) == [])
+        cluster.silence(5)
+        let status = cluster.check()
+        #expect(status.reasonsNotToStop(4) == [])
+        #expect(
+            status.reasonsNotToStop(3) == ["node 4 is still checking that it has all of its chunks"]
+        )
+    }
+
     @Test func `a voter that is far behind or recovering doesn't count`() {
         var cluster = Cluster(nodes: 3)
         cluster.reports[2]?.groups[0].commit = 5_000

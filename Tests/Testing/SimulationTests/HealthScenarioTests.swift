@@ -10,6 +10,7 @@ import Primitives
 import SimulatedAPI
 import SimulatedRuntime
 import Simulation
+import StoreNode
 import Telemetry
 import Testing
 
@@ -52,26 +53,30 @@ struct HealthScenarioTests {
         }
     }
 
-    @Test func `a voter whose log went back isn't healthy before it looks for lost chunks`() throws
-    {
-        try Testbed(Self.settings).run { testbed in
+    @Test func `the status doubts a restored store until it has reported its loss`() throws {
+        var settings = Self.settings
+        settings.maintenance.pullPeriod = .seconds(5)
+        try Testbed(settings).run { testbed in
             let (ada, machine) = (try await APIClient(testbed, "ada"), testbed[4])
             let snapshot = machine.snapshotDisk()
             for name in 1...8 {
                 try await ada.put("ada/\(name)", String(repeating: "\(name)", count: 100_000))
             }
+            try await ada.wait(.seconds(3))
+            let chunks = try #require(try await testbed.status().nodes[4].report?.store?.chunks)
             machine.crash()
             try await ada.wait(.seconds(7))
             machine.restoreDisk(snapshot)
             testbed.cluster.restart(machine)
 
             let monitor = HealthMonitor(try testbed.node(0).cluster)
-            var hasLooked = false
-            while let status = monitor.latest, status.isDegraded {
-                hasLooked = hasLooked || status.reports.contains(where: \.hasLostChunks)
+            while let status = monitor.latest,
+                status.isDegraded || status.nodes[4].isCheckingHoldings
+            {
                 try await ada.wait(.milliseconds(100))
             }
-            #expect(hasLooked)
+            #expect(chunks > 0)
+            #expect(try testbed.node(4).maintenance?.counters.lost.value == chunks)
         }
     }
 

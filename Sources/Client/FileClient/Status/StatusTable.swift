@@ -118,8 +118,14 @@ package struct StatusTable: Sendable {
         let voiding: [HealthCheck] = [
             .noQuorum, .dataLost, .nodeDown, .linkBroken, .copiesMissing, .replicaDamaged,
         ]
+        let checking = status.nodes.filter { $0.isResponding && $0.isCheckingHoldings }
+        if !checking.isEmpty {
+            let nodes = checking.map { "\($0.id)" }.joined(separator: ", ")
+            lines.append("holdings check: looking for missing chunks on node " + nodes)
+        }
         let isIntact =
-            status.hasCountedCopies && !status.problems.contains { voiding.contains($0.check) }
+            status.hasCountedCopies && checking.isEmpty
+            && !status.problems.contains { voiding.contains($0.check) }
         if let losses = status.toleratedLosses, isIntact {
             let events = [
                 "a power cut, not the loss of a node", "the loss of any one node",

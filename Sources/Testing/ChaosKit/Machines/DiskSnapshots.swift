@@ -11,6 +11,9 @@ extension MachineScenario.Fault {
         try await run.awaitWrites()
         try await run.whileStopped(nodes, run: "restore_snapshot")
         try await run.awaitWrites()
+        try await run.expect("the end of the node's holdings check") {
+            await run.status(of: nodes[0])?.store?.isCheckingHoldings == false
+        }
         return "the node went back, and " + (try await run.checkNonces())
     }
 
