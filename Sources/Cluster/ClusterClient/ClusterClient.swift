@@ -265,12 +265,16 @@ package final class ClusterClient: Sendable {
                 groupTable: state.groupTable?.version ?? 0, nodes: state.nodesVersion,
                 versions: state.versions?.revision ?? 0)
         }
-        let answer = try await self.query(
-            TablesQuery(known: known), in: .system, freshness: freshness, deadline: deadline)
-        guard let tables = answer.found else {
-            throw .unavailable("group 0 has no tables yet")
+        while true {
+            let answer = try await self.query(
+                TablesQuery(known: known), in: .system, freshness: freshness, deadline: deadline)
+            if let tables = answer.found { return self.learn(tables) }
+            // A new cluster has a leader before it has tables. Nodes wait for them in `start`.
+            guard self.node == CommandProposer.operatorNode, freshness == .linearizable else {
+                throw .unavailable("group 0 has no tables yet")
+            }
+            try await self.pause(before: deadline)
         }
-        self.learn(tables)
     }
 
     private func learn(_ tables: ClusterTables) {
