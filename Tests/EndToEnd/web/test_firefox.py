@@ -1,5 +1,6 @@
 """The main screens in Debian's Firefox. Playwright needs a patched build, so Mozilla's Marionette drives it."""
 
+import contextlib
 import os
 import subprocess
 
@@ -40,8 +41,15 @@ class Firefox:
         return wait_for(f"the control {name}", lambda: self.run(FIND, name))
 
     def click(self, *names):
+        from marionette_driver.errors import StaleElementException
+
+        def attempt(name):
+            # The page may be redrawn between finding a control and clicking it.
+            with contextlib.suppress(StaleElementException):
+                self.control(name).click()
+                return True
         for name in names:
-            self.control(name).click()
+            wait_for(f"a click on {name}", lambda: attempt(name))
 
     def expect(self, text):
         wait_for(text, lambda: text in self.run("return document.body.innerText"))
