@@ -9,6 +9,8 @@ import SyncPlan
 /// files while the agent runs.
 package final class LocalTrash {
     private static let retentionMilliseconds: Int64 = 7 * 86_400_000
+    /// How long a record without a file is kept, since another process may be about to add that.
+    private static let maxArrivalMilliseconds: UInt64 = 3_600_000
     /// What a file takes beyond its size: its record, and a partly used block.
     static let overheadBytes: UInt64 = 8_192
 
@@ -140,9 +142,13 @@ package final class LocalTrash {
             {
                 let id = Self.id(.root, "\(self.environment.randomNumber())")
                 try self.recordFile(id).append(self.newRecord(path))
-                let aside = StatePath.temporary("copy.\(id)", beside: Array(path.utf8))
-                try self.tree.rename(Array(path.utf8), to: aside)
-                try self.tree.move(aside, to: Self.path(id))
+                do { try self.tree.rename(Array(path.utf8), to: Self.path(id)) } catch {
+                    guard error.isCrossDevice else { throw error }
+                    // The agent leaves a temporary file of this name alone.
+                    let aside = StatePath.temporary("undo.\(id)", beside: Array(path.utf8))
+                    try self.tree.rename(Array(path.utf8), to: aside)
+                    try self.tree.move(aside, to: Self.path(id))
+                }
             }
             restored.append(try self.restore(states[0]))
         }
@@ -244,12 +250,15 @@ package final class LocalTrash {
 
     /// Reads the trash again, and removes the files that both the age clock and the date say have
     /// expired. A date in the future says nothing. There must be no arrivals.
-    func expire() throws(FileError) {
-        for name in try self.load() where name.hasByteSuffix(".json") {
-            let id = String(name.prefix { $0 != "." })
-            if self.items[id] == nil { try self.recordFile(id).remove() }
-        }
+    package func expire() throws(FileError) {
         let (now, retention) = (self.newRecord(""), Self.retentionMilliseconds)
+        for file in try self.load() where file.text.hasByteSuffix(".json") {
+            let id = String(file.text.prefix { $0 != "." })
+            let age = now.dateMilliseconds &- file.status.modifiedNanoseconds / 1_000_000
+            if self.items[id] == nil, age.magnitude > Self.maxArrivalMilliseconds {
+                try self.recordFile(id).remove()
+            }
+        }
         for (id, _, record) in self.oldestFirst
         where now.ageMilliseconds &- record.ageMilliseconds >= retention
             && !(0..<retention).contains(now.dateMilliseconds &- record.dateMilliseconds)
@@ -267,14 +276,14 @@ package final class LocalTrash {
         do { try self.clock.append(reading) } catch .full, .notFound {}
     }
 
-    /// Finds the files, and returns all names in the trash.
+    /// Finds the files, and returns all entries of the trash.
     @discardableResult
-    private func load() throws(FileError) -> [String] {
+    private func load() throws(FileError) -> [FolderEntry] {
         let known = exchange(&self.items, with: [:])
         self.usedBytes = 0
         var files: [FolderEntry] = []
         do { files = try self.tree.list(Array(StatePath.trash.utf8)) } catch .notFound {}
-        let names = files.map { String(decoding: $0.name, as: UTF8.self) }
+        let names = files.map(\.text)
         for (id, file) in zip(names, files) where !id.containsByte(".") {
             var record = known[id]?.record
             if record == nil { record = try self.record(id) }
@@ -287,7 +296,7 @@ package final class LocalTrash {
         }
         // What follows an undo is a new burst.
         if self.massChanges.count < announced { self.burst = ChangeBurst() }
-        return names
+        return files
     }
 
     private func count(_ id: String, sizeBytes: UInt64, _ record: Record?) {

@@ -43,6 +43,31 @@ struct ServerChangeTests {
         }
     }
 
+    @Test func `an agent that cleans up between the steps of an undo takes nothing from it`() throws
+    {
+        try SyncStory.run { story in
+            try await Self.fill(story, [("a", 12)])
+            for number in 0..<12 { try await story.put("a/\(number)", "new") }
+            await story.sync()
+            let process = story.laptop.environment
+            let trash = try LocalTrash(process.openFolder("/synced"), process)
+            var names: Set<String> = []
+            story.laptop.disk.beforeFolderCall = {
+                #expect(throws: Never.self) {
+                    try story.trash.expire()
+                    for item in try story.tree.list(Array("a".utf8)) {
+                        names.insert(String(decoding: item.name, as: UTF8.self))
+                    }
+                }
+            }
+            defer { story.laptop.disk.beforeFolderCall = {} }
+            #expect(try trash.undo(#require(trash.massChanges.first)).count == 12)
+            #expect(try Set(story.trashed) == Set((0..<12).map { "a/\($0): new" }))
+            // A scan would delete a temporary file.
+            #expect(names.count == 12)
+        }
+    }
+
     @Test func `undo reverts a burst across restarts, but no earlier or later edit`() throws {
         try SyncStory.run { story in
             try await Self.fill(story, [("a", 6), ("b", 6)])
