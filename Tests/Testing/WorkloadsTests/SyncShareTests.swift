@@ -6,6 +6,7 @@ import Primitives
 import SimulatedRuntime
 import Simulation
 import SyncAgent
+import Synchronization
 import Testing
 import Workloads
 
@@ -236,7 +237,10 @@ struct SyncShareTests {
             try story.removeAll(Self.share)
             #expect(await story.sync() == ["Copy: stray-share"])
             try story.write("Copy/diary", "private")
+            // A survey that was under way saves what it had read.
+            let records = try story.read(".holdfast/shares")
             try ShareFolders(story.tree).include(Self.share)
+            try story.write(".holdfast/shares", records)
             #expect(await story.sync() == ["Copy: stray-share"])
             #expect(try story.top == ["Copy", Self.share])
             #expect(try await owner.isUntouched())
@@ -297,6 +301,45 @@ struct SyncShareTests {
             #expect(await story.sync() == (hasEdit ? ["\(Self.share)/Unsynced: set-aside"] : []))
             #expect(try story.top.map { try story.read("\($0)/a") } == ["a"])
             #expect(try await owner.isUntouched())
+        }
+    }
+
+    @Test(arguments: [(false, false), (true, false), (true, true)])
+    func `a revoked share's agent rests until it is shared again`(
+        hasEdit: Bool, emptiesFolder: Bool
+    ) throws {
+        try self.run(as: "viewer") { story, owner in
+            let notices = Mutex<[String]>([])
+            story.options.log = { event in
+                if case .notice(let text) = event { notices.withLock { $0.append(text) } }
+            }
+            let agent = story.startAgent()
+            try await story.wait { agent.status.state == .upToDate }
+            if hasEdit { try story.write("\(Self.share)/new", "unsent") }
+            try await story.pause(.seconds(3))
+            // An agent that still ran would retry between any two steps of the removal.
+            story.laptop.durations.lanes[.disk] = .seconds(20)
+            try await owner.send("DELETE", "files/\(owner.id)/grants/ada")
+            try await story.pause(.seconds(300))
+            let since = notices.withLock { $0.drop { !$0.contains("no longer have access") } }
+            #expect(since.count == 1, "\(since)")
+            #expect(try story.top == (hasEdit ? [Self.share] : []))
+
+            story.laptop.durations.lanes[.disk] = nil
+            try await story.pause(.seconds(40))
+            agent.confirm(at: Self.share)
+            try await story.pause(.seconds(2))
+            #expect(agent.status.state == (hasEdit ? .incomplete : .upToDate))
+            if emptiesFolder {
+                for name in ["Unsynced", ".holdfast"] {
+                    try story.removeAll("\(Self.share)/\(name)")
+                }
+                try await story.pause(.seconds(40))
+                #expect(try story.top == [] && agent.status.state == .upToDate)
+            }
+            try await owner.grant("viewer")
+            try await story.pause(.seconds(40))
+            #expect(try story.top.map { try story.read("\($0)/a") } == ["a"])
         }
     }
 

@@ -47,10 +47,18 @@ package struct ShareFolders {
     /// Has the agent download a share again that the user has removed. Returns whether it is one.
     @discardableResult
     package func include(_ name: String) throws(FileError) -> Bool {
-        let all = try self.records()
-        let others = all.filter { !$0.isRemoved || FoldedName.of($0.name) != FoldedName.of(name) }
-        try self.save(others)
-        return others != all
+        let requests = try self.records()
+            .filter { $0.isRemoved && FoldedName.of($0.name) == FoldedName.of(name) }
+            .map(Self.includeRequest)
+        for path in requests { try self.tree.open(path, .openOrCreate).close() }
+        try self.tree.sync(requests)
+        return !requests.isEmpty
+    }
+
+    /// Returns the path of an empty file that asks `survey`, the only writer of the records, to
+    /// forget a removal.
+    private static func includeRequest(for record: ShareRecord) -> [UInt8] {
+        Array("\(SyncRules.stateFolder)/include-\(Hex.encode(Array(record.id.utf8)))".utf8)
     }
 
     /// Returns the names of the shares' folders that have a state, and so a local trash.
@@ -76,6 +84,12 @@ package struct ShareFolders {
     func survey(_ mounts: [String: String]) throws(FileError) -> Survey {
         try self.file.finishReplacing()
         var survey = Survey(records: try self.records())
+        for record in survey.records
+        where try self.tree.status(Self.includeRequest(for: record)) != nil {
+            survey.records.removeAll { $0 == record && $0.isRemoved }
+            try self.save(survey.records)
+            try self.tree.remove(Self.includeRequest(for: record))
+        }
         var folders = try self.tree.list([]).filter { $0.status.kind == .directory }
             .map { (item: $0, id: self.tree.shareID(of: $0.name)) }
         for case (_, let id?) in folders where !survey.records.contains(where: { $0.id == id }) {
@@ -153,10 +167,10 @@ package struct ShareFolders {
         let share = try environment.openFolder("\(root)/\(name)")
         defer { share.close() }
         try LocalTrash(self.tree, environment).adopt(LocalTrash(share, environment), of: name)
+        var temporary: [FolderEntry] = []
+        do { temporary = try share.list(Array(StatePath.temporary.utf8)) } catch .notFound {}
         guard try share.list([]).allSatisfy({ SyncRules.ownNames.contains($0.text) }),
-            try !share.list(Array(StatePath.temporary.utf8)).contains(where: {
-                $0.text.hasBytePrefix("old_")
-            })
+            !temporary.contains(where: { $0.text.hasBytePrefix("old_") })
         else { return }
         try share.shareMarker(of: []).remove()
         try environment.files.removeTree("\(root)/\(name)/\(SyncRules.stateFolder)")

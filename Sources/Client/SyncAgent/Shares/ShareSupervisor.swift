@@ -16,6 +16,8 @@ final class ShareSupervisor: Sendable {
         let record: ShareRecord
         let agent: SyncAgent
         var task: SpawnedTask?
+        /// Whether the agent is kept only for its status, which says that the share is revoked.
+        var isRetired = false
     }
 
     private struct State {
@@ -57,6 +59,8 @@ final class ShareSupervisor: Sendable {
             $0.deferred?.append { self.request(at: path, change) }
         }
         guard deferred == nil, self.group.inbox.status.idleShare(at: path) == nil else { return }
+        // A retired agent must be started to answer.
+        defer { if self.children.contains(where: \.isRetired) { self.group.wakeSupervisor() } }
         if let (agent, inner) = self.agent(at: path) { return agent.request(at: inner, change) }
         for inbox in [self.group.inbox, self.setup.inbox] { inbox.request { change(&$0, path) } }
         for child in self.children where path.isEmpty { child.agent.request(at: "", change) }
@@ -69,7 +73,8 @@ final class ShareSupervisor: Sendable {
         let parent = self.setup.loop.spawn { await SyncAgent(self.setup).run() }
         while !Task.isCancelled {
             let isCurrent = await self.review()
-            for (index, child) in self.children.enumerated() where child.task == nil {
+            for (index, child) in self.children.enumerated()
+            where child.task == nil && !child.isRetired {
                 let task = self.setup.loop.spawn { await child.agent.run() }
                 self.state.withLock { $0.children[index].task = task }
             }
@@ -128,10 +133,7 @@ final class ShareSupervisor: Sendable {
         let names = list.names.filter {
             !self.isExcluded($0.value) && DrivePath($0.key).drive != drive
         }
-        for child in self.children
-        where child.agent.status.isRevoked && names[child.record.id] == nil {
-            try await self.retire(child.record)
-        }
+        try await self.retireRevoked(besides: names)
         var survey = try await self.onDisk { (folders) throws(FileError) in
             try self.survey(folders, names)
         }
@@ -189,13 +191,23 @@ final class ShareSupervisor: Sendable {
             .map { .init(path: $0.name, code: "share-revoked", message: revoked) }
     }
 
-    private func retire(_ record: ShareRecord) async throws(SyncError) {
-        let setup = self.setup
-        try await self.onDisk { (folders) throws(FileError) in
-            try folders.retire(record, in: setup.options.folder, setup.environment)
-        }
-        self.state.withLock {
-            $0.revoked = $0.revoked.filter { $0.id != record.id }.suffix(Self.maxShares) + [record]
+    /// Removes the folders of revoked shares. Their agents end first, since each retry would open
+    /// a state there again.
+    private func retireRevoked(besides names: [String: String]) async throws(SyncError) {
+        for (index, child) in self.children.enumerated() {
+            let (record, setup) = (child.record, self.setup)
+            let isRetired = child.agent.status.isRevoked && names[record.id] == nil
+            self.state.withLock { $0.children[index].isRetired = isRetired }
+            guard isRetired else { continue }
+            self.state.withLock { $0.children[index].task.take() }?.cancel()
+            await child.task?.finished()
+            try await self.onDisk { (folders) throws(FileError) in
+                try folders.retire(record, in: setup.options.folder, setup.environment)
+            }
+            self.state.withLock {
+                $0.revoked =
+                    $0.revoked.filter { $0.id != record.id }.suffix(Self.maxShares) + [record]
+            }
         }
     }
 
@@ -240,6 +252,7 @@ final class ShareSupervisor: Sendable {
         throws(FileError)
     {
         let moves = Dictionary(self.exclusions(in: name).map { ($0.path, path($0.inner)) }) { $1 }
+        guard !moves.isEmpty else { return }
         try self.setup.options.moveExclusions(moves)
         self.group.inbox.excludedPaths = self.excludedPaths.map { moves[$0] ?? $0 }
     }
