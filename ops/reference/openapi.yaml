@@ -3603,7 +3603,7 @@ components:
         missing_bytes: {$ref: "#/components/schemas/Size"}
         chunks_with_one_copy: {$ref: "#/components/schemas/Size"}
         chunks_without_copy: {$ref: "#/components/schemas/Size"}
-        uncounted_groups: {type: integer, description: The number of metadata groups that didn't report}
+        uncounted_groups: {type: integer, description: The number of metadata groups whose count is incomplete}
     Drive:
       type: object
       required:

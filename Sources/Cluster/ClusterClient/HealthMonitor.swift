@@ -50,7 +50,9 @@ package struct HealthMonitor: Sendable {
 
     /// Asks all nodes, and returns the status within `ReportTable.timeout`.
     package func check(asMonitor: Bool = false) async -> ClusterStatus {
-        var status = await self.ask(self.known, telling: asMonitor ? self.summary : nil)
+        var known = self.known
+        known.problems = self.latest?.problems ?? []
+        var status = await self.ask(known, telling: asMonitor ? self.summary : nil)
         let summary = HealthSummary(status)
         self.cluster.health.withLock { ($0.latest, $0.summary) = (status, summary) }
         if !asMonitor { status.caches = self.cluster.caches.map { ClusterStatus.Cache($0) } }

@@ -143,7 +143,11 @@ extension ClusterStatus {
 
     private var missingCopies: [String] {
         let repairs = self.repairs
-        guard repairs.copiesPending > 0 else { return [] }
+        guard repairs.copiesPending > 0 else {
+            // Only a complete count ends the problem of the previous round.
+            let wasFailing = self.problems.contains { $0.check == .copiesMissing }
+            return wasFailing && !self.hasCountedCopies ? ["the count is incomplete"] : []
+        }
         let single = repairs.chunksWithOneCopy
         let confined = repairs.chunksInOneZone
         guard repairs.chunksCoded == 0 else {

@@ -31,7 +31,7 @@ public struct ReportTable: Sendable {
     /// Completes a status with the reports, the nodes' states, the leaders and the failing checks.
     ///
     /// - Parameters:
-    ///   - known: What the cluster's tables say.
+    ///   - known: What the cluster's tables say, and the problems of the previous round.
     ///   - asked: When the latest round of requests began.
     ///   - gone: The nodes whose processes are known to have ended.
     ///   - removed: The former members, which groups count as voters until they have replaced them.

@@ -184,7 +184,8 @@ def test_the_table_of_the_busiest_users_fits_a_phone(cluster, sign_in):
 def test_the_cluster_view_says_how_many_nodes_can_fail(own_cluster, sign_in):
     admin = sign_in(own_cluster.add_user("--administrator"))
     admin.go("Admin console", "Status")
-    expect(admin.heading("Any 2 nodes of 5 can fail without data loss")).to_be_visible()
+    # The new stores first check their holdings.
+    expect(admin.heading("Any 2 nodes of 5 can fail without data loss")).to_be_visible(timeout=180_000)
     expect(admin.text("All data is fully replicated")).to_be_visible()
     expect(admin.text("Healthy", exact=True)).to_have_count(5)
     expect(admin.text("Usable capacity: ")).to_be_visible()

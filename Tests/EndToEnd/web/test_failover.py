@@ -53,7 +53,7 @@ def test_uploads_and_an_open_dialog_survive_a_killed_node(own_cluster, visit, si
     assert edge in ada.page.url
 
     admin.go("Admin console", "Status")
-    expect(admin.heading("1 of 5 nodes is down. 1 more can fail")).to_be_visible()
+    expect(admin.heading("1 of 5 nodes is down. 1 more can fail")).to_be_visible(timeout=180_000)
 
 
 def test_uploads_move_to_another_edge_when_a_node_hangs(own_cluster, sign_in):

@@ -80,6 +80,47 @@ struct HealthScenarioTests {
         }
     }
 
+    @Test func `missing copies remain a problem while a new leader counts them`() throws {
+        var settings = Self.settings
+        // With three stores, none can take over the copies of one that is down.
+        settings.nodeCount = 3
+        try Testbed(settings).run { testbed in
+            let ada = try await APIClient(testbed, "ada")
+            testbed[2].crash()
+            try await ada.wait(.seconds(7))
+            try await ada.put("ada/file", String(repeating: "x", count: 100_000))
+            while try !Self.failing(testbed).contains(.copiesMissing) {
+                try await ada.wait(.seconds(1))
+            }
+            testbed[1].crash()
+            try await ada.wait(.seconds(7))
+            testbed.cluster.restart(testbed[1])
+            let monitor = HealthMonitor(try testbed.node(0).cluster)
+            try #require(monitor.latest?.hasCountedCopies == false)
+            while monitor.latest?.hasCountedCopies == false {
+                try #require(try Self.failing(testbed).contains(.copiesMissing))
+                try await ada.wait(.milliseconds(100))
+            }
+            testbed.cluster.restart(testbed[2])
+            try await ada.wait(.seconds(30))
+            #expect(try Self.failing(testbed) == [])
+        }
+    }
+
+    @Test func `the API calls no group counted while a store checks its holdings`() throws {
+        var settings = Self.settings
+        settings.maintenance.pullPeriod = .seconds(5)
+        try Testbed(settings).run { testbed in
+            let token = try await testbed.signIn(try #require(UserName("ada")))
+            for isChecking in [true, false] {
+                try await testbed.simulator.loop.sleep(for: .seconds(40))
+                if isChecking { try testbed.node(4).maintenance?.checkHoldingsSoon() }
+                let sent = await testbed.send(.get, "/v1/cluster", [], token: token, at: testbed[0])
+                #expect(sent?.text.contains(#""uncounted_groups":0"#) == !isChecking)
+            }
+        }
+    }
+
     @Test func `the status is degraded for as long as a removed node is a voter`() throws {
         try Testbed(SimulatedClusterSettings()).run { testbed in
             let (cluster, loop) = (testbed.cluster, testbed.simulator.loop)

@@ -20,6 +20,13 @@ enum ClusterOperations {
         let cluster = request.cluster
         let status = await HealthMonitor(cluster).check()
         let repairs = status.repairs
+        // A store may yet find that it lacks chunks of any group.
+        let isChecking = status.reports.contains {
+            $0.hasLostChunks || $0.store?.isCheckingHoldings == true
+        }
+        let uncounted = status.groups.count {
+            $0.id != 0 && (isChecking || status.leaderReplica(of: $0)?.repairs?.isCounting != false)
+        }
         let problems = status.problems.map {
             ClusterDocument.Problem(
                 check: $0.check.rawValue, health: self.describe($0.check), details: $0.details)
@@ -33,7 +40,7 @@ enum ClusterOperations {
                 missingCopies: repairs.copiesPending, missingBytes: repairs.bytesPending,
                 chunksWithOneCopy: repairs.chunksWithOneCopy,
                 chunksWithoutCopy: repairs.chunksWithoutCopy,
-                uncountedGroups: status.uncountedGroups.count),
+                uncountedGroups: uncounted),
             tenants: status.tenants.map {
                 .init(
                     name: $0.name, requests: $0.requests, bytes: $0.bytes, rows: $0.rows,

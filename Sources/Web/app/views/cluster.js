@@ -162,8 +162,9 @@ function describeTolerance(nodes, losses, repairs) {
     if (losses === null) return "The cluster is still starting";
     const down = nodes.filter(({reachable}) => !reachable).length;
     const left = Math.max(0, Math.min(losses - down, lossesLeftByCopies(repairs)));
+    const state = `${down} of ${nodes.length} nodes ${down === 1 ? "is" : "are"} down`;
+    if (left > 0 && repairs.uncounted_groups > 0) return down > 0 ? state : "Replicas are being counted";
     if (down > 0) {
-        const state = `${down} of ${nodes.length} nodes ${down === 1 ? "is" : "are"} down`;
         return left === 0 ? `${state}. Another failure could lose data`
             : `${state}. ${left} more can fail without data loss`;
     }
