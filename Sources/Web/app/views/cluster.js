@@ -83,7 +83,7 @@ export class ClusterView {
         const isKnown = repairs.uncounted_groups === 0;
         const down = nodes.filter(({reachable}) => !reachable).length;
         const parts = [element("h2", {}, describeTolerance(nodes, losses, repairs)),
-            element("p", {class: "hint"}, copies === null ? "" : describeCopies(copies, down))];
+            element("p", {class: "hint"}, copies === null || !isKnown || missing > 0 ? "" : describeCopies(copies, down))];
         if (missing > 0) {
             const repaired = this.#peakMissing - missing;
             parts.push(element("p", {}, `${format.count(missing, "replica")} missing `
