@@ -68,9 +68,30 @@ struct ServerChangeTests {
         }
     }
 
-    @Test func `undo reverts a burst across restarts, but no earlier or later edit`() throws {
+    @Test(arguments: [(59, true), (61, false), (-61, false)])
+    func `a trash record without a file is kept for an hour`(minutes: Int, isKept: Bool) throws {
+        try SyncStory.run { story in
+            let path = ".holdfast/trash/1.json"
+            try story.tree.createFolder(Array(".holdfast/trash".utf8))
+            try story.write(path, "")
+            let written = story.laptop.environment.wallClock.milliseconds - Int64(minutes) * 60_000
+            try story.tree.setModified(Array(path.utf8), nanoseconds: written * 1_000_000)
+            try story.trash.expire()
+            #expect(try (story.tree.status(Array(path.utf8)) != nil) == isKept)
+        }
+    }
+
+    @Test(arguments: [false, true])
+    func `undo reverts a burst across restarts, but no earlier or later edit`(inSubvolume: Bool)
+        throws
+    {
         try SyncStory.run { story in
             try await Self.fill(story, [("a", 6), ("b", 6)])
+            if inSubvolume {
+                let folder = try #require(try story.tree.status(Array("a".utf8)))
+                story.laptop.disk.folderConditions.subvolume = folder.identity.inode
+                await story.sync()
+            }
             for text in ["draft", "wanted"] {
                 try await story.put("a/5", text)
                 await story.sync()
