@@ -1,5 +1,5 @@
 // swift-tools-version: 6.2
-// The modules and their dependencies. `Sources/ARCHITECTURE.md` says what each module is for.
+// The modules and their dependencies. `ops/design/ARCHITECTURE.md` says what each module is for.
 // `TidyTests` checks that each list matches the module's imports, and that imports point down.
 import CompilerPluginSupport
 import Foundation

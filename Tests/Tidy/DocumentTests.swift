@@ -13,7 +13,7 @@ struct DocumentTests {
 
     /// A name is that of a suite, a file of end-to-end tests, or a chaos scenario.
     @Test(arguments: [
-        ("Sources/Design/tenants.md", #"^\| (?!\*|resource )"#, 30),
+        ("ops/design/tenants.md", #"^\| (?!\*|resource )"#, 30),
         ("README.md", #"^\| P[0-9]"#, 16),
         ("ops/reference/promises.md", #"^\*Tests:\*"#, 16),
     ])

@@ -95,7 +95,7 @@ struct ImportTests {
     }
 
     @Test func `every module is introduced in the architecture and in its main file`() throws {
-        let architecture = try Checkout.text("Sources/ARCHITECTURE.md")
+        let architecture = try Checkout.text("ops/design/ARCHITECTURE.md")
         let shims = self.layer.filter { $0.value == "C" }.keys
         for name in self.modules.map(\.name) + shims {
             #expect(architecture.range(of: "`\(name)`") != nil, "\(name)")

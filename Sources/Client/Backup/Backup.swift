@@ -1,5 +1,5 @@
 // Backup copies a cluster's rows and chunks to a repository, and reads them back. It knows no kind
-// of row but the chunk's, so it cannot miss a new feature. `Design/backup.md` has the format.
+// of row but the chunk's, so it cannot miss a new feature. `ops/design/backup.md` has the format.
 //
 // A `Repository` is the history of one cluster, on a `RepositoryStorage`. Each `BackupRecord` in it
 // is written by `BackupRun`, read through a `BackupReader`, checked by `BackupVerification` and

@@ -1,5 +1,5 @@
 // ACME orders and renews an HTTPS certificate (RFC 8555), for the leader of group 0 or for a cache
-// node. See Design/certificates.md.
+// node. See ops/design/certificates.md.
 //
 // Start with `ACMERenewal`, which decides when to order. `ACMEOrder` takes one order to its end
 // through `ACMEClient`, and saves each step in an `ACMEStore`.

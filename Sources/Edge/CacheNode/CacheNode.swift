@@ -1,5 +1,5 @@
 // CacheNode is the cache role: an untrusted HTTP cache near the users, which is itself only an HTTP
-// client of the edges. See Design/cdn.md.
+// client of the edges. See ops/design/cdn.md.
 //
 // Start with `CacheResponder`, which every request passes through. `LeaseClient` gets leases from
 // an edge through `OriginClient`, `LeaseFollower` keeps them in a `LeaseCache` and follows their

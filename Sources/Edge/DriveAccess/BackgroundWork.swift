@@ -6,7 +6,7 @@ import Primitives
 import Synchronization
 
 /// Attempts the tasks that leaders assign to this edge, one at a time, on behalf of their drives'
-/// owners. See Design/background-work.md.
+/// owners. See ops/design/background-work.md.
 package final class BackgroundWork: Sendable {
     /// After this long, an assignment's remaining tasks are left for the drive's next turn.
     private static let timeSlice: Duration = .seconds(2)

@@ -12,7 +12,7 @@ import Simulation
 import TestSupport
 import Testing
 
-/// A greedy tenant and a victim for the rows of the table in Design/tenants.md (P15).
+/// A greedy tenant and a victim for the rows of the table in ops/design/tenants.md (P15).
 @Suite struct TenantIsolationTests {
     enum Row: String, CaseIterable {
         case commands, queries, searches, thumbnails, passwords, decoders, compressors
@@ -36,7 +36,7 @@ import Testing
 
     @Test func `the design note names every row, and no other`() throws {
         let prefix = "TenantIsolationTests."
-        let named = try Checkout.text("Sources/Design/tenants.md").split(separator: "`")
+        let named = try Checkout.text("ops/design/tenants.md").split(separator: "`")
             .filter { $0.hasPrefix(prefix) }.map(String.init)
         expectEqual(Set(named), Set(Row.allCases.map { prefix + $0.rawValue }))
     }

@@ -7,7 +7,7 @@ import Primitives
 import Testing
 
 extension ClusterTests {
-    /// Checks `Sources/Design/failure.md` against real RocksDB files. A corrupt table block is
+    /// Checks `ops/design/failure.md` against real RocksDB files. A corrupt table block is
     /// repaired from the leader. A write-ahead log with a corrupt middle isn't opened. A truncated
     /// one loses entries silently, which another node must detect. Finally, three nodes,
     /// including those that recovered, have all acknowledged writes.

@@ -6,7 +6,7 @@ import Primitives
 import Synchronization
 import Telemetry
 
-/// A node's chunk disks, which together act as one store. See `Design/disks.md`.
+/// A node's chunk disks, which together act as one store. See `ops/design/disks.md`.
 ///
 /// It follows the `DiskList`, and gives each disk a `DiskSupervisor`. Nothing here waits for a hung
 /// disk longer than `ChunkDisk.hangTimeout`.

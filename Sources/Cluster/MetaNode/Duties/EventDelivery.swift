@@ -7,7 +7,7 @@ import Primitives
 import Synchronization
 import Telemetry
 
-/// Sends the events of the group's buckets, at least once. See Design/webhooks.md.
+/// Sends the events of the group's buckets, at least once. See ops/design/webhooks.md.
 struct EventDelivery: LeaderDuty {
     static let name = "bucket events"
     private static let busyPause: Duration = .milliseconds(100)

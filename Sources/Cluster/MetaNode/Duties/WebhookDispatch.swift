@@ -8,7 +8,7 @@ import OrderedStorage
 import Primitives
 import Telemetry
 
-/// Serves the group's due webhooks, each in a task of its own. See Design/webhooks.md.
+/// Serves the group's due webhooks, each in a task of its own. See ops/design/webhooks.md.
 struct WebhookDispatch: LeaderDuty {
     static let name = "webhooks"
     private static let busyPause: Duration = .milliseconds(100)

@@ -6,7 +6,7 @@ import Primitives
 import Wire
 
 /// Advances the cursors of background work, and assigns their tasks to edges. Drives take turns at
-/// both, and an edge has one assignment at a time. See Design/background-work.md.
+/// both, and an edge has one assignment at a time. See ops/design/background-work.md.
 struct WorkDispatch: LeaderDuty {
     static let name = "background work"
     private static let busyPause: Duration = .milliseconds(100)

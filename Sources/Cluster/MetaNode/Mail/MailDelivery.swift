@@ -9,7 +9,7 @@ import Primitives
 import Synchronization
 import Telemetry
 
-/// Sends the mail in this group's outbox, at least once. See `Design/mail.md`.
+/// Sends the mail in this group's outbox, at least once. See `ops/design/mail.md`.
 ///
 /// A step only starts attempts, so one that hangs delays neither the step nor other users' mail.
 struct MailDelivery: LeaderDuty {

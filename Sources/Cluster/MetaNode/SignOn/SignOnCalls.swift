@@ -9,7 +9,7 @@ import Primitives
 import Synchronization
 import Wire
 
-/// Serves single sign-on. See `Design/sign-on.md`.
+/// Serves single sign-on. See `ops/design/sign-on.md`.
 final class SignOnCalls: Sendable {
     /// The `max_age` before a sensitive action. Some providers take 0 for "no limit".
     private static let freshSeconds: Int64 = 60

@@ -2,7 +2,7 @@ import Catalog
 import Placement
 import Primitives
 
-/// Decides when to split a group, and which set of voters has it. `Design/groups.md` has the rules.
+/// Decides when to split a group, and which set of voters has it. See `ops/design/groups.md`.
 ///
 /// It ends: a split takes at least an eighth of the limit out of a group that exceeds the limit,
 /// and each move between sets lowers the sum of the squares of the sets' loads.

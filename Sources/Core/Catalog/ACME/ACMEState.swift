@@ -14,7 +14,7 @@ import Wire
 }
 
 /// A certificate and the progress of its next order: a row of group 0, or a cache node's file. See
-/// `Design/certificates.md`.
+/// `ops/design/certificates.md`.
 @Wire public struct ACMEState: WireMessage, Equatable {
     public static let maxChainBytes = 32 << 10
     public static let maxReasonBytes = 640

@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// A part of the cluster's configuration. Validation, the API, `holdfast config` and the web app's
-/// Settings page all follow from its declaration. See `Design/outbound.md`.
+/// Settings page all follow from its declaration. See `ops/design/outbound.md`.
 @Memberwise public struct ConfigSection: Sendable {
     /// All sections, in the order in which they are shown.
     public static let all: [ConfigSection] = [

@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// The totals of the events that one bucket has for one target. The row exists while some wait, and
-/// for a day after one was dropped. See Design/webhooks.md.
+/// for a day after one was dropped. See ops/design/webhooks.md.
 @Wire public struct EventQueue: WireMessage, Equatable {
     public static let maxCount: UInt64 = 100_000
     public static let maxBytes: UInt64 = 16 << 20

@@ -2,7 +2,7 @@ import Mail
 import Primitives
 import Wire
 
-/// A mail that waits in a user's slot for the leader to send it. See `Design/mail.md`.
+/// A mail that waits in a user's slot for the leader to send it. See `ops/design/mail.md`.
 ///
 /// It says only what the mail is about. Its text, its tokens and the permission to send it follow
 /// from the state at the time of sending.

@@ -1,7 +1,7 @@
 import Primitives
 import Signing
 
-/// Decides every request for a bucket, whatever its API. See `Design/buckets.md`.
+/// Decides every request for a bucket, whatever its API. See `ops/design/buckets.md`.
 public final class BucketPermissions: Sendable {
     public enum Decision: Equatable, Sendable {
         case denied

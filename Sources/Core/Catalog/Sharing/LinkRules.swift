@@ -2,7 +2,7 @@ import Primitives
 import Wire
 
 /// What administrators allow of links into drives. Edges apply the rules at every use and leave the
-/// links' rows alone, so relaxing a rule brings links back. See `Design/share.md`.
+/// links' rows alone, so relaxing a rule brings links back. See `ops/design/share.md`.
 @Wire public struct LinkRules: WireMessage, Equatable {
     /// A signed URL that ends this soon and with its session serves a transfer, and is no link.
     public static let maxTransferTime: Duration = .seconds(900)

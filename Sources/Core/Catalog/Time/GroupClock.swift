@@ -11,7 +11,7 @@ import Wire
     public let uptime: Duration
 }
 
-/// A group's log time and age clock. `Design/clocks.md` has the rules.
+/// A group's log time and age clock. `ops/design/clocks.md` has the rules.
 ///
 /// Rows hold only dates. The clock lists the *gaps* of log time, which passed without a leader's
 /// monotonic time passing too. A row's age is the log time since its date, less the gaps since.

@@ -14,7 +14,7 @@ import Wire
     var messageKey: RowKey<WebhookMessage> { Tables.webhookMessages[self.drive, self.number] }
 }
 
-/// A cursor in a folder's changes, and the URL to which they are sent. See Design/webhooks.md.
+/// A cursor in a folder's changes, and the URL to which they are sent. See ops/design/webhooks.md.
 @Wire public struct Webhook: WireMessage, Equatable {
     public static let maxURLBytes = 1_024
     public static let maxPerUser = 20

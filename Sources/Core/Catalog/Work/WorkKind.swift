@@ -2,7 +2,7 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// A kind of background work on the files of a drive. See Design/background-work.md.
+/// A kind of background work on the files of a drive. See ops/design/background-work.md.
 public enum WorkKind: UInt8, CaseIterable, WireMessage, KeyNumber {
     /// Decoding a file to its thumbnails and the date when it was taken.
     case thumbnails = 1

@@ -20,8 +20,8 @@ import Wire
 
 /// An edge's permission for a cache node to serve one version of one file, with all that it takes.
 ///
-/// See `Design/cdn.md`. All durations count from when the cache node sent its request, so that it
-/// needs no correct clock.
+/// See `ops/design/cdn.md`. All durations count from when the cache node sent its request, so
+/// that it needs no correct clock.
 @Wire package struct ContentLease: WireMessage {
     @Wire package enum Content: WireMessage {
         /// The whole content of a small object.

@@ -7,7 +7,7 @@ import Primitives
 import Telemetry
 
 /// Answers a plain GET from a valid lease and one block in memory, synchronously and without an
-/// `APIExchange` or a reader. Edges and cache nodes share it. See Design/cdn.md.
+/// `APIExchange` or a reader. Edges and cache nodes share it. See ops/design/cdn.md.
 package struct HotPath: Sendable {
     /// Request headers that need the ordinary path.
     private static let unusualHeaders: [StaticString] = [

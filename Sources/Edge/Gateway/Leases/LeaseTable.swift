@@ -15,7 +15,7 @@ import Wire
 /// Issues an edge's leases, and drops them when the groups invalidate what they depend on.
 ///
 /// A cache node gets a lease in place of a download. The edge reuses leases for its own clients
-/// too, so that a hot URL skips its API. `Design/cdn.md` explains why no change is missed.
+/// too, so that a hot URL skips its API. `ops/design/cdn.md` explains why no change is missed.
 package final class LeaseTable: Sendable {
     struct State: Sendable {
         var index: LeaseIndex

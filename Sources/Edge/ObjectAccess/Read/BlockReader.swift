@@ -9,7 +9,7 @@ import Telemetry
 package enum CacheTier: String, Sendable { case memory, disk }
 
 /// Gets blocks from the nearest tier that has them: memory, then disk, then their `ChunkSource`.
-/// All `ObjectReader`s of a process share one instance. See Design/read.md.
+/// All `ObjectReader`s of a process share one instance. See ops/design/read.md.
 package final class BlockReader: Sendable {
     /// The labels that were given most recently, by label and by chunk.
     private struct Labels {

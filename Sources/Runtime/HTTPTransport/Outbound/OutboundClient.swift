@@ -6,7 +6,7 @@ import Signing
 import Synchronization
 
 /// Calls servers that users or administrators have named, guarded against server-side request
-/// forgery. Any task may use it. See `Design/outbound.md`.
+/// forgery. Any task may use it. See `ops/design/outbound.md`.
 @Memberwise public struct OutboundClient: Sendable {
     public struct Response: Sendable {
         public let status: Status

@@ -3,7 +3,7 @@ import Catalog
 import IORuntime
 import Primitives
 
-/// Who may do what in one drive, as `Sources/Design/share.md` states it.
+/// Who may do what in one drive, as `ops/design/share.md` states it.
 ///
 /// The classes are `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
 struct PermissionModel {
