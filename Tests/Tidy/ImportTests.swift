@@ -5,7 +5,7 @@ import Testing
 /// Compares the folders, `Package.swift`, `ARCHITECTURE.md` and the imports with each other.
 struct ImportTests {
     /// The folders of `Sources`, from the bottom up.
-    static let layers = [
+    private static let layers = [
         "C", "Base", "Core", "Runtime", "Cluster", "Web", "Edge", "Client", "Programs", "Testing",
     ]
 

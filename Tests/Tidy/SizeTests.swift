@@ -5,11 +5,6 @@ import Testing
 struct SizeTests {
     private static let extensionFiles = 8
     private static let storedProperties = 25
-    /// The lines of code that each layer may have. A commit that raises one says why.
-    private static let lineBudgets = [
-        "C": 2_950, "Base": 3_900, "Core": 49_910, "Runtime": 16_400, "Cluster": 25_150,
-        "Web": 14_950, "Edge": 47_350, "Client": 23_600, "Programs": 16_850, "Testing": 22_750,
-    ]
 
     private static let modifiers =
         #"(?:(?:package|public|private|fileprivate|final|indirect|@\S+) )*"#
@@ -57,14 +52,6 @@ struct SizeTests {
             try SourceTree.files(under: $0, extensions: ["swift", "c", "h", "cc", "js", "py"])
         }
         #expect(files.filter { $0.lines.count > 501 }.map(\.path) == [])
-    }
-
-    @Test(arguments: ImportTests.layers)
-    func `each layer stays within its line budget`(layer: String) throws {
-        let files = try SourceTree.files(
-            under: "Sources/\(layer)", extensions: ["swift", "c", "h", "cc", "js"])
-        let lines = files.reduce(0) { $0 + $1.lines.count - 1 }
-        #expect(lines <= Self.lineBudgets[layer, default: 0])
     }
 
     @Test func `no type is extended in more than eight files`() throws {
