@@ -64,7 +64,8 @@ class Destination:
         return self.owner.list_object_versions(Bucket=self.bucket).get("Versions", [])
 
     def retention(self, version):
-        return self.owner.get_object_retention(Bucket=self.bucket, Key=version["Key"], VersionId=version["VersionId"])["Retention"]
+        return self.owner.get_object_retention(
+            Bucket=self.bucket, Key=version["Key"], VersionId=version["VersionId"])["Retention"]
 
     def put(self, key, content=b"forged"):
         self.attacker.put_object(Bucket=self.bucket, Key=key, Body=content)
@@ -170,7 +171,8 @@ def test_a_pack_is_locked_although_it_is_overwritten_just_before(source, vault, 
                 server.request(self.command, self.path, self.rfile.read(int(self.headers["content-length"] or 0)), self.headers)
                 reply = server.getresponse()
                 body = reply.read()
-            self.wfile.write(b"HTTP/1.1 %d -\r\nconnection: close\r\ncontent-length: %d\r\n\r\n%b" % (reply.status, len(body), body))
+            self.wfile.write(b"HTTP/1.1 %d -\r\nconnection: close\r\ncontent-length: %d\r\n\r\n%b"
+                             % (reply.status, len(body), body))
 
         do_GET = do_PUT = do_DELETE = forward
 

@@ -10,7 +10,7 @@ import time
 import pytest
 
 from cli.shell import FAILED, USAGE, Shell
-from cli.sync_device import problems, remote_paths, sync
+from cli.sync_device import problems, remote_paths
 from support.cluster import Cluster, unique, wait_for
 from support.flaky_network import FlakyNetwork
 from support.webdav import lock

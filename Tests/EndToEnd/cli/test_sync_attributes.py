@@ -59,7 +59,7 @@ def upload(device, files):
 def test_an_update_keeps_mode_acl_and_extended_attributes(laptop, desktop, command):
     upload(laptop, FILES | {"plain": "1"})
     download(desktop, command)
-    for name, bits in zip(FILES, [0o600, 0o444]):
+    for name, bits in zip(FILES, [0o600, 0o444], strict=True):
         os.setxattr(desktop / name, "user.xdg.tags", b"red")
         (desktop / name).chmod(bits)
         set_acl(desktop / name, "user:4321:r")

@@ -88,7 +88,7 @@ def test_loose_objects_that_no_synced_pack_has_are_guarded(laptop, cause):
 def test_commits_on_two_devices_leave_a_valid_repository_with_both(laptop, desktop, order):
     create_repository(laptop, 1)
     sync(laptop, desktop)
-    loser, winner = (commit(device, name, name) for device, name in zip([laptop, desktop][::order], "ab"))
+    loser, winner = (commit(device, name, name) for device, name in zip([laptop, desktop][::order], "ab", strict=True))
     sync(laptop, desktop, laptop)
     for device in laptop, desktop:
         git(device, "fsck", "--strict")

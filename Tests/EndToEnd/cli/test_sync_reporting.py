@@ -77,7 +77,8 @@ def test_a_full_disk_and_a_mass_deletion_are_shown(laptop, desktop, session):
     session.start_daemon()
     laptop.save(PHOTOS)
     laptop.sync()
-    desktop.start(prefix=["unshare", "-cm", "--keep-caps", "sh", "-ec", 'mount -t tmpfs -o size=100m none folder; exec "$@"', "-"])
+    desktop.start(prefix=["unshare", "-cm", "--keep-caps", "sh", "-ec",
+                          'mount -t tmpfs -o size=100m none folder; exec "$@"', "-"])
     laptop.run("rm", "-r", f"{laptop.remote}/photos")
     assert "12 files were deleted" in session.wait_for("Files were removed or replaced")
     laptop.put(f"{laptop.remote}/video", "x" * (101 << 20))
@@ -91,7 +92,7 @@ def test_the_status_covers_single_files_recent_changes_and_ignored_items(laptop)
     laptop.start("--exclude", "videos", state="incomplete")
     expected = {"a": "up-to-date", "a/plan": "up-to-date", "link": "up-to-date", "build/x": "ignored",
                 "videos/film": "excluded", "b": "not-synced", "b/pipe": "not-synced", "b/plan": "up-to-date"}
-    assert dict(zip(expected, states(laptop, *expected))) == expected
+    assert dict(zip(expected, states(laptop, *expected), strict=True)) == expected
     assert "not-synced: b/pipe: sockets" in laptop.run("sync", "status", "folder/b")
     laptop.stderr(NOT_FOUND, "sync", "status", "folder/typo")
     assert "ignored: 2 items\n" in laptop.run("sync", "status", "folder")

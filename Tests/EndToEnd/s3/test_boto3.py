@@ -163,9 +163,10 @@ def test_a_presigned_form_enforces_its_policy(signer, s3, bucket):
     form = signer.generate_presigned_post(bucket, "forms/${filename}", Fields=fields, Conditions=[
         *({name: value} for name, value in fields.items()), ["content-length-range", 1, 100_000]])
 
-    def submit(content, changes={}):
+    def submit(content, changes=None):
+        submitted = form["fields"] | (changes or {})
         start = "--boundary\r\nContent-Disposition: form-data; name="
-        head = "".join(f'{start}"{name}"\r\n\r\n{value}\r\n' for name, value in (form["fields"] | changes).items())
+        head = "".join(f'{start}"{name}"\r\n\r\n{value}\r\n' for name, value in submitted.items())
         head += f'{start}"file"; filename="photo.jpg"\r\nContent-Type: image/jpeg\r\n\r\n'
         return fetch(form["url"], "POST", head.encode() + content + b"\r\n--boundary--\r\n",
                      Content_Type="multipart/form-data; boundary=boundary")

@@ -6,7 +6,7 @@ import math
 import re
 import threading
 
-from support.cluster import Client, Cluster, wait_for
+from support.cluster import Client, Cluster
 
 
 class DistantNetwork:

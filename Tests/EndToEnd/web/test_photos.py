@@ -12,7 +12,7 @@ from web.visitor import DESKTOP, PHONE, png
 
 def swipe(visitor, *positions):
     devtools = visitor.context.new_cdp_session(visitor.page)
-    for kind, x in zip(["touchStart"] + ["touchMove"] * len(positions), positions):
+    for kind, x in zip(["touchStart"] + ["touchMove"] * len(positions), positions, strict=False):
         devtools.send("Input.dispatchTouchEvent", {"type": kind, "touchPoints": [{"x": x, "y": 300}]})
     devtools.send("Input.dispatchTouchEvent", {"type": "touchEnd", "touchPoints": []})
 

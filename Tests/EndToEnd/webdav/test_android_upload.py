@@ -13,7 +13,7 @@ from email.utils import parsedate_to_datetime
 
 import pytest
 
-from support.cluster import Client, wait_for
+from support.cluster import Client
 from support.webdav import png
 
 MOBILE_CHUNK_BYTES, WIFI_CHUNK_BYTES = 10_240_000, 40_960_000

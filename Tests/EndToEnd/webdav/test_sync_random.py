@@ -71,7 +71,8 @@ class Workload:
         self.devices = [Device(directory, "one", owner, url),
                         Device(directory, "two", cluster.sign_in(owner.name, owner.password), url, **chunks),
                         Device(directory, "three", recipient, url, **chunks)]
-        self.editors = [Editor(device, ledger, shared, base) for device, base in zip(self.devices, ["", "", shared])]
+        self.editors = [Editor(device, ledger, shared, base)
+                        for device, base in zip(self.devices, ["", "", shared], strict=True)]
         self.writers = [Writer("S3", f"/{owner.name}/", owner.at(3), ledger),
                         Writer("v1", f"/v1/content/{owner.name}/", owner.at(4), ledger),
                         Writer("WebDAV", f"/dav/{owner.name}/", owner, ledger)]

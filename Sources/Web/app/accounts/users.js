@@ -8,7 +8,7 @@ import {copyField} from "../components/copy-field.js";
 import {confirmAction, openResultDialog, showFormDialog} from "../components/dialog.js";
 import {checkbox, field, labelled, select} from "../components/form.js";
 import {toast, showError} from "../components/toasts.js";
-import {button, element} from "../core/dom.js";
+import {element} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {fullName} from "../core/display-names.js";
 import {profileFields} from "./profile.js";

@@ -47,11 +47,9 @@ export function openDialog({title, content, kind = "", buttons = [], isPersisten
 
 /** Shows a question with choices `{text, outcome, kind}`, and returns the outcome. The last choice has the focus. */
 export function showConfirmDialog(title, content, choices) {
-    let close;
     const buttons = choices.map(({text, outcome, kind}) =>
-        button(text, () => close(outcome), {kind}));
+        button(text, () => opened.close(outcome), {kind}));
     const opened = openDialog({title, content, buttons, kind: "question"});
-    close = opened.close;
     buttons.at(-1).focus();
     return opened.finished;
 }

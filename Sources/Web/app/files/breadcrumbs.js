@@ -30,7 +30,7 @@ export class Breadcrumbs {
 
     show(path) {
         this.names = path.split("/");
-        const links = this.names.slice(0, -1).map((name, index) => this.#createLink(index));
+        const links = this.names.slice(0, -1).map((_, index) => this.#createLink(index));
         if (this.#isInShare) links.unshift(element("a", {href: linkTo("shared")}, "Shared with me"));
         this.#list.replaceChildren(...links.map(link => element("li", {}, link, icon("chevron-right"))));
         const title = this.#titleAt(this.names.length - 1);
