@@ -15,16 +15,35 @@ let swiftSettings: [SwiftSetting] = [
     .unsafeFlags(["-Xllvm", "-dse-memoryssa-scanlimit=0"]),
 ]
 
-/// `ops/test` sets this variable, because SwiftPM always builds every test target of a package.
+/// The targets to build. `ops/setup/build` sets this variable, because SwiftPM builds either one
+/// product or all, and always every test target.
 let selected = Context.environment["HOLDFAST_TARGETS"]?.split(separator: ",").map(String.init)
 
-/// `ops/test` turns indexing off, but SwiftPM's test discovery needs an index of the test targets.
-let testIndex: [SwiftSetting] =
-    selected == nil ? [] : [.unsafeFlags(["-index-store-path", ".build/debug/index/store"])]
+/// Whether this is a quick build rather than a full one. See `ops/design/builds.md`.
+let isQuick = Context.environment["HOLDFAST_BUILD"] == "quick"
 
-/// Tests and command lines spend their time in the modules that they call, so optimizing them would
-/// only cost build time.
-let unoptimized = swiftSettings + [.unsafeFlags(["-Onone"])]
+/// The modules that a quick build optimizes: those that handle each byte, or each simulated step.
+let hotModules: Set = [
+    "ChunkProtocol", "Compression", "Consensus", "Cryptography", "Delta", "Formats", "HTTPSyntax",
+    "HTTPTransport", "IORuntime", "Linearizability", "OrderedStorage", "PeerTransport", "Placement",
+    "Primitives", "RaftSimulation", "RocksStore", "Signing", "SimulatedRuntime", "Wire",
+]
+
+/// Returns the compiler's settings for the target at `path`.
+func settings(_ path: String, name: String) -> [SwiftSetting] {
+    if isQuick && !hotModules.contains(name) {
+        // An edit recompiles only the files that it affects. Each batch of files expands the
+        // module's macros again, so batches are large.
+        let flags = [
+            "-Onone", "-no-whole-module-optimization", "-incremental", "-enable-batch-mode",
+            "-driver-batch-size-limit", "500",
+        ]
+        return swiftSettings + [.define("QUICK_BUILD"), .unsafeFlags(flags)]
+    }
+    // Tests and command lines spend their time in the modules that they call.
+    let isThin = path.hasPrefix("Tests/") || name.hasPrefix("holdfast") && name != "holdfast-bench"
+    return swiftSettings + (isThin ? [.unsafeFlags(["-Onone"])] : [])
+}
 
 /// Parses a list of module names that are separated by white space.
 func targets(_ names: String) -> [Target.Dependency] {
@@ -43,17 +62,17 @@ func target(_ path: String, _ imports: String) -> Target {
         return .testTarget(
             name: name, dependencies: targets(imports), path: path,
             resources: testData[name, default: []].map { .copy($0) },
-            swiftSettings: unoptimized + testIndex)
+            swiftSettings: settings(path, name: name))
     }
     if name.hasPrefix("holdfast") {
         return .executableTarget(
             name: name, dependencies: targets(imports), path: path,
-            swiftSettings: name == "holdfast-bench" ? swiftSettings : unoptimized,
+            swiftSettings: settings(path, name: name),
             plugins: name == "holdfast" ? [.plugin(name: "RecordCommit")] : [])
     }
     return .target(
         name: name, dependencies: targets(imports), path: path,
-        swiftSettings: path.hasPrefix("Tests/") ? unoptimized : swiftSettings)
+        swiftSettings: settings(path, name: name))
 }
 
 /// The toolchain's own swift-syntax libraries. They are found from the library that runs this
@@ -236,7 +255,7 @@ let table = """
     Tests/Support/CatalogSupport: Catalog OrderedStorage Primitives
     Tests/Support/SimulatedAPI: APITesting Catalog ClusterClient Cryptography DriveAccess Formats
         HTTPSyntax HTTPTransport IORuntime MetaNode Node ObjectAccess Primitives Signing
-        SimulatedRuntime Simulation Wire
+        SimulatedRuntime Simulation TestSupport Wire
     Tests/Support/MemoryIO: IORuntime Primitives
     Tests/Support/StoreContract: OrderedStorage Primitives
     Tests/Support/TestSupport:
@@ -277,28 +296,29 @@ let table = """
         SimulatedRuntime Telemetry TestSupport Wire
     Tests/Edge/CacheNodeTests: CacheNode Catalog ClusterClient Cryptography EdgeNode Formats Gateway
         HTTPSyntax HTTPTransport IORuntime Node ObjectAccess Primitives Signing SimulatedAPI
-        SimulatedRuntime Simulation Telemetry Wire
+        SimulatedRuntime Simulation Telemetry TestSupport Wire
     Tests/Edge/DriveAccessTests: Catalog DriveAccess
     Tests/Edge/EdgeNodeTests: Catalog ClusterClient EdgeNode FilesAPI Formats Gateway HTTPSyntax
         HTTPTransport IORuntime NextcloudAPI Node Primitives SignedURLs Signing SimulatedAPI
-        SimulatedRuntime Simulation WebDAV WebUI Wire
+        SimulatedRuntime Simulation TestSupport WebDAV WebUI Wire
     Tests/Edge/FilesAPITests: APIDocuments Backup CacheNode Catalog ClusterClient Compression
         Cryptography Delta DriveAccess EdgeNode FileClient FilesAPI Formats Gateway HTTPSyntax
         HTTPTransport Health IORuntime Mail MetaNode Node ObjectAccess Primitives Signing
         SimulatedAPI SimulatedRuntime Simulation Telemetry TestSupport Wire
     Tests/Edge/GatewayTests: Catalog Cryptography Gateway HTTPSyntax IORuntime Primitives Signing
     Tests/Edge/NextcloudAPITests: Catalog ClusterClient Cryptography Formats HTTPSyntax IORuntime
-        MetaNode NextcloudAPI Node Primitives SimulatedAPI SimulatedRuntime Simulation WebDAV Wire
+        MetaNode NextcloudAPI Node Primitives SimulatedAPI SimulatedRuntime Simulation TestSupport
+        WebDAV Wire
     Tests/Edge/ObjectAccessTests: CachePolicy Catalog CatalogSupport ChunkProtocol ClusterClient
         Compression Cryptography IORuntime ObjectAccess OrderedStorage PeerTransport Placement
-        Primitives SimulatedRuntime Telemetry Wire
+        Primitives SimulatedRuntime Telemetry TestSupport Wire
     Tests/Edge/S3APITests: Catalog ClusterClient Cryptography EdgeNode Formats Gateway HTTPSyntax
         HTTPTransport Health IORuntime Node ObjectAccess Primitives S3API Signing SimulatedAPI
         SimulatedRuntime Simulation TestSupport Wire
     Tests/Edge/SignedURLsTests: Catalog ClusterClient Formats Gateway HTTPSyntax IORuntime
         ObjectAccess Primitives SignedURLs Signing SimulatedRuntime
     Tests/Edge/WebDAVTests: Catalog ClusterClient DriveAccess Formats HTTPSyntax Node Primitives
-        SimulatedAPI SimulatedRuntime Simulation StoreNode Telemetry WebDAV
+        SimulatedAPI SimulatedRuntime Simulation StoreNode Telemetry TestSupport WebDAV
     Tests/Client/BackupTests: Backup Catalog ChunkProtocol ChunkStore ClusterClient Cryptography
         IORuntime MetaNode Node OrderedStorage Placement Primitives SimulatedAPI SimulatedRuntime
         Simulation Telemetry TestSupport Wire

@@ -6,8 +6,9 @@ export no_proxy="localhost,127.0.0.1,${no_proxy:-${NO_PROXY:-}}"
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 # Tests set HOLDFAST_PROGRAM to use another build.
-holdfast=${HOLDFAST_PROGRAM:-$root/.build/release/holdfast}
+holdfast=${HOLDFAST_PROGRAM:-$root/.build/bin/holdfast}
 dir=$root/cluster/run
+unset HOLDFAST_TEST_WEAK_PASSWORD_HASHES
 
 fail() {
     echo "error: $*" >&2
@@ -192,6 +193,23 @@ await_exit() {
     while process_of "$1" >/dev/null || is_exiting "$1"; do
         [ "$SECONDS" -lt "$deadline" ] || return 1
         sleep 0.05
+    done
+}
+
+# Shuts down the nodes gracefully, if they are running.
+stop_nodes() {
+    local node pid
+    for node in "$@"; do
+        # A paused node has to resume before it can exit.
+        if pid=$(process_of "$node"); then kill -CONT "$pid" && kill -TERM "$pid"; fi
+    done
+    for node in "$@"; do
+        if ! await_exit "$node" 16; then
+            echo "node $node did not exit within 16 s; killing it (no acknowledged write is lost)" >&2
+            if pid=$(process_of "$node"); then kill -KILL "$pid"; fi
+            await_exit "$node" 5 || fail "node $node (process $pid) cannot be killed"
+        fi
+        rm -f "$dir/node-$node/pid"
     done
 }
 

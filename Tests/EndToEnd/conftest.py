@@ -1,12 +1,17 @@
 """Fixtures for tests of real processes with real clients. Run them with `ops/test EndToEnd`."""
 
 import os
+import re
 
 import pytest
 from playwright.sync_api import sync_playwright
 
-from support.cluster import Cluster
+from support.cluster import PROGRAM, WEAK_HASHES, Cluster
 from support.proxied_cluster import ProxiedCluster
+
+# A real hash takes a tenth of a second, and nearly every test adds users and signs them in.
+if re.search(r"/\.build/.*(release|debug)/holdfast$", os.path.realpath(PROGRAM)):
+    os.environ[WEAK_HASHES] = "1"
 
 
 @pytest.fixture(scope="session")

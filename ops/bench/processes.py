@@ -1,11 +1,14 @@
 """Inspects the processes of a local cluster, for the benchmarks in this folder."""
 
+import functools
 import os
 import re
 import shlex
 import subprocess
+import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.realpath(__file__))))
+PROGRAM = os.environ.get("HOLDFAST_PROGRAM") or f"{ROOT}/.build/release/holdfast"
 
 
 class Failure(Exception):
@@ -60,6 +63,21 @@ def variables_of(directory):
     return variables
 
 
-def cluster(verb, *words, **more):
+@functools.cache
+def build():
+    """Builds `PROGRAM` in full, unless HOLDFAST_PROGRAM names it. Exits if that is another kind of build."""
+    if os.environ.get("HOLDFAST_PROGRAM"):
+        command = [f"{ROOT}/ops/setup/require-full-build", PROGRAM]
+    else:
+        command = [f"{ROOT}/ops/setup/build", "--full"]
+    if subprocess.call(command, stdout=sys.stderr) != 0:
+        sys.exit(1)
+    os.environ["HOLDFAST_PROGRAM"] = PROGRAM
+
+
+def cluster(verb, *words, **variables):
+    """Runs a script of `cluster/` with a full build, and further environment variables."""
+    if verb == "up":
+        build()
     subprocess.run([os.path.join(ROOT, "cluster", verb), *words], check=True,
-                   stdout=subprocess.DEVNULL, **more)
+                   stdout=subprocess.DEVNULL, env=os.environ | variables)

@@ -11,9 +11,8 @@ import time
 import urllib.request
 import xml.etree.ElementTree as xml
 
-from processes import ROOT, Failure, cluster, variables_of
+from processes import PROGRAM, ROOT, Failure, cluster, variables_of
 
-HOLDFAST = os.environ.get("HOLDFAST_PROGRAM", f"{ROOT}/.build/release/holdfast")
 SYNCTHING_2 = os.environ.get("SYNCTHING_2", f"{ROOT}/.build/syncthing/bin/syncthing")
 SERVER = "10.0.0.100"
 
@@ -166,13 +165,13 @@ class ClusterClient(Tool):
         self.ca = self.cluster / "authority/ca.pem"
 
     def configure(self, rows):
-        run(HOLDFAST, "init", "--dir", self.cluster, "--nodes", self.nodes, "--host", SERVER,
+        run(PROGRAM, "init", "--dir", self.cluster, "--nodes", self.nodes, "--host", SERVER,
             "--zones", ",".join(f"node-{index + 1}" for index in range(self.nodes)))
-        cluster("up", "--no-demo", "--dir", self.cluster, env=os.environ | {"HOLDFAST_PROGRAM": HOLDFAST})
+        cluster("up", "--no-demo", "--dir", self.cluster)
         password = self.directory / "password"
-        password.write_text(run(HOLDFAST, "user", "add", "ada", "--dir", self.cluster))
+        password.write_text(run(PROGRAM, "user", "add", "ada", "--dir", self.cluster))
         for device in self.devices:
-            self.call(device, HOLDFAST, "login", ",".join(self.edges), "--username", "ada",
+            self.call(device, PROGRAM, "login", ",".join(self.edges), "--username", "ada",
                       "--password-file", password, "--ca", self.ca)
         self.token = re.search(r"^token = (.*)$", (self.a.home / ".config/holdfast/session").read_text(), re.M)[1]
 
@@ -191,21 +190,21 @@ class ClusterClient(Tool):
 
 class Holdfast(ClusterClient):
     def start(self, device):
-        self.daemons[device] = device.spawn(HOLDFAST, "sync", device.folder, "ada")
+        self.daemons[device] = device.spawn(PROGRAM, "sync", device.folder, "ada")
         self.wait(lambda: self.is_up_to_date(device))
 
     def settle(self):
         self.wait(lambda: all(map(self.is_up_to_date, self.devices)))
 
     def is_up_to_date(self, device):
-        output, _ = device.spawn(HOLDFAST, "sync", "status", "--json", output=subprocess.PIPE).communicate(timeout=60)
+        output, _ = device.spawn(PROGRAM, "sync", "status", "--json", output=subprocess.PIPE).communicate(timeout=60)
         return [json.loads(line)["state"] for line in output.splitlines()] == ["up-to-date"]
 
 
 class PutGet(ClusterClient):
     def push(self):
-        self.call(self.a, HOLDFAST, "put", "--quiet", f"{self.a.folder}/.", "ada/")
-        self.call(self.b, HOLDFAST, "get", "--quiet", "ada", self.b.folder)
+        self.call(self.a, PROGRAM, "put", "--quiet", f"{self.a.folder}/.", "ada/")
+        self.call(self.b, PROGRAM, "get", "--quiet", "ada", self.b.folder)
 
 
 class Curl(ClusterClient):

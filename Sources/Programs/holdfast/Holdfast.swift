@@ -22,8 +22,7 @@ enum Holdfast {
         }
         guard let name = words.popFirst() else { Self.exit(usage: "missing command") }
         if ["version", "--version"].contains(name) {
-            // The RecordCommit plugin generates `buildCommit`.
-            Self.exit(help: "holdfast \(NodeOptions.version) (commit \(buildCommit))\n")
+            Self.exit(help: "holdfast \(NodeOptions.version) (\(Build.description))\n")
         }
         if ["help", "--help", "-h"].contains(name) {
             guard let topic = words.first else { Self.exit(help: Self.help) }
@@ -43,7 +42,9 @@ enum Holdfast {
             Self.exit(usage: "\(name): \(error)", seeAlso: "holdfast \(name) --help")
         }
         ResourceLimits.keepLargeBuffers()
-        RealEnvironment.run(loopCount: command.loopCount(options)) { environment in
+        RealEnvironment.run(
+            loopCount: command.loopCount(options), usesWeakPasswordHashes: Self.weakPasswordHashes()
+        ) { environment in
             do {
                 return try await command.run(options, environment)
             } catch {
@@ -52,6 +53,17 @@ enum Holdfast {
                 return error.exitStatus
             }
         }
+    }
+
+    /// Returns whether a test has asked for weak password hashes. An installed program exits.
+    private static func weakPasswordHashes() -> Bool {
+        let name = "HOLDFAST_TEST_WEAK_PASSWORD_HASHES"
+        guard ProgramEnvironment.variable(name) == "1" else { return false }
+        guard Build.isInBuildDirectory else {
+            ErrorLine.write("\(name) is only for tests of a program in .build; unset it")
+            Self.exit(2)
+        }
+        return true
     }
 
     private static var help: String {

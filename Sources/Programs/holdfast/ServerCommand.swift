@@ -79,6 +79,9 @@ struct ServerCommand {
     /// Returns after the node has shut down.
     func run(in environment: RealEnvironment) async throws {
         ProgramEnvironment.keepNewFilesPrivate()
+        if environment.usesWeakPasswordHashes {
+            ErrorLine.note("new passwords get weak hashes, which are only for tests")
+        }
         let signals = try await environment.catchStopSignals()
         defer { signals.close() }
         let running = Mutex(Running())

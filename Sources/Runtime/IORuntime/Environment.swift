@@ -31,6 +31,9 @@ public protocol Environment: AnyObject, Sendable {
     /// They differ after a memory snapshot is restored, so draw them when needed, never in advance.
     func randomBytes(_ count: Int) -> [UInt8]
 
+    /// Whether new passwords are hashed at the lowest cost. Only tests and the simulator do that.
+    var usesWeakPasswordHashes: Bool { get }
+
     /// Runs `work` on a thread that may block, and resumes the caller on its own loop. The
     /// simulator runs it inline after a seeded delay.
     func blocking<Value: Sendable>(
@@ -148,6 +151,7 @@ public struct SpawnedTask: Sendable {
 
 extension Environment {
     public var residentBytes: UInt64? { nil }
+    public var usesWeakPasswordHashes: Bool { false }
     public func releaseFreeMemory() {}
 
     /// Runs throwing work on a thread that may block, and rethrows its error.

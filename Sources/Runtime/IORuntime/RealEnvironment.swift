@@ -17,10 +17,12 @@ public final class RealEnvironment: Environment {
     private let droppedLogLines = Mutex(0)
 
     public let files: any FileSystem = PosixFileSystem()
+    public let usesWeakPasswordHashes: Bool
     public var loops: [any EventLoop] { self.epollLoops }
 
-    public init(loopCount: Int = 2) {
+    public init(loopCount: Int = 2, usesWeakPasswordHashes: Bool = false) {
         invariant(loopCount > 0, "an environment needs at least one loop")
+        self.usesWeakPasswordHashes = usesWeakPasswordHashes
         // Writing to a closed connection should fail the call, not kill the process.
         _ = holdfast_ignore_signal(SIGPIPE)
         self.epollLoops = (0..<loopCount).map { EpollLoop(name: "loop-\($0)") }
@@ -162,9 +164,11 @@ extension RealEnvironment {
     /// Runs a program's `main` on the first loop of a new environment, and exits with its result.
     /// Output buffered by `print` is lost, so write through `Terminal`.
     public static func run(
-        loopCount: Int = 2, _ main: @escaping @Sendable (RealEnvironment) async -> Int32
+        loopCount: Int = 2, usesWeakPasswordHashes: Bool = false,
+        _ main: @escaping @Sendable (RealEnvironment) async -> Int32
     ) -> Never {
-        let environment = RealEnvironment(loopCount: loopCount)
+        let environment = RealEnvironment(
+            loopCount: loopCount, usesWeakPasswordHashes: usesWeakPasswordHashes)
         environment.epollLoops[0].spawn { _exit(await main(environment)) }
         while true { pause() }
     }

@@ -33,6 +33,7 @@ def run(tmp_path):
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(f"#!/bin/sh\n{text}\n")
         path.chmod(0o755)
+    (tmp_path / ".build/bin").symlink_to("release")
 
     def run(command):
         return subprocess.run(

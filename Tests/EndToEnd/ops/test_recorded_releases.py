@@ -16,7 +16,7 @@ import pytest
 from cli.shell import Shell
 from s3.client import connect, create_locked_bucket, public_policy, set_default_retention
 from support.clock import shifted_clock
-from support.cluster import PIXEL, PROGRAM, ROOT, Client, Cluster, totp, wait_for
+from support.cluster import PIXEL, PROGRAM, ROOT, WEAK_HASHES, Client, Cluster, totp, wait_for
 
 # Above the ports that other tests choose from, and below the ephemeral ones.
 BASE_PORT = 31_500
@@ -142,7 +142,8 @@ def check_release(archive, directory):
             check(restored, expected)
 
 
-def test_this_build_opens_what_every_release_has_stored(tmp_path_factory):
+def test_this_build_opens_what_every_release_has_stored(tmp_path_factory, monkeypatch):
+    monkeypatch.delenv(WEAK_HASHES, raising=False)
     version = subprocess.check_output([PROGRAM, "--version"], text=True).split()[1]
     own = ROOT / f"Tests/Formats/{version}.tar.xz"
     if os.environ.get("REWRITE") == "1" and not own.exists():

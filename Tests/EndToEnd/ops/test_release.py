@@ -11,7 +11,7 @@ import time
 
 import pytest
 
-from support.cluster import PIXEL, PROGRAM, ROOT, wait_for
+from support.cluster import PIXEL, PROGRAM, ROOT, WEAK_HASHES, wait_for
 from support.containers import Compose, Machine, run
 
 SUITE = platform.freedesktop_os_release().get("VERSION_CODENAME")
@@ -19,10 +19,17 @@ RETRY = ["--retry", "30", "--retry-delay", "1", "--retry-all-errors"]
 
 
 def test_the_changelog_and_compose_files_name_the_version():
-    version = re.fullmatch(r"holdfast (\S+) \(commit [0-9a-f]{12}\)\n", run(PROGRAM, "--version"))[1]
+    version = re.fullmatch(r"holdfast (\S+) \(commit [0-9a-f]{12}, (quick|full) build\)\n", run(PROGRAM, "--version"))[1]
     assert re.search(r"(?m)^## (\S+)", (ROOT / "CHANGELOG.md").read_text())[1] == version
     for file in (ROOT / "ops/compose").glob("*.yaml"):
         assert re.findall(r"image: holdfast:(.*)", file.read_text()) == [version]
+
+
+def test_an_installed_program_refuses_weak_password_hashes(tmp_path):
+    command = [shutil.copy(PROGRAM, tmp_path), "server", "--data", tmp_path / "data"]
+    result = subprocess.run(command, env={WEAK_HASHES: "1"}, capture_output=True, text=True, timeout=20)
+    assert result.returncode == 2 and f"{WEAK_HASHES} is only for tests" in result.stderr
+    assert not (tmp_path / "data").exists()
 
 
 def test_the_unit_is_hardened():
@@ -126,7 +133,8 @@ def test_the_package_serves_within_a_minute_and_survives_upgrade_and_removal(mac
     # The upgrade restarts the service, with settings that its hardening must allow.
     machine.shell("""
         install -d -o holdfast /srv/cache
-        printf 'HOLDFAST_%s\\n' 'HTTP_LISTEN=[::]:80' 'HTTPS_LISTEN=[::]:443' CACHE_DIR=/srv/cache BACKUP_TO=/var/backups/holdfast \\
+        printf 'HOLDFAST_%s\\n' 'HTTP_LISTEN=[::]:80' 'HTTPS_LISTEN=[::]:443' \\
+            CACHE_DIR=/srv/cache BACKUP_TO=/var/backups/holdfast \\
             >>/etc/default/holdfast
         dpkg --install /holdfast.deb""")
     assert Administrator(machine, "https://localhost", identity).has_image()

@@ -19,7 +19,8 @@ import time
 import urllib.parse
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-PROGRAM = os.environ.get("HOLDFAST_PROGRAM", str(ROOT / ".build/release/holdfast"))
+PROGRAM = os.environ.get("HOLDFAST_PROGRAM", str(ROOT / ".build/bin/holdfast"))
+WEAK_HASHES = "HOLDFAST_TEST_WEAK_PASSWORD_HASHES"
 # The tests must pass on a machine whose disk is nearly full.
 os.environ["HOLDFAST_SPACE_WARNING_PERCENT"] = "100"
 # Backups then use a temporary index, and leave nothing in the home directory.

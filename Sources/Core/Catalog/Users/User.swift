@@ -61,9 +61,6 @@ import Wire
 
 /// A password verifier: the SHA-256 of the password's scrypt hash (RFC 7914).
 @Wire public struct PasswordRecord: WireMessage, Equatable {
-    /// The cost for new passwords. One guess takes 32 MiB and about 0.1 seconds.
-    public static let newCostBits: UInt8 = 15
-
     @Limit(32) public let salt: [UInt8]
     /// The base-2 logarithm of scrypt's cost parameter N.
     @Limit(1...24) public let costBits: UInt8

@@ -19,6 +19,9 @@ package final class PasswordHashing: Sendable {
 
     package init(_ environment: any Environment) { self.environment = environment }
 
+    /// The base-2 logarithm of scrypt's cost parameter N for new passwords.
+    package var newCostBits: UInt8 { self.environment.usesWeakPasswordHashes ? 1 : 15 }
+
     /// 32 characters, worth five bits each. None is easily confused with another or special to a
     /// shell.
     private static let passwordCharacters = Array("abcdefghijkmnpqrstuvwxyz23456789")
@@ -35,7 +38,7 @@ package final class PasswordHashing: Sendable {
     /// Returns the record for a new password.
     package func record(of password: String) async throws(OverloadError) -> PasswordRecord {
         let salt = self.environment.randomBytes(Self.saltBytes)
-        let cost = PasswordRecord.newCostBits
+        let cost = self.newCostBits
         let key = try await self.key(of: password, salt: salt, costBits: cost)
         return PasswordRecord(salt: salt, costBits: cost, sha256: SHA256.hash(key))
     }

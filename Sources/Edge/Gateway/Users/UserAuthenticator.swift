@@ -290,7 +290,7 @@ package final class UserAuthenticator: Sendable {
             self.failures.note(
                 known == nil ? .unknownUser : reason, of: known, from: wanted.address)
         }
-        let (salt, cost) = (record?.salt ?? [], record?.costBits ?? PasswordRecord.newCostBits)
+        let (salt, cost) = (record?.salt ?? [], record?.costBits ?? self.passwords.newCostBits)
         let key = try await self.passwords.key(of: wanted.password, salt: salt, costBits: cost)
         // For the same reason, unknown users go to the group too. Only invalid names stop here.
         guard let user else {

@@ -7,6 +7,7 @@ import Primitives
 package final class SimulatedEnvironment: Environment, @unchecked Sendable {
     package let node: SimulatedNode
     package private(set) var isAlive = true
+    package let usesWeakPasswordHashes = true
 
     private unowned let simulator: Simulator
     /// The loops with their concrete type, for `Simulator.spawn`.
