@@ -6,6 +6,7 @@ import MetaNode
 import Primitives
 import SimulatedRuntime
 import Telemetry
+import TestSupport
 import Testing
 
 /// Log time and leadership in a five-node cluster with skewed clocks.
@@ -60,15 +61,15 @@ struct ClockScenarioTests {
                 return nil
             }
         }
-        #expect(
-            result == CommandResult(CreateBucket.Outcome.bucketCreated), "through \(machine.name)")
+        expectEqual(
+            result, CommandResult(CreateBucket.Outcome.bucketCreated), "through \(machine.name)")
         let time = try await Self.logTime(GroupID(1), in: world)
         let now = right.environment.wallClock
         #expect(time <= now + .milliseconds(520), "the log is \(time - now) ahead")
         #expect(time >= now + .milliseconds(-2_000), "the log is \(time - now) behind")
     }
 
-    @Test(arguments: 1...3 as ClosedRange<UInt64>)
+    @Test(arguments: Tier.sample(1...3 as ClosedRange<UInt64>))
     func `a leader whose clock jumps hands over, and the log keeps the others' time`(
         seed: UInt64
     ) throws {
@@ -99,11 +100,11 @@ struct ClockScenarioTests {
             }
             for machine in world.machines {
                 let client = try #require(world.process(machine)?.client)
-                #expect(client.counters.outcomesUnknown.value == 0)
+                expectEqual(client.counters.outcomesUnknown.value, 0)
                 let verdict = client.clock.verdict
                 let isRight = machine === others[2] || machine === right
-                #expect(verdict.mustNotLead == !isRight)
-                #expect(verdict.exceedsEdgeLimit == !isRight)
+                expectEqual(verdict.mustNotLead, !isRight)
+                expectEqual(verdict.exceedsEdgeLimit, !isRight)
             }
         }
     }

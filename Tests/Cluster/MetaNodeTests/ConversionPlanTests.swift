@@ -4,6 +4,7 @@ import MetaNode
 import OrderedStorage
 import Placement
 import Primitives
+import TestSupport
 import Testing
 import Wire
 
@@ -41,8 +42,8 @@ final class ConversionPlanTests {
             for operation in plan.operations {
                 let result = try self.group.apply(operation)
                 guard let place = operation.command as? PlaceChunks else { continue }
-                #expect(
-                    result == CommandResult(ChunkOutcome.chunks(place.chunks.map { _ in .done })))
+                expectEqual(
+                    result, CommandResult(ChunkOutcome.chunks(place.chunks.map { _ in .done })))
             }
         }
     }
@@ -88,7 +89,7 @@ final class ConversionPlanTests {
             let homes =
                 self.layout.coding == nil
                 ? self.layout.homes(of: key.name) : self.layout.fragmentHomes(of: key.name)
-            #expect(row.records.flatMap(\.holders).sorted() == homes)
+            expectEqual(row.records.flatMap(\.holders).sorted(), homes)
             #expect(row.records.allSatisfy { $0.repair == nil })
         }
         var count = RepairCount()
@@ -96,7 +97,7 @@ final class ConversionPlanTests {
             (count.chunksCoded, count.bytesCoded) = (4, 36)
             count.codedDiskBytes = self.layout.coding?.policy == Self.policy ? 60 : 64
         }
-        #expect(try self.group.ledger.count == count)
+        try expectEqual(self.group.ledger.count, count)
     }
 
     @Test func `copies stay until the last fragment is confirmed, and an encoding times out`()
@@ -109,7 +110,7 @@ final class ConversionPlanTests {
                 && row.fragments.flatMap(\.holders).count == 4)
         #expect(try self.group.ledger.isSettled(by: self.layout.version))
         try self.plan(after: .seconds(3_601))
-        #expect(try self.rows[0].row.coding == nil)
+        try expectNil(self.rows[0].row.coding)
     }
 
     @Test func `homes that disagree abandon the conversion`() throws {
@@ -134,8 +135,8 @@ final class ConversionPlanTests {
         let node = row[Self.ids[4]].holders[0]
         try self.group.apply(AnyCommand(ReportBadCopy(chunk: key.with(Self.ids[4]), node: node)))
         try self.work(node, digest: 2)
-        #expect(try self.rows[0].row.margin == 1)
-        #expect(try self.group.ledger.count.copiesPending == 1)
+        try expectEqual(self.rows[0].row.margin, 1)
+        try expectEqual(self.group.ledger.count.copiesPending, 1)
     }
 
     @Test func `a lost fragment doesn't count as saved space`() throws {
@@ -143,21 +144,21 @@ final class ConversionPlanTests {
         let (key, row) = try self.rows[0]
         let node = row[Self.ids[4]].holders[0]
         try self.group.apply(AnyCommand(ReportBadCopy(chunk: key.with(Self.ids[4]), node: node)))
-        #expect(try self.group.ledger.count.codedDiskBytes == 60)
+        try expectEqual(self.group.ledger.count.codedDiskBytes, 60)
     }
 
     @Test func `conversions are limited in number, and wait for repairs`() throws {
         self.settings.maxConversions = 3
         try self.plan()
-        #expect(try self.group.ledger.count.chunksConverting == 3)
+        try expectEqual(self.group.ledger.count.chunksConverting, 3)
         self.settings.maxConversions = 4
         let (key, row) = try self.rows[2]
         for node in row.holders.prefix(2) {
             try self.group.apply(AnyCommand(ReportBadCopy(chunk: key, node: node)))
-            #expect(try self.pending(node).first?.key == key)
+            try expectEqual(self.pending(node).first?.key, key)
         }
         try self.plan()
-        #expect(try self.group.ledger.count.chunksConverting == 3)
+        try expectEqual(self.group.ledger.count.chunksConverting, 3)
     }
 
     @Test func `a conversion counts against the limit until the copies are deleted`() throws {
@@ -165,7 +166,7 @@ final class ConversionPlanTests {
         try self.plan()
         for node in self.layout.nodes { try self.work(node.id) }
         try self.plan()
-        #expect(try self.rows.map(\.row.coding?.phase) == [.coded, nil, nil, nil])
+        try expectEqual(self.rows.map(\.row.coding?.phase), [.coded, nil, nil, nil])
     }
 
     @Test func `a lost chunk doesn't keep the others from being decoded`() throws {
@@ -178,7 +179,7 @@ final class ConversionPlanTests {
         self.settings.maxConversions = 1
         self.layout = try LayoutPlan.layout(after: self.layout, coding: nil)
         try self.plan()
-        #expect(try self.rows.map { $0.row.coding?.since != nil } == [true, true, false, false])
+        try expectEqual(self.rows.map { $0.row.coding?.since != nil }, [true, true, false, false])
     }
 
     @Test func `a row that breaks an invariant is refused`() throws {

@@ -1,6 +1,7 @@
 import Catalog
 import MetaNode
 import Primitives
+import TestSupport
 import Testing
 
 @Suite struct DiskSpaceRuleTests {
@@ -14,79 +15,79 @@ import Testing
 
     @Test func `a disk fills, releases its ballast, and recovers`() {
         var rule = DiskSpaceRule(Self.settings, holdsBallast: true)
-        #expect(rule.measured(freeBytes: 100) == nil)
-        #expect(rule.space == .ample)
-        #expect(rule.measured(freeBytes: 99) == .releaseBallast)
-        #expect(rule.space == .low, "said before the ballast is gone")
-        #expect(rule.recoveryBytes == 175)
+        expectNil(rule.measured(freeBytes: 100))
+        expectEqual(rule.space, .ample)
+        expectEqual(rule.measured(freeBytes: 99), .releaseBallast)
+        expectEqual(rule.space, .low, "said before the ballast is gone")
+        expectEqual(rule.recoveryBytes, 175)
         rule.ballastReleased()
         // The ballast's own space does not count as recovery.
-        #expect(rule.measured(freeBytes: 149) == nil)
-        #expect(rule.space == .low)
-        #expect(rule.measured(freeBytes: 174) == nil)
-        #expect(rule.measured(freeBytes: 175) == .makeBallast)
-        #expect(rule.space == .low)
+        expectNil(rule.measured(freeBytes: 149))
+        expectEqual(rule.space, .low)
+        expectNil(rule.measured(freeBytes: 174))
+        expectEqual(rule.measured(freeBytes: 175), .makeBallast)
+        expectEqual(rule.space, .low)
         rule.ballastMade()
-        #expect(rule.space == .ample)
-        #expect(rule.measured(freeBytes: 125) == nil)
-        #expect(rule.space == .ample)
+        expectEqual(rule.space, .ample)
+        expectNil(rule.measured(freeBytes: 125))
+        expectEqual(rule.space, .ample)
     }
 
     @Test func `a disk is exhausted below the floor and recovers with hysteresis`() {
         var rule = DiskSpaceRule(Self.settings, holdsBallast: true)
         // It is not exhausted while it has a ballast to release.
-        #expect(rule.measured(freeBytes: 3) == .releaseBallast)
-        #expect(rule.space == .low)
+        expectEqual(rule.measured(freeBytes: 3), .releaseBallast)
+        expectEqual(rule.space, .low)
         rule.ballastReleased()
-        #expect(rule.measured(freeBytes: 24) == nil)
-        #expect(rule.space == .exhausted)
-        #expect(rule.measured(freeBytes: 49) == nil)
-        #expect(rule.space == .exhausted)
-        #expect(rule.measured(freeBytes: 50) == nil)
-        #expect(rule.space == .low)
-        #expect(rule.measured(freeBytes: 25) == nil)
-        #expect(rule.space == .low)
-        #expect(rule.measured(freeBytes: 1) == nil)
-        #expect(rule.measured(freeBytes: 1000) == .makeBallast)
-        #expect(rule.space == .low)
+        expectNil(rule.measured(freeBytes: 24))
+        expectEqual(rule.space, .exhausted)
+        expectNil(rule.measured(freeBytes: 49))
+        expectEqual(rule.space, .exhausted)
+        expectNil(rule.measured(freeBytes: 50))
+        expectEqual(rule.space, .low)
+        expectNil(rule.measured(freeBytes: 25))
+        expectEqual(rule.space, .low)
+        expectNil(rule.measured(freeBytes: 1))
+        expectEqual(rule.measured(freeBytes: 1000), .makeBallast)
+        expectEqual(rule.space, .low)
     }
 
     @Test func `a node refuses growth until it has a ballast`() {
         var rule = DiskSpaceRule(Self.settings, holdsBallast: false)
-        #expect(rule.space == .low)
-        #expect(rule.measured(freeBytes: 174) == nil)
-        #expect(rule.measured(freeBytes: 175) == .makeBallast)
+        expectEqual(rule.space, .low)
+        expectNil(rule.measured(freeBytes: 174))
+        expectEqual(rule.measured(freeBytes: 175), .makeBallast)
         rule.ballastDidNotFit()
-        #expect(rule.space == .low)
-        #expect(rule.measured(freeBytes: 500) == .makeBallast)
+        expectEqual(rule.space, .low)
+        expectEqual(rule.measured(freeBytes: 500), .makeBallast)
         rule.ballastMade()
-        #expect(rule.space == .ample)
+        expectEqual(rule.space, .ample)
     }
 
     @Test func `if no ballast can be created, only the threshold applies`() {
         var rule = DiskSpaceRule(Self.settings, holdsBallast: false)
-        #expect(rule.measured(freeBytes: 200) == .makeBallast)
+        expectEqual(rule.measured(freeBytes: 200), .makeBallast)
         rule.ballastFailed()
-        #expect(rule.space == .ample)
-        #expect(rule.measured(freeBytes: 99) == nil)
-        #expect(rule.space == .low)
-        #expect(rule.measured(freeBytes: 124) == nil)
-        #expect(rule.space == .low)
-        #expect(rule.measured(freeBytes: 125) == nil)
-        #expect(rule.space == .ample)
+        expectEqual(rule.space, .ample)
+        expectNil(rule.measured(freeBytes: 99))
+        expectEqual(rule.space, .low)
+        expectNil(rule.measured(freeBytes: 124))
+        expectEqual(rule.space, .low)
+        expectNil(rule.measured(freeBytes: 125))
+        expectEqual(rule.space, .ample)
     }
 
     @Test func `a failed release of the ballast is retried`() {
         var rule = DiskSpaceRule(Self.settings, holdsBallast: true)
-        #expect(rule.measured(freeBytes: 10) == .releaseBallast)
-        #expect(rule.measured(freeBytes: 10) == .releaseBallast)
-        #expect(rule.space == .low)
+        expectEqual(rule.measured(freeBytes: 10), .releaseBallast)
+        expectEqual(rule.measured(freeBytes: 10), .releaseBallast)
+        expectEqual(rule.space, .low)
     }
 
     @Test func `the raw values are stable`() {
-        #expect(DiskSpace.ample.rawValue == 1)
-        #expect(DiskSpace.low.rawValue == 2)
-        #expect(DiskSpace.exhausted.rawValue == 3)
+        expectEqual(DiskSpace.ample.rawValue, 1)
+        expectEqual(DiskSpace.low.rawValue, 2)
+        expectEqual(DiskSpace.exhausted.rawValue, 3)
     }
 
     /// The rows of released slots must fit on the target, however full its disk is.

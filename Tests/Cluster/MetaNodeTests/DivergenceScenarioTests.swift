@@ -8,6 +8,7 @@ import OrderedStorage
 import Primitives
 import SimulatedRuntime
 import Telemetry
+import TestSupport
 import Testing
 
 /// Replicas whose state has diverged from their log.
@@ -74,9 +75,9 @@ struct DivergenceScenarioTests {
     ) throws {
         let world = try MetaWorld(seed: 31, nodes: 5)
         try world.run {
-            #expect(
-                try await Self.create(1, in: world, through: world.machines[0])
-                    == CommandResult(CreateBucket.Outcome.bucketCreated))
+            try await expectEqual(
+                Self.create(1, in: world, through: world.machines[0]),
+                CommandResult(CreateBucket.Outcome.bucketCreated))
             var leader: SimulatedNode?
             for machine in world.machines where try await Self.leads(machine, in: world) {
                 leader = machine
@@ -95,7 +96,7 @@ struct DivergenceScenarioTests {
                 try await world.wait("it is seen", for: .milliseconds(400)) {
                     other.counters.divergences.value == 1
                 }
-                #expect(other.counters.fences.value == 0)
+                expectEqual(other.counters.fences.value, 0)
             }
             try await world.wait("it has heard from all peers", for: .milliseconds(400)) {
                 meta.counters.divergences.value == 4
@@ -104,9 +105,9 @@ struct DivergenceScenarioTests {
             try await world.waitAsync("another leads") {
                 try await !Self.leads(wrong, in: world)
             }
-            #expect(
-                try await Self.create(2, in: world, through: wrong)
-                    == CommandResult(CreateBucket.Outcome.bucketCreated))
+            try await expectEqual(
+                Self.create(2, in: world, through: wrong),
+                CommandResult(CreateBucket.Outcome.bucketCreated))
             let name = try Self.name(1)
             let answer = try await world.ask(wrong) { process -> CatalogAnswer? in
                 do throws(ClusterError) {
@@ -126,7 +127,7 @@ struct DivergenceScenarioTests {
                 let own = try #require(allMetadata.first { $0.group == Self.group.rawValue })
                 return !own.isFenced && own.differsFrom == []
             }
-            #expect(world.process(wrong)?.meta.counters.snapshots.installed.value == 1)
+            expectEqual(world.process(wrong)?.meta.counters.snapshots.installed.value, 1)
         }
     }
 
@@ -146,9 +147,9 @@ struct DivergenceScenarioTests {
                 }
                 for metadata in allMetadata ?? [] {
                     #expect(!metadata.isFenced)
-                    #expect(metadata.differsFrom == [])
+                    expectEqual(metadata.differsFrom, [])
                 }
-                #expect(world.process(machine)?.meta.counters.divergences.value == 0)
+                expectEqual(world.process(machine)?.meta.counters.divergences.value, 0)
             }
         }
     }
@@ -158,9 +159,9 @@ struct DivergenceScenarioTests {
         let world = try MetaWorld()
         try world.run {
             let machine = world.machines[2]
-            #expect(
-                try await Self.create(1, in: world, through: machine)
-                    == CommandResult(CreateBucket.Outcome.bucketCreated))
+            try await expectEqual(
+                Self.create(1, in: world, through: machine),
+                CommandResult(CreateBucket.Outcome.bucketCreated))
             let store = try #require(world.process(machine)?.meta.states[Self.group]?.store)
             let row = try await machine.environment.blocking(.metadata) {
                 var batch = WriteBatch()
@@ -169,7 +170,7 @@ struct DivergenceScenarioTests {
                 try store.flush()
                 return try CatalogView(store).configuration()
             }
-            #expect(row == [0xFF])
+            expectEqual(row, [0xFF])
             machine.crash()
             world.restart(machine)
         }
@@ -197,7 +198,7 @@ struct DivergenceScenarioTests {
             machine.crash()
             world.restart(machine)
             try await world.allJoin()
-            #expect(world.process(machine)?.meta.counters.damagedReplicas.value == 2)
+            expectEqual(world.process(machine)?.meta.counters.damagedReplicas.value, 2)
         }
     }
 }

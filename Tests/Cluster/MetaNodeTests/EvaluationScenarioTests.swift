@@ -6,6 +6,7 @@ import MetaNode
 import Primitives
 import SimulatedRuntime
 import Synchronization
+import TestSupport
 import Testing
 import Wire
 
@@ -79,7 +80,7 @@ struct EvaluationScenarioTests {
             try await world.simulator.loop.sleep(for: .milliseconds(1))
         }
         let status = try #require(try await Self.status(of: leader, in: world))
-        #expect(status.last.index.rawValue - status.applied.rawValue == Self.maxEntries)
+        expectEqual(status.last.index.rawValue - status.applied.rawValue, Self.maxEntries)
         #expect(results.all.withLock { $0.isEmpty }, "no outcome is known before the commit")
         return (results, count)
     }
@@ -103,10 +104,10 @@ struct EvaluationScenarioTests {
                 try await world.simulator.loop.sleep(for: .milliseconds(10))
             }
             try await world.waitAsync("all results") { results.all.withLock { $0.count == 20 } }
-            #expect(results.all.withLock { Set($0.compactMap { $0 }).count } == 20)
+            expectEqual(results.all.withLock { Set($0.compactMap { $0 }).count }, 20)
             // The first command alone, a batch of sixteen, and the rest after the commit.
             let after = try #require(try await Self.status(of: leader, in: world)).last.index
-            #expect(after.rawValue - before.rawValue == 3)
+            expectEqual(after.rawValue - before.rawValue, 3)
         }
     }
 
@@ -133,7 +134,7 @@ struct EvaluationScenarioTests {
                 try await world.simulator.loop.sleep(for: .milliseconds(50))
             }
             let after = try #require(try await Self.status(of: leader, in: world)).last.index
-            #expect(after.rawValue - before.rawValue == entryCount)
+            expectEqual(after.rawValue - before.rawValue, entryCount)
         }
     }
 
@@ -170,7 +171,7 @@ struct EvaluationScenarioTests {
             world.simulator.network.isolate(leader)
             let (results, count) = try await Self.fillOverlay(of: leader, in: world)
             let successor = try await Self.leader(among: others, in: world)
-            #expect(try await Self.allocate(at: successor, in: world) == first + 1)
+            try await expectEqual(Self.allocate(at: successor, in: world), first + 1)
             world.simulator.network.heal()
             try await world.waitAsync("the old leader follows") {
                 let status = try await Self.status(of: leader, in: world)
@@ -181,7 +182,7 @@ struct EvaluationScenarioTests {
             for number in first + 2...first + 2 + Self.maxEntries {
                 try #require(try await Self.allocate(at: leader, in: world) == number)
             }
-            #expect(results.all.withLock { $0 } == Array(repeating: nil, count: count))
+            expectEqual(results.all.withLock { $0 }, Array(repeating: nil, count: count))
         }
     }
 }

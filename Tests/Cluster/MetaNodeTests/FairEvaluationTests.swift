@@ -1,6 +1,7 @@
 import IORuntime
 import MetaNode
 import Primitives
+import TestSupport
 import Testing
 
 struct FairEvaluationTests {
@@ -22,21 +23,21 @@ struct FairEvaluationTests {
     @Test func `the system and a few revocations go first, but can't starve the rest`() {
         var order = ProposalOrder()
         let waiting = [(ada, false)] + Array(repeating: (eve, true), count: 5) + [(.system, false)]
-        #expect(order.arrange(waiting, at: now) == [1, 2, 3, 4, 6, 0, 5])
+        expectEqual(order.arrange(waiting, at: now), [1, 2, 3, 4, 6, 0, 5])
         order.evaluated([(eve, true, 100)], in: .zero, at: now)
-        #expect(order.arrange(waiting, at: now).first == 0)
+        expectEqual(order.arrange(waiting, at: now).first, 0)
     }
 
     @Test func `after a costly revocation, a tenant overtakes only itself`() {
         var order = ProposalOrder()
         order.evaluated([(eve, true, 5_000)], in: .zero, at: now)
-        #expect(order.arrange([(eve, false), (eve, true), (ada, false)], at: now) == [2, 1, 0])
+        expectEqual(order.arrange([(eve, false), (eve, true), (ada, false)], at: now), [2, 1, 0])
     }
 
     @Test func `entries are short only while a group is shared`() {
         var order = ProposalOrder()
         for tenant in [eve, ada] { order.received(from: tenant, at: now) }
-        #expect([now, now + .seconds(5)].map(order.entryRows) == [2_048, 8_192])
+        expectEqual([now, now + .seconds(5)].map(order.entryRows), [2_048, 8_192])
     }
 
     @Test(arguments: [false, true])
@@ -44,7 +45,7 @@ struct FairEvaluationTests {
         var order = ProposalOrder()
         for tenant in [eve, isShared ? ada : .system] { order.received(from: tenant, at: now) }
         order.evaluated([(eve, false, 250_000)], in: .seconds(1), at: now)
-        #expect(order.mustRest(eve, isUrgent: false, at: now + .seconds(2)) == isShared)
+        expectEqual(order.mustRest(eve, isUrgent: false, at: now + .seconds(2)), isShared)
         #expect(!order.mustRest(eve, isUrgent: true, at: now))
         #expect(!order.mustRest(eve, isUrgent: false, at: now + .seconds(3)))
     }

@@ -8,6 +8,7 @@ import PeerTransport
 import Primitives
 import SimulatedRuntime
 import Telemetry
+import TestSupport
 import Testing
 import Wire
 
@@ -30,7 +31,7 @@ struct FencingScenarioTests {
                         AnyCommand(create), deadline: process.environment.now + .seconds(15))
                 } catch { return nil }
             }
-            #expect(result == CommandResult(CreateBucket.Outcome.bucketCreated))
+            expectEqual(result, CommandResult(CreateBucket.Outcome.bucketCreated))
         }
     }
 
@@ -108,7 +109,7 @@ struct FencingScenarioTests {
                     meta.answerFromMemory(AnyQuery(BucketQuery(name)), in: Self.group) == nil,
                 ]
             }
-            #expect(heard == [Bool](repeating: true, count: 5))
+            expectEqual(heard, [Bool](repeating: true, count: 5))
             // The peers' real digests lift the fence.
             world.simulator.network.heal()
             let meta = try #require(world.process(wrong)?.meta)
@@ -147,7 +148,7 @@ struct FencingScenarioTests {
                     return [isFenced, isGone]
                 } catch { return [] }
             }
-            #expect(outcome == [true, true])
+            expectEqual(outcome, [true, true])
             try await created
             let meta = try #require(world.process(wrong)?.meta)
             try await world.wait("it is whole again") { meta.counters.logsRecovered.value == 1 }

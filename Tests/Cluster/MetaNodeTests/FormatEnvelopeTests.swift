@@ -3,6 +3,7 @@ import Consensus
 import MetaNode
 import PeerTransport
 import Primitives
+import TestSupport
 import Testing
 import Wire
 
@@ -45,8 +46,8 @@ import Wire
         group: GroupID(7), applied: LogIndex(8), digest: ReplicaDigest(state: 9, log: 10))
 
     @Test func `the kinds of envelopes are stable`() {
-        #expect(MetaCallKind.raftMessages == 0x0101)
-        #expect(MetaCallKind.raftHeartbeats == 0x0102)
+        expectEqual(MetaCallKind.raftMessages, 0x0101)
+        expectEqual(MetaCallKind.raftHeartbeats, 0x0102)
     }
 
     @Test func `an envelope round-trips`() throws {
@@ -65,11 +66,11 @@ import Wire
                 link: count == 1 ? nil : PeerLinkReport(quality: .unsteady, isWellConnected: true),
                 claims: Array(repeating: Self.claim, count: count))
             let read = try RaftEnvelope(decoding: envelope.encoded)
-            #expect(read.clock == envelope.clock)
-            #expect(read.link == envelope.link)
-            #expect(read.claims == envelope.claims)
-            #expect(read.items == envelope.items)
-            #expect(read.space == .exhausted)
+            expectEqual(read.clock, envelope.clock)
+            expectEqual(read.link, envelope.link)
+            expectEqual(read.claims, envelope.claims)
+            expectEqual(read.items, envelope.items)
+            expectEqual(read.space, .exhausted)
         }
     }
 
@@ -118,7 +119,7 @@ import Wire
                     : Self.append(bytes: Int.random(in: 0...4_000, using: &generator))
             }
             let runs = RaftEnvelope.runs(of: items)
-            #expect(runs.flatMap { $0 } == items)
+            expectEqual(runs.flatMap { $0 }, items)
             #expect(runs.allSatisfy { !$0.isEmpty && $0.count <= RaftEnvelope.maxMessages })
             for run in runs {
                 let bytes = RaftEnvelope(items: run).encoded.count
@@ -132,16 +133,16 @@ import Wire
     @Test func `a large message travels alone, within the transport's limit`() {
         let large = Self.append(bytes: Entry.maxPayloadBytes / 8)
         let runs = RaftEnvelope.runs(of: [Self.heartbeat(1), large, large, Self.heartbeat(2)])
-        #expect(runs.map(\.count) == [1, 1, 1, 1])
+        expectEqual(runs.map(\.count), [1, 1, 1, 1])
         #expect(RaftEnvelope(items: [large]).encoded.count <= PeerLimits.messageLimitBytes)
     }
 
     @Test func `small messages fill envelopes up to the count limit`() throws {
         let items = (0..<10_000).map { Self.heartbeat($0) }
         let runs = RaftEnvelope.runs(of: items)
-        #expect(runs.flatMap { $0 } == items)
+        expectEqual(runs.flatMap { $0 }, items)
         for run in runs {
-            #expect(try RaftEnvelope(decoding: RaftEnvelope(items: run).encoded).items == run)
+            try expectEqual(RaftEnvelope(decoding: RaftEnvelope(items: run).encoded).items, run)
         }
     }
 

@@ -2,6 +2,7 @@ import Consensus
 import MetaNode
 import OrderedStorage
 import Primitives
+import TestSupport
 import Testing
 
 @Suite struct FormatLogTests {
@@ -17,22 +18,24 @@ import Testing
             HardState(
                 term: Term(5), vote: NodeID(2), commit: LogIndex(3),
                 recoveryTarget: LogPosition(term: Term(5), index: LogIndex(7))))
-        #expect(
-            RaftLogTables.key(FormatLog.group, LogIndex(2)) == [0, 0, 0, 3, 0, 0, 0, 0, 0, 0, 0, 2])
-        #expect(
-            Hex.encode(try log.row(1)) == "01" + "0200000000000000" + "00" + "0807060504030201"
+        expectEqual(
+            RaftLogTables.key(FormatLog.group, LogIndex(2)), [0, 0, 0, 3, 0, 0, 0, 0, 0, 0, 0, 2])
+        expectEqual(
+            Hex.encode(try log.row(1)),
+            "01" + "0200000000000000" + "00" + "0807060504030201"
                 + "00000000")
-        #expect(
-            Hex.encode(try log.row(2)) == "01" + "0200000000000000" + "01" + "ff00000000000000"
+        expectEqual(
+            Hex.encode(try log.row(2)),
+            "01" + "0200000000000000" + "01" + "ff00000000000000"
                 + "02000000" + "aabb")
 
         try log.truncate(
             through: LogAnchor(
                 position: LogPosition(term: Term(4), index: LogIndex(1)),
                 chain: 0x1122_3344_5566_7788))
-        #expect(
-            Hex.encode(try log.hardRow)
-                == "01" + "0500000000000000" + "0102000000" + "0300000000000000"
+        expectEqual(
+            Hex.encode(try log.hardRow),
+            "01" + "0500000000000000" + "0102000000" + "0300000000000000"
                 + "01" + "0500000000000000" + "0700000000000000"
                 + "0400000000000000" + "0100000000000000" + "8877665544332211"
                 + "0200000000000000" + "0200000000000000" + "ff00000000000000"
@@ -41,19 +44,19 @@ import Testing
 
     @Test func `a log that was never written is empty`() throws {
         let (metadata, log) = try FormatLog().restore()
-        #expect(metadata == .initial)
-        #expect(log == .empty)
+        expectEqual(metadata, .initial)
+        expectEqual(log, .empty)
     }
 
     @Test(arguments: [0, 1, 4, 5] as [UInt64])
     func `an intact log is restored without its applied entries`(applied: UInt64) throws {
         let (log, entries) = try FormatLog.holding(5, commit: 2)
         let (metadata, restored) = try log.restore(applied: applied)
-        #expect(metadata == log.metadata)
-        #expect(metadata.last == entries[4].anchor)
-        #expect(restored.truncated == .zero)
+        expectEqual(metadata, log.metadata)
+        expectEqual(metadata.last, entries[4].anchor)
+        expectEqual(restored.truncated, .zero)
         #expect(restored.before == (applied == 0 ? .zero : entries[Int(applied) - 1].anchor))
-        #expect(restored.entries == Array(entries.dropFirst(Int(applied))))
+        expectEqual(restored.entries, Array(entries.dropFirst(Int(applied))))
     }
 
     // MARK: Damage
@@ -95,7 +98,7 @@ import Testing
         try log.change { $0.put(RaftLogTables.log, entryKey, entryRow + [0]) }
         #expect(try log.damage() != nil)
         try log.change { $0.put(RaftLogTables.log, entryKey, entryRow) }
-        #expect(try log.damage() == nil)
+        try expectNil(log.damage())
 
         let hardKey = RaftLogTables.key(FormatLog.group)
         for length in 0..<hardRow.count {
@@ -112,7 +115,7 @@ import Testing
         try log.change {
             $0.put(RaftLogTables.log, RaftLogTables.key(FormatLog.group, LogIndex(3)), other)
         }
-        #expect(try log.damage() == Self.lost(from: 3, .chainMismatch))
+        try expectEqual(log.damage(), Self.lost(from: 3, .chainMismatch))
     }
 
     private static func lost(
@@ -131,16 +134,16 @@ import Testing
         let stranger = FormatLog.entries(1, after: entries[0].anchor, term: 1, payload: [1])
         let next = FormatLog.entries(1, after: stranger[0].anchor, term: 1)
         try log.write(next)
-        #expect(try log.damage() == Self.lost(from: 3, .chainMismatch, of: 3))
+        try expectEqual(log.damage(), Self.lost(from: 3, .chainMismatch, of: 3))
     }
 
     @Test func `the rows of different groups are independent`() throws {
         let (log, _) = try FormatLog.holding(5)
         for group in [GroupID(2), GroupID(4)] {
             let restored = try log.tables.restore(group, applied: .zero)
-            #expect(restored.finding == .new)
-            #expect(restored.metadata == .initial)
-            #expect(restored.log == .empty)
+            expectEqual(restored.finding, .new)
+            expectEqual(restored.metadata, .initial)
+            expectEqual(restored.log, .empty)
         }
     }
 
@@ -151,11 +154,11 @@ import Testing
         let replacement = FormatLog.entries(2, after: entries[3].anchor, term: 2)
         try log.write(replacement, HardState(term: Term(2), vote: nil, commit: .zero))
         let (metadata, restored) = try log.restore()
-        #expect(restored.entries == Array(entries.prefix(4)) + replacement)
-        #expect(metadata.last == replacement.last?.anchor)
+        expectEqual(restored.entries, Array(entries.prefix(4)) + replacement)
+        expectEqual(metadata.last, replacement.last?.anchor)
         for index in 7...9 {
             let key = RaftLogTables.key(FormatLog.group, LogIndex(UInt64(index)))
-            #expect(try log.store.get(RaftLogTables.log, key) == nil)
+            try expectNil(log.store.get(RaftLogTables.log, key))
         }
     }
 
@@ -163,24 +166,24 @@ import Testing
         var (log, entries) = try FormatLog.holding(5)
         try log.truncate(through: entries[1].anchor)
         var (metadata, restored) = try log.restore(applied: 2)
-        #expect(
-            restored
-                == RestoredLog(
-                    truncated: entries[1].anchor, before: entries[1].anchor,
-                    entries: Array(entries.dropFirst(2))))
+        expectEqual(
+            restored,
+            RestoredLog(
+                truncated: entries[1].anchor, before: entries[1].anchor,
+                entries: Array(entries.dropFirst(2))))
         try log.truncate(through: entries[4].anchor)
         (metadata, restored) = try log.restore(applied: 5)
-        #expect(
-            restored
-                == RestoredLog(
-                    truncated: entries[4].anchor, before: entries[4].anchor, entries: []))
-        #expect(metadata == log.metadata)
+        expectEqual(
+            restored,
+            RestoredLog(
+                truncated: entries[4].anchor, before: entries[4].anchor, entries: []))
+        expectEqual(metadata, log.metadata)
         let cursor = log.store.scan(RaftLogTables.log, .all)
-        #expect(try cursor.next() == nil)
+        try expectNil(cursor.next())
         // Appending continues from there.
         let more = FormatLog.entries(1, after: entries[4].anchor, term: 1)
         try log.write(more)
-        #expect(try log.restore(applied: 5).1.entries == more)
+        try expectEqual(log.restore(applied: 5).1.entries, more)
     }
 
     @Test func `a truncation that comes late changes nothing`() throws {
@@ -188,7 +191,7 @@ import Testing
         try log.truncate(through: entries[3].anchor)
         let metadata = log.metadata
         try log.truncate(through: entries[1].anchor)
-        #expect(log.metadata == metadata)
+        expectEqual(log.metadata, metadata)
     }
 
     // MARK: Replicas that begin anew
@@ -203,13 +206,13 @@ import Testing
         let restart = try #require(replica.restart(installing: anchor))
         try log.reset(RaftLogTables.Reset(restart))
         let (metadata, restored) = try log.restore(applied: 9)
-        #expect(metadata == log.metadata)
-        #expect(metadata.stateGeneration == 1)
-        #expect(metadata.hardState == restart.hardState)
-        #expect(metadata.hardState.commit == anchor.index)
-        #expect(restored == restart.log)
+        expectEqual(metadata, log.metadata)
+        expectEqual(metadata.stateGeneration, 1)
+        expectEqual(metadata.hardState, restart.hardState)
+        expectEqual(metadata.hardState.commit, anchor.index)
+        expectEqual(restored, restart.log)
         #expect(try log.damage(applied: 8) != nil, "the old state does not go with the new log")
-        #expect(try log.tables.allMetadata() == [FormatLog.group: metadata])
+        try expectEqual(log.tables.allMetadata(), [FormatLog.group: metadata])
     }
 
     @Test func `a removed replica leaves its term and its vote, and nothing else`() throws {
@@ -217,13 +220,13 @@ import Testing
         let vote = log.metadata.hardState
         let last = log.last.position
         try log.reset(RaftLogTables.Reset(removing: vote, endingAt: last))
-        #expect(log.metadata.hardState.recoveryTarget == last)
+        expectEqual(log.metadata.hardState.recoveryTarget, last)
         let (metadata, restored) = try log.restore()
         #expect(metadata.isRemoved && metadata.stateGeneration == 1)
-        #expect(
-            metadata.hardState
-                == HardState(term: vote.term, vote: vote.vote, commit: .zero, recoveryTarget: last))
-        #expect(restored == .empty)
+        expectEqual(
+            metadata.hardState,
+            HardState(term: vote.term, vote: vote.vote, commit: .zero, recoveryTarget: last))
+        expectEqual(restored, .empty)
     }
 
     // MARK: Loads
@@ -241,7 +244,7 @@ import Testing
                 #expect(answer.from == LogIndex(UInt64(from)) && answer.peer == NodeID(2))
                 let found = try #require(self.loaded(answer))
                 #expect(found.previous == (from == 1 ? .zero : entries[from - 2].anchor))
-                #expect(found.entries == Array(entries[(from - 1)..<through]))
+                expectEqual(found.entries, Array(entries[(from - 1)..<through]))
             }
         }
     }
@@ -254,15 +257,15 @@ import Testing
         let (log, entries) = try FormatLog.holding(6)
         let found = try #require(
             self.loaded(try log.load(1, through: 6, limitBytes: limitBytes)))
-        #expect(found.entries == Array(entries.prefix(count)))
+        expectEqual(found.entries, Array(entries.prefix(count)))
     }
 
     @Test func `a load finds its anchor where the log begins, and nothing before`() throws {
         var (log, entries) = try FormatLog.holding(6)
         try log.truncate(through: entries[2].anchor)
         let found = try #require(self.loaded(try log.load(4, through: 6)))
-        #expect(found.previous == entries[2].anchor)
-        #expect(found.entries == Array(entries.dropFirst(3)))
+        expectEqual(found.previous, entries[2].anchor)
+        expectEqual(found.entries, Array(entries.dropFirst(3)))
         for from in 1...3 as ClosedRange<UInt64> {
             guard case .truncated = try log.load(from, through: 6).outcome else {
                 Issue.record("entry \(from) is gone")
@@ -283,14 +286,14 @@ import Testing
             $0.put(RaftLogTables.log, RaftLogTables.key(FormatLog.group, LogIndex(3)), [9])
         }
         #expect(throws: RaftLogTables.Failure.self) { try log.load(2, through: 6) }
-        #expect(try self.loaded(log.load(1, through: 2))?.entries.count == 2, "it lies behind")
+        try expectEqual(self.loaded(log.load(1, through: 2))?.entries.count, 2, "it lies behind")
     }
 
     @Test func `an anchor is that of the entry, or nil where there is none`() throws {
         var (log, entries) = try FormatLog.holding(4)
         try log.truncate(through: entries[1].anchor)
-        #expect(try log.tables.anchor(of: LogIndex(3), in: FormatLog.group) == entries[2].anchor)
-        #expect(try log.tables.anchor(of: LogIndex(2), in: FormatLog.group) == nil)
-        #expect(try log.tables.anchor(of: LogIndex(5), in: FormatLog.group) == nil)
+        try expectEqual(log.tables.anchor(of: LogIndex(3), in: FormatLog.group), entries[2].anchor)
+        try expectNil(log.tables.anchor(of: LogIndex(2), in: FormatLog.group))
+        try expectNil(log.tables.anchor(of: LogIndex(5), in: FormatLog.group))
     }
 }

@@ -103,8 +103,8 @@ struct GroupPlanTests {
 
     @Test mutating func `groups are halved in small steps until they fit`() {
         self.settle()
-        #expect(self.sizes.map(\.sizeBytes) == Array(repeating: 8_192, count: 8))
-        #expect(self.steps[1].moves.map(\.slots.count) == Array(repeating: 2_048, count: 16))
+        expectEqual(self.sizes.map(\.sizeBytes), Array(repeating: 8_192, count: 8))
+        expectEqual(self.steps[1].moves.map(\.slots.count), Array(repeating: 2_048, count: 16))
     }
 
     @Test mutating func `a split that runs out of space says so, and lets a new set take groups`() {
@@ -117,8 +117,8 @@ struct GroupPlanTests {
         ]
         #expect(self.plan().problem == nil && self.plan().next() == nil)
         self.full = NodeID(3)
-        #expect(self.plan().problem == "node 3 lacks metadata disk space to split group 1")
-        #expect(self.plan().next()?.table.voterSets.count == 2)
+        expectEqual(self.plan().problem, "node 3 lacks metadata disk space to split group 1")
+        expectEqual(self.plan().next()?.table.voterSets.count, 2)
     }
 
     @Test mutating func `a voter that is replaced during a founding leaves one set`() throws {
@@ -133,32 +133,32 @@ struct GroupPlanTests {
     @Test mutating func `halves are equal in bytes, not in slots`() {
         self.fill([1: 5_000, 2: 5_000, 3: 5_000, 60_000: 5_000])
         self.settle()
-        #expect(self.sizes.map(\.sizeBytes) == [10_000, 10_000])
+        expectEqual(self.sizes.map(\.sizeBytes), [10_000, 10_000])
     }
 
     @Test mutating func `a huge slot stays, and only sizable neighbors leave`() {
         self.fill([5: 3_000, 900: 90_000, 901: 1_000])
         self.settle()
-        #expect(self.sizes.map(\.sizeBytes) == [91_000, 3_000])
+        expectEqual(self.sizes.map(\.sizeBytes), [91_000, 3_000])
         self.freeBytes = 0
-        #expect(self.plan().problem == nil)
+        expectNil(self.plan().problem)
     }
 
     @Test mutating func `a size from before a split causes no second one`() {
         let stale = self.sizes
         self.settle()
-        #expect(self.plan(stale).next() == nil)
+        expectNil(self.plan(stale).next())
     }
 
     @Test mutating func `nothing moves to a set that lacks space, or while slots move`() {
         self.freeBytes = 100_000
-        #expect(self.plan().problem == "node 1 lacks metadata disk space to split group 1")
-        #expect(self.plan().next() == nil)
+        expectEqual(self.plan().problem, "node 1 lacks metadata disk space to split group 1")
+        expectNil(self.plan().next())
         self.freeBytes = .max
         self.table.moves = [
             SlotMove(id: Epoch(2), slots: .all, from: GroupID(1), to: GroupID(2), attempt: Epoch(2))
         ]
-        #expect(self.plan().next() == nil)
+        expectNil(self.plan().next())
     }
 
     @Test mutating func `a group that never gets ready is abandoned, and its ID is not reused`()
@@ -168,8 +168,8 @@ struct GroupPlanTests {
         self.table = try #require(self.plan().next()).table
         #expect(self.plan(sizes).next() == nil && !self.table.hasAbandoned(GroupID(2)))
         self.table = try #require(self.plan(sizes).next(isOverdue: true)).table
-        #expect((1...3).map { self.table.hasAbandoned(GroupID($0)) } == [false, true, false])
-        #expect(self.plan().next()?.table.newGroup?.id == GroupID(3))
+        expectEqual((1...3).map { self.table.hasAbandoned(GroupID($0)) }, [false, true, false])
+        expectEqual(self.plan().next()?.table.newGroup?.id, GroupID(3))
     }
 
     @Test(arguments: [("aabb", 1), ("aaabb", 1), ("aabbc", 2), ("abcabcabcabc", 3)])
@@ -178,8 +178,8 @@ struct GroupPlanTests {
     ) {
         self.grow(to: "aabbc" + zones)
         self.settle()
-        #expect(self.sets.count == count)
-        #expect(Set(self.sets.joined()).count == self.sets.count * 5)
+        expectEqual(self.sets.count, count)
+        expectEqual(Set(self.sets.joined()).count, self.sets.count * 5)
     }
 
     @Test mutating func `a new set gets its share of the bytes, and small changes move nothing`() {
@@ -189,14 +189,15 @@ struct GroupPlanTests {
         self.fill(slots)
         self.grow(to: "aabbcaabbc")
         self.freeBytes = 60_000
-        #expect(self.plan(Array(self.sizes.dropLast())).next() == nil, "a size is unknown")
+        expectNil(self.plan(Array(self.sizes.dropLast())).next(), "a size is unknown")
         self.settle()
-        #expect(
-            self.sizes.filter { $0.voters.contains(NodeID(6)) }.map(\.sizeBytes) == [
+        expectEqual(
+            self.sizes.filter { $0.voters.contains(NodeID(6)) }.map(\.sizeBytes),
+            [
                 15_000, 15_000,
             ])
         self.fill(slots.mapValues { $0 == 9_000 ? 7_000 : 16_000 })
-        #expect(self.plan().next() == nil)
+        expectNil(self.plan().next())
     }
 
     @Test mutating func `a set borrows for a drained node but not a silent one, and gives it back`()
@@ -205,13 +206,13 @@ struct GroupPlanTests {
         self.settle()
         self.down = [NodeID(10)]
         self.settle()
-        #expect(self.sets == [[1, 2, 3, 4, 5], [6, 7, 8, 9, 10]])
+        expectEqual(self.sets, [[1, 2, 3, 4, 5], [6, 7, 8, 9, 10]])
         self.nodes[9] = self.nodes[9].with(.draining)
         self.settle()
-        #expect(self.sets == [[1, 2, 3, 4, 5], [5, 6, 7, 8, 9]])
+        expectEqual(self.sets, [[1, 2, 3, 4, 5], [5, 6, 7, 8, 9]])
         self.nodes += Self.records("aabbcaabbcc").suffix(1)
         self.settle()
-        #expect(self.sets == [[1, 2, 3, 4, 5], [6, 7, 8, 9, 11]])
+        expectEqual(self.sets, [[1, 2, 3, 4, 5], [6, 7, 8, 9, 11]])
     }
 
     @Test mutating func `two sets borrow different nodes`() {
@@ -226,12 +227,12 @@ struct GroupPlanTests {
     @Test mutating func `the last standbys stay until a split needs them`() {
         self.settle()
         (self.measure, self.shortages) = ({ UInt64($0.count) * 2 }, [NodeID(2): "memory"])
-        #expect(self.plan().problem == "node 2 lacks memory to split group 1")
+        expectEqual(self.plan().problem, "node 2 lacks memory to split group 1")
         self.nodes = Self.records("aabbcaabbc")
-        #expect(self.plan().problem == nil)
-        #expect(self.plan().next()?.table.newGroup?.voters.first == NodeID(6))
+        expectNil(self.plan().problem)
+        expectEqual(self.plan().next()?.table.newGroup?.voters.first, NodeID(6))
         self.fill([:])
-        #expect(self.plan().next() == nil)
+        expectNil(self.plan().next())
     }
 
     @Test mutating func `sixteen empty groups per set spread evenly, and a restore splits none`() {
@@ -243,7 +244,7 @@ struct GroupPlanTests {
         self.fill([:])
         self.settle()
         let counts = Dictionary(grouping: self.table.groups, by: \.voters).values.map(\.count)
-        #expect(counts.sorted() == [16, 16, 17])
+        expectEqual(counts.sorted(), [16, 16, 17])
         self.measure = { UInt64($0.count) * 100 }
         self.settle()
         #expect(self.table.groups.count == 49 && self.plan().problem == nil)
@@ -288,6 +289,6 @@ struct GroupPlanTests {
             \.count)
         #expect(counts.reduce(0, +) == 512 && counts.count == 20 && Set(counts) == [25, 26])
         let led = Dictionary(grouping: self.table.groups, by: \.preferredLeader).values.map(\.count)
-        #expect(Set(led) == [5, 6])
+        expectEqual(Set(led), [5, 6])
     }
 }

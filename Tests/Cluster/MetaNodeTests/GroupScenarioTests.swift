@@ -6,6 +6,7 @@ import MetaNode
 import Primitives
 import SimulatedRuntime
 import Telemetry
+import TestSupport
 import Testing
 
 /// Buckets serve as sample state: creating one twice reports that it exists.
@@ -46,8 +47,8 @@ struct GroupScenarioTests {
         _ name: BucketName, in world: MetaWorld, through machine: SimulatedNode
     ) async throws {
         let result = try await Self.create(name, in: world, through: machine)
-        #expect(
-            result == .success(CommandResult(CreateBucket.Outcome.bucketCreated)),
+        expectEqual(
+            result, .success(CommandResult(CreateBucket.Outcome.bucketCreated)),
             "\(name) through \(machine.name)")
     }
 
@@ -127,11 +128,11 @@ struct GroupScenarioTests {
                     continue
                 }
             }
-            #expect(rounds() == before)
+            expectEqual(rounds(), before)
         }
     }
 
-    @Test(arguments: 1...4 as ClosedRange<UInt64>)
+    @Test(arguments: Tier.sample(1...4 as ClosedRange<UInt64>))
     func `a leader's crash costs less than a second and nothing acknowledged`(
         seed: UInt64
     ) throws {
@@ -153,7 +154,7 @@ struct GroupScenarioTests {
         }
     }
 
-    @Test(arguments: 1...4 as ClosedRange<UInt64>)
+    @Test(arguments: Tier.sample(1...4 as ClosedRange<UInt64>))
     func `a power failure on all nodes loses nothing acknowledged`(seed: UInt64) throws {
         let world = try MetaWorld(seed: seed)
         try world.run {
@@ -184,7 +185,7 @@ struct GroupScenarioTests {
             leader.disk.capacityBytes = 0
             try await Self.expectCreated(names[1], in: world, through: other)
             try await world.wait("the full node ends") { !leader.isRunning }
-            #expect(leader.terminations.map(\.status) == [MetaSettings.diskFullStatus])
+            expectEqual(leader.terminations.map(\.status), [MetaSettings.diskFullStatus])
             leader.disk.capacityBytes = capacityBytes
             world.restart(leader)
             try await world.allJoin()
@@ -262,7 +263,7 @@ struct GroupScenarioTests {
                     return await group.reduce(0) { $0 + ($1 ? 1 : 0) }
                 }
             }
-            #expect(results == names.count)
+            expectEqual(results, names.count)
             #expect(counters.commandsProposed.value - commands >= UInt64(names.count))
             #expect(counters.entriesProposed.value - entries < 50)
         }
@@ -279,7 +280,7 @@ struct GroupScenarioTests {
                 _ = try await Self.create(name, in: world, through: leader)
             }
             let counters = try #require(world.process(leader)).meta.counters
-            #expect(counters.truncations.value == 0)
+            expectEqual(counters.truncations.value, 0)
             world.restart(away)
             try await world.allJoin()
             // It catches up once the other voters have answered its survey.
@@ -305,10 +306,10 @@ struct GroupScenarioTests {
             let machine = world.machines[2]
             try await Self.expectCreated(names[0], in: world, through: world.machines[0])
             _ = try await world.ask(machine) { await $0.meta.removeGroup(Self.group) }
-            #expect(world.process(machine)?.meta.states.groups == [.system])
+            expectEqual(world.process(machine)?.meta.states.groups, [.system])
             try await Self.expectCreated(names[1], in: world, through: world.machines[0])
             try await world.simulator.loop.sleep(for: .seconds(1))
-            #expect(try await Self.stateDirectories(of: machine) == ["0-0"])
+            try await expectEqual(Self.stateDirectories(of: machine), ["0-0"])
             for machine in world.machines {
                 machine.crash()
                 world.restart(machine)
@@ -316,17 +317,17 @@ struct GroupScenarioTests {
             try await world.wait("the roles open") {
                 world.machines.allSatisfy { world.process($0) != nil }
             }
-            #expect(world.process(machine)?.meta.states.groups == [.system])
+            expectEqual(world.process(machine)?.meta.states.groups, [.system])
             let added = try await world.ask(machine) { process -> [GroupID] in
                 do { try await process.meta.addGroup(Self.group) } catch {
                     Issue.record(error)
                 }
                 return process.meta.states.groups
             }
-            #expect(added == MetaWorld.groups)
+            expectEqual(added, MetaWorld.groups)
             try await world.allJoin()
             try await Self.expectCreated(names[2], in: world, through: machine)
-            #expect(try await Self.stateDirectories(of: machine) == ["0-0", "1-1"])
+            try await expectEqual(Self.stateDirectories(of: machine), ["0-0", "1-1"])
         }
     }
 
@@ -346,7 +347,7 @@ struct GroupScenarioTests {
             try await world.simulator.loop.sleep(for: .seconds(1))
             _ = try await world.ask(machine) { process in
                 await process.meta.refetchState(of: Self.group, because: "a test")
-                #expect(process.meta.states.groups == [.system])
+                expectEqual(process.meta.states.groups, [.system])
             }
             if restarts {
                 machine.crash()
@@ -362,7 +363,7 @@ struct GroupScenarioTests {
                 world.process(machine)?.meta.states[Self.group]?.generation == 1
             }
             let counters = try #require(world.process(machine)).meta.counters.snapshots
-            #expect(counters.installed.value == 1)
+            expectEqual(counters.installed.value, 1)
             world.restart(third)
             try await world.allJoin()
             for name in names[35...] {
@@ -388,7 +389,7 @@ struct GroupScenarioTests {
             }
             world.start(machine)
             try await world.allJoin()
-            #expect(try await Self.stateDirectories(of: machine) == ["0-0", "1-0"])
+            try await expectEqual(Self.stateDirectories(of: machine), ["0-0", "1-0"])
         }
     }
 

@@ -6,6 +6,7 @@ import MetaNode
 import Primitives
 import SimulatedRuntime
 import Telemetry
+import TestSupport
 import Testing
 
 /// Leadership transfers among three nodes, of which the third is preferred.
@@ -49,7 +50,7 @@ struct HandoverScenarioTests {
                         AnyCommand(create), deadline: process.environment.now + .seconds(15))
                 } catch { return nil }
             }
-            #expect(result == CommandResult(CreateBucket.Outcome.bucketCreated))
+            expectEqual(result, CommandResult(CreateBucket.Outcome.bucketCreated))
         }
     }
 
@@ -74,16 +75,15 @@ struct HandoverScenarioTests {
             var handovers = 0
             while world.simulator.now < end {
                 let status = try #require(try await Self.status(of: leader, in: world))
-                #expect(status.role == .leader)
+                expectEqual(status.role, .leader)
                 handovers += status.transferTarget == nil ? 0 : 1
                 try await world.simulator.loop.sleep(for: .milliseconds(100))
             }
-            #expect(handovers == 0)
+            expectEqual(handovers, 0)
             let known = try #require(try await Self.status(of: leader, in: world))
-            #expect(known.peers.map(\.isRecentlyActive) == [true, true])
-            #expect(
-                known.peers.map(\.mayTakeOver) == known.peers.map { $0.node != NodeID(3) })
-            #expect(meta.counters.snapshots.installed.value == 0, "it was still being fetched")
+            expectEqual(known.peers.map(\.isRecentlyActive), [true, true])
+            expectEqual(known.peers.map(\.mayTakeOver), known.peers.map { $0.node != NodeID(3) })
+            expectEqual(meta.counters.snapshots.installed.value, 0, "it was still being fetched")
 
             try await world.wait("it has a state", for: .seconds(120)) {
                 meta.counters.snapshots.installed.value == 1

@@ -3,6 +3,7 @@ import ChunkProtocol
 import MetaNode
 import Placement
 import Primitives
+import TestSupport
 import Testing
 
 /// The stores of the next layout. Nodes are numbered from 1.
@@ -39,36 +40,36 @@ struct LayoutPlanTests {
     private static let six = five + [.active]
 
     @Test func `nothing changes while all is well`() throws {
-        #expect(try Self.plan(Self.five, Self.five) == nil)
+        try expectNil(Self.plan(Self.five, Self.five))
     }
 
     @Test func `a new store gets its share once it has been seen`() throws {
-        #expect(try Self.plan(Self.five, Self.six) == nil)
-        #expect(try Self.plan(Self.five, Self.six, heard: [6]) == Self.six)
+        try expectNil(Self.plan(Self.five, Self.six))
+        try expectEqual(Self.plan(Self.five, Self.six, heard: [6]), Self.six)
     }
 
     @Test func `a store that is drained or removed loses its share`() throws {
         let drained: [NodeState] = Self.five.dropLast() + [.draining]
-        #expect(try Self.plan(Self.five, drained) == drained)
+        try expectEqual(Self.plan(Self.five, drained), drained)
         let removed: [NodeState] = Self.five.dropLast() + [.removed]
-        #expect(try Self.plan(Self.five, removed, heard: [5]) == removed)
+        try expectEqual(Self.plan(Self.five, removed, heard: [5]), removed)
     }
 
     @Test func `an unreachable store loses its share until it returns`() throws {
         let without: [NodeState] = Self.five.dropLast() + [.silent]
-        #expect(try Self.plan(Self.five, Self.five, silent: [5]) == without)
-        #expect(try Self.plan(without, Self.five) == nil)
-        #expect(try Self.plan(without, Self.five, silent: [5]) == nil)
-        #expect(try Self.plan(without, Self.five, heard: [5]) == Self.five)
+        try expectEqual(Self.plan(Self.five, Self.five, silent: [5]), without)
+        try expectNil(Self.plan(without, Self.five))
+        try expectNil(Self.plan(without, Self.five, silent: [5]))
+        try expectEqual(Self.plan(without, Self.five, heard: [5]), Self.five)
     }
 
     @Test func `unreachable stores keep their shares if too few others remain`() throws {
         let three = [NodeState](repeating: .active, count: 3)
-        #expect(try Self.plan(three, three, silent: [3]) == nil)
-        #expect(try Self.plan(Self.six, Self.six, silent: [4, 5, 6]) == nil)
-        #expect(
-            try Self.plan(Self.six, Self.six, silent: [5, 6])
-                == Self.six.dropLast(2) + [.silent, .silent])
+        try expectNil(Self.plan(three, three, silent: [3]))
+        try expectNil(Self.plan(Self.six, Self.six, silent: [4, 5, 6]))
+        try expectEqual(
+            Self.plan(Self.six, Self.six, silent: [5, 6]),
+            Self.six.dropLast(2) + [.silent, .silent])
     }
 
     /// Returns the next layout's weights for these disk sizes in GiB, or `nil` if nothing changes.
@@ -85,10 +86,10 @@ struct LayoutPlanTests {
 
     @Test func `shares follow the sizes of disks`() throws {
         let layout = try Self.layout(Self.five)
-        #expect(Self.weights(after: layout, [500, 500, 500, 500, 500]) == nil)
-        #expect(Self.weights(after: layout, [500, 500, 500, 500, 530]) == nil, "hardly larger")
+        expectNil(Self.weights(after: layout, [500, 500, 500, 500, 500]))
+        expectNil(Self.weights(after: layout, [500, 500, 500, 500, 530]), "hardly larger")
         let desired = [500, 500, 500, 500, 1_000] as [UInt64]
-        #expect(Self.weights(after: layout, desired) == [500, 500, 500, 500, 1_000])
+        expectEqual(Self.weights(after: layout, desired), [500, 500, 500, 500, 1_000])
         let next = try LayoutPlan.layout(
             after: layout,
             for: try #require(
@@ -97,26 +98,26 @@ struct LayoutPlanTests {
                     diskBytes: Self.disks(desired.enumerated().map { (UInt32($0 + 1), $1) }),
                     silent: [])))
         let copies = next.copies.map(\.partitionCount)
-        #expect(copies == [8, 5, 16, 8, 11], "of 16 in each zone, one of which it shares")
-        #expect(Self.weights(after: next, desired) == nil)
+        expectEqual(copies, [8, 5, 16, 8, 11], "of 16 in each zone, one of which it shares")
+        expectNil(Self.weights(after: next, desired))
     }
 
     @Test func `a store of unknown disk size keeps its share`() throws {
         let layout = try Self.layout(Self.five)
-        #expect(Self.weights(after: layout, [500, 500, nil, 500, 500]) == nil)
-        #expect(Self.weights(after: layout, [nil, nil, nil, nil, nil]) == nil)
-        #expect(
-            Self.weights(after: layout, [500, 500, nil, 500, 500, 250])
-                == [500, 500, 500, 500, 500, 250])
+        expectNil(Self.weights(after: layout, [500, 500, nil, 500, 500]))
+        expectNil(Self.weights(after: layout, [nil, nil, nil, nil, nil]))
+        expectEqual(
+            Self.weights(after: layout, [500, 500, nil, 500, 500, 250]),
+            [500, 500, 500, 500, 500, 250])
         // A new store waits until it has reported its size.
-        #expect(Self.weights(after: layout, [500, 500, 500, 500, 500, nil]) == nil)
+        expectNil(Self.weights(after: layout, [500, 500, 500, 500, 500, nil]))
     }
 
     @Test func `no layout with two stores is planned`() throws {
-        #expect(try Self.plan([.active], [.active, .active], heard: [2]) == nil)
-        #expect(
-            try Self.plan([.active], [.active, .active, .active], heard: [2, 3])
-                == [.active, .active, .active])
+        try expectNil(Self.plan([.active], [.active, .active], heard: [2]))
+        try expectEqual(
+            Self.plan([.active], [.active, .active, .active], heard: [2, 3]),
+            [.active, .active, .active])
     }
 
     @Test func `if one of three stores is lost, its copies stay pending until another joins`()
@@ -124,7 +125,7 @@ struct LayoutPlanTests {
     {
         let three = [NodeState](repeating: .active, count: 3)
         let two: [NodeState] = [.active, .active, .removed]
-        #expect(try Self.plan(three, two) == two)
+        try expectEqual(Self.plan(three, two), two)
         let before = try Self.layout(three)
         let left = two.enumerated().map { Self.record(UInt32($0 + 1), $1).descriptor }
         let between = try LayoutPlan.layout(after: before, for: left)
@@ -133,7 +134,7 @@ struct LayoutPlanTests {
         let next = left + [Self.record(4).descriptor]
         #expect(LayoutPlan.isUrgent(next, after: between))
         let after = try LayoutPlan.layout(after: between, for: next)
-        #expect(Set(after.homeSets.joined()) == Set([1, 2, 4].map { NodeID($0) }))
+        expectEqual(Set(after.homeSets.joined()), Set([1, 2, 4].map { NodeID($0) }))
     }
 
     @Test func `a change after a loss of copies is urgent`() throws {
@@ -153,7 +154,7 @@ struct LayoutPlanTests {
             after: former, for: former.nodes.dropLast() + [former.nodes[5].with(.silent)])
         #expect(LayoutPlan.canRestore(former, for: former.nodes, after: without))
         let next = try LayoutPlan.layout(after: without, for: former.nodes, restoring: former)
-        #expect(next.version == LayoutVersion(3))
+        expectEqual(next.version, LayoutVersion(3))
         #expect(next.homeSets == former.homeSets && next.assignment == former.assignment)
         let grown = former.nodes + [Self.record(7).descriptor]
         for nodes in [without.nodes, grown, former.nodes.map { $0.with(zone: "a") }] {
@@ -178,7 +179,7 @@ struct LayoutPlanTests {
             chunks: 1, sealedBytes: 70 << 30, segments: 1, freeBytes: (size - 70) << 30,
             diskBytes: size << 30)
         let weight = LayoutPlan.capacity(after: 120, of: status, shareBytes: Double(share << 30))
-        #expect(weight == expected)
+        expectEqual(weight, expected)
     }
 
     @Test func `absence doesn't count during a pause, or while the whole zone is absent`() {
@@ -193,9 +194,9 @@ struct LayoutPlanTests {
                 date: Timestamp(milliseconds: seconds * 1_000)
             ).map(\.rawValue).sorted()
         }
-        #expect(overdue([1, 2, 3], at: 0) == [])
-        #expect(overdue([1, 2, 3, 4], at: 50) == [3], "nodes 1 and 4 are a zone")
-        #expect(overdue([1, 2], at: 100) == [])
-        #expect(overdue([1, 2], at: 110) == [1, 2])
+        expectEqual(overdue([1, 2, 3], at: 0), [])
+        expectEqual(overdue([1, 2, 3, 4], at: 50), [3], "nodes 1 and 4 are a zone")
+        expectEqual(overdue([1, 2], at: 100), [])
+        expectEqual(overdue([1, 2], at: 110), [1, 2])
     }
 }

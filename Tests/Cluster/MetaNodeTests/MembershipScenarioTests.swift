@@ -5,19 +5,20 @@ import MetaNode
 import Placement
 import Primitives
 import SimulatedRuntime
+import TestSupport
 import Testing
 import Wire
 
 /// Membership changes under load.
 struct MembershipScenarioTests {
-    @Test(arguments: 1...4 as ClosedRange<UInt64>)
+    @Test(arguments: Tier.sample(1...4 as ClosedRange<UInt64>))
     func `a new node catches up and votes, and a drained one stops voting`(
         seed: UInt64
     ) throws {
         let world = try MetaWorld(seed: seed, nodes: 4, voters: 3)
         try world.run {
             let second = world.machines[1]
-            #expect(world.process(world.machines[3])?.meta.states.groups == [])
+            expectEqual(world.process(world.machines[3])?.meta.states.groups, [])
             // Nodes 1 to 3 vote; node 4 is known, active, and takes node 1's place.
             try await world.set(.draining, of: NodeID(1), asking: second)
             let desired = [NodeID(2), NodeID(3), NodeID(4)]
@@ -27,7 +28,7 @@ struct MembershipScenarioTests {
         }
     }
 
-    @Test(arguments: 1...4 as ClosedRange<UInt64>)
+    @Test(arguments: Tier.sample(1...4 as ClosedRange<UInt64>))
     func `a membership change survives leader crashes`(seed: UInt64) throws {
         let world = try MetaWorld(seed: seed, nodes: 5, voters: 3)
         try world.run {
@@ -64,7 +65,7 @@ struct FormerReplicaTests {
             let silent = [world.machines[2], world.machines[3]]
             for machine in silent { machine.crash() }
             try await world.simulator.loop.sleep(for: .seconds(150))
-            #expect(world.process(former)?.meta.states.groups == MetaWorld.groups)
+            expectEqual(world.process(former)?.meta.states.groups, MetaWorld.groups)
             for machine in silent { world.restart(machine) }
             try await world.wait("the replicas go", for: .seconds(150)) {
                 world.process(former)?.meta.states.groups == []
@@ -96,7 +97,7 @@ extension FormerReplicaTests {
     @Test func `the answer to a request to leave round-trips`() throws {
         let members = Configuration(voters: [NodeID(2)])
         let answer = MayLeaveResponse(members: members)
-        #expect(try MayLeaveResponse(decoding: answer.encoded) == answer)
+        try expectEqual(MayLeaveResponse(decoding: answer.encoded), answer)
     }
 
     @Test func `only a majority of one configuration allows a replica to leave`() {
@@ -147,7 +148,7 @@ struct MembershipRightsTests {
                         deadline: process.environment.now + .seconds(5))
                 } catch { return nil }
             }
-            #expect(result == .some(nil))
+            expectEqual(result, .some(nil))
             let records = try await world.ask(world.machines[0]) { process -> [NodeRecord]? in
                 do throws(ClusterError) {
                     let answer = try await process.client.query(
@@ -157,7 +158,7 @@ struct MembershipRightsTests {
                     return nodes
                 } catch { return nil }
             }
-            #expect(records??.allSatisfy { !$0.isRemoved } == true)
+            expectEqual(records??.allSatisfy { !$0.isRemoved }, true)
         }
     }
 }
@@ -174,7 +175,7 @@ extension MetaWorld {
         }
         let result = try await self.administer(
             AnyCommand(RegisterNode(record.with(state))), from: machine)
-        #expect(result == CommandResult(RegisterNode.Outcome.nodeRegistered))
+        expectEqual(result, CommandResult(RegisterNode.Outcome.nodeRegistered))
     }
 
     /// Waits until every group's leader reports exactly one of the given sets of voters.

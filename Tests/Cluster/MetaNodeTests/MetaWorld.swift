@@ -11,6 +11,7 @@ import Primitives
 import SimulatedRuntime
 import Synchronization
 import Telemetry
+import TestSupport
 import Testing
 import Wire
 
@@ -189,8 +190,8 @@ final class MetaWorld: Sendable {
             } catch { Issue.record(error) }
         }
         let outcome = self.simulator.run(for: .seconds(600))
-        #expect(outcome.ending == .finished, "unfinished: \(outcome.unfinished)")
-        #expect(outcome.blockingCallsOnLoops == 0)
+        expectEqual(outcome.ending, .finished, "unfinished: \(outcome.unfinished)")
+        expectEqual(outcome.blockingCallsOnLoops, 0)
         try self.expectAgreement()
         self.simulator.discard()
     }
@@ -289,8 +290,8 @@ final class MetaWorld: Sendable {
             }
             let (count, distinct) = (rows.count, Set(rows).count)
             let expected = try self.expected(in: group).count
-            #expect(count == expected)
-            #expect(distinct == 1, "the replicas of group \(group) differ")
+            expectEqual(count, expected)
+            expectEqual(distinct, 1, "the replicas of group \(group) differ")
         }
     }
 

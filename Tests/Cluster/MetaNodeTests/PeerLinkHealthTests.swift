@@ -1,5 +1,6 @@
 import MetaNode
 import Primitives
+import TestSupport
 import Testing
 
 @Suite struct PeerLinkHealthTests {
@@ -66,19 +67,19 @@ import Testing
         var mesh = Mesh()
         let loss = { (from: Int, to: Int) in sends && from == 0 || receives && to == 0 ? 0.2 : 0 }
         mesh.run(seconds: 15, loss: loss)
-        #expect(mesh.changes == ["+0"])
+        expectEqual(mesh.changes, ["+0"])
         mesh.run(seconds: 300, loss: loss)
         mesh.run(seconds: 10)
-        #expect(mesh.changes == ["+0"])
+        expectEqual(mesh.changes, ["+0"])
         mesh.run(seconds: 20)
-        #expect(mesh.changes == ["+0", "-0"])
+        expectEqual(mesh.changes, ["+0", "-0"])
     }
 
     @Test(arguments: [0.01, 0.03, 0.05, 0.2])
     func `nobody yields if all links lose equally`(loss: Double) {
         var mesh = Mesh()
         mesh.run(seconds: 600) { _, _ in loss }
-        #expect(mesh.changes == [])
+        expectEqual(mesh.changes, [])
     }
 
     @Test func `a long but steady delay is not loss`() {
@@ -92,22 +93,22 @@ import Testing
     @Test func `one lossy link is reported at both ends, and nobody yields`() {
         var mesh = Mesh()
         mesh.run(seconds: 60) { from, to in from == 0 && to == 1 ? 0.3 : 0 }
-        #expect(mesh.changes == [])
+        expectEqual(mesh.changes, [])
         #expect(mesh.lossyPeers(of: 0) == [NodeID(2)] && mesh.lossyPeers(of: 1) == [NodeID(1)])
     }
 
     @Test func `with two lossy nodes, only those two yield`() {
         var mesh = Mesh()
         mesh.run(seconds: 120) { from, to in from < 2 || to < 2 ? 0.2 : 0 }
-        #expect(mesh.changes.sorted() == ["+0", "+1"])
+        expectEqual(mesh.changes.sorted(), ["+0", "+1"])
     }
 
     @Test func `an overloaded node blames neither its links nor itself`() {
         var mesh = Mesh()
         mesh.overloaded = [0]
         mesh.run(seconds: 60) { _, to in to == 0 ? 0.2 : 0 }
-        #expect(mesh.lossyPeers(of: 0) == [])
+        expectEqual(mesh.lossyPeers(of: 0), [])
         mesh.run(seconds: 60) { from, _ in from == 0 ? 0.2 : 0 }
-        #expect(mesh.changes == [])
+        expectEqual(mesh.changes, [])
     }
 }

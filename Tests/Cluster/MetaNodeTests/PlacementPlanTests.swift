@@ -4,6 +4,7 @@ import MetaNode
 import OrderedStorage
 import Placement
 import Primitives
+import TestSupport
 import Testing
 import Wire
 
@@ -99,12 +100,12 @@ struct PlacementPlanTests {
         #expect(try self.follow(layout, in: group) >= 7)
         var ledger = try group.ledger
         #expect(ledger.layout == LayoutVersion(1) && ledger.scanNeededFrom == nil)
-        #expect(ledger.count.chunksWithoutCopy == 50)
+        expectEqual(ledger.count.chunksWithoutCopy, 50)
         try self.confirmAll(group, 0..<50)
         _ = try self.follow(layout, in: group)
         ledger = try group.ledger
         #expect(ledger.isSettled(by: LayoutVersion(1)) && ledger.count == RepairCount())
-        #expect(try self.follow(layout, in: group) == 0)
+        try expectEqual(self.follow(layout, in: group), 0)
     }
 
     @Test func `the next layout moves only what it places elsewhere`() throws {
@@ -122,11 +123,11 @@ struct PlacementPlanTests {
         #expect(!moved.isEmpty && count.copiesPending >= UInt64(moved.count))
         // An unreachable node's copies don't count, and are not deleted.
         let list = DeletionsQuery(node: NodeID(5), after: nil, limit: 100, isDiskFull: false)
-        #expect(
-            try CatalogView(group.store).answer(AnyQuery(list))
-                == .found(AnyAnswer(DeletionPage(chunks: Page()), to: DeletionsQuery.self)))
+        try expectEqual(
+            CatalogView(group.store).answer(AnyQuery(list)),
+            .found(AnyAnswer(DeletionPage(chunks: Page()), to: DeletionsQuery.self)))
         // A process with the older layout changes nothing.
-        #expect(try self.follow(before, in: group) == 0)
-        #expect(try group.ledger.count == count)
+        try expectEqual(self.follow(before, in: group), 0)
+        try expectEqual(group.ledger.count, count)
     }
 }

@@ -1,5 +1,6 @@
 import MetaNode
 import Primitives
+import TestSupport
 import Testing
 
 struct ReplicaAgreementTests {
@@ -15,7 +16,7 @@ struct ReplicaAgreementTests {
         agreement.begin(at: .zero, nil)
         for index in 1...last {
             let firstAnswer = agreement.applied(Self.digest(index), at: LogIndex(index))
-            #expect(firstAnswer == [])
+            expectEqual(firstAnswer, [])
         }
         return agreement
     }
@@ -65,8 +66,8 @@ struct ReplicaAgreementTests {
             guard let claim else { continue }
             _ = agreement.claimed(claim, at: LogIndex(3), by: Self.voters[place + 1])
         }
-        #expect(agreement.verdict(among: Self.voters) == example.metadata)
-        #expect(agreement.differing == example.differing)
+        expectEqual(agreement.verdict(among: Self.voters), example.metadata)
+        expectEqual(agreement.differing, example.differing)
     }
 
     @Test func `a claim about an unapplied entry waits until it is applied`() {
@@ -80,11 +81,11 @@ struct ReplicaAgreementTests {
         let thirdAnswer = agreement.claimed(Self.digest(5), at: LogIndex(5), by: NodeID(3))
         #expect(!thirdAnswer)
         let fourthAnswer = agreement.applied(Self.digest(3), at: LogIndex(3))
-        #expect(fourthAnswer == [])
+        expectEqual(fourthAnswer, [])
         let fifthAnswer = agreement.applied(Self.digest(4), at: LogIndex(4))
-        #expect(fifthAnswer == [NodeID(3)])
-        #expect(agreement.finding(of: NodeID(2)) == .same)
-        #expect(agreement.finding(of: NodeID(3)) == .otherState(at: LogIndex(4)))
+        expectEqual(fifthAnswer, [NodeID(3)])
+        expectEqual(agreement.finding(of: NodeID(2)), .same)
+        expectEqual(agreement.finding(of: NodeID(3)), .otherState(at: LogIndex(4)))
     }
 
     @Test func `a difference is reported once, and so is its end`() {
@@ -97,7 +98,7 @@ struct ReplicaAgreementTests {
         #expect(!thirdAnswer)
         let fourthAnswer = agreement.claimed(Self.same, at: Self.third, by: NodeID(2))
         #expect(fourthAnswer)
-        #expect(agreement.differing == [])
+        expectEqual(agreement.differing, [])
     }
 
     @Test func `only recent digests of the current state are kept`() {
@@ -110,16 +111,16 @@ struct ReplicaAgreementTests {
         }
         let secondAnswer = agreement.claimed(other, at: LogIndex(11), by: NodeID(2))
         #expect(secondAnswer)
-        #expect(agreement.digest?.applied == LogIndex(length + 10))
+        expectEqual(agreement.digest?.applied, LogIndex(length + 10))
 
         agreement.begin(at: LogIndex(20_000), Self.digest(20_000))
-        #expect(agreement.differing == [])
+        expectEqual(agreement.differing, [])
         let thirdAnswer = agreement.claimed(other, at: LogIndex(19_999), by: NodeID(2))
         #expect(!thirdAnswer)
         let fourthAnswer = agreement.claimed(
             Self.digest(20_000), at: LogIndex(20_000), by: NodeID(2))
         #expect(!fourthAnswer)
-        #expect(agreement.finding(of: NodeID(2)) == .same)
+        expectEqual(agreement.finding(of: NodeID(2)), .same)
         let fifthAnswer = agreement.claimed(other, at: LogIndex(20_000), by: NodeID(3))
         #expect(fifthAnswer)
     }

@@ -2,6 +2,7 @@ import Consensus
 import MetaNode
 import OrderedStorage
 import Primitives
+import TestSupport
 import Testing
 
 /// Recovery of a damaged replica. By default the log has five entries of term 1.
@@ -82,20 +83,20 @@ import Testing
         let (log, entries) = try FormatLog.holding(5, commit: 5)
         for index in test.dropped { try log.drop(index) }
         let restored = try log.restored(applied: test.applied)
-        #expect(restored.finding == test.finding)
-        #expect(restored.finding.verdict == test.verdict)
+        expectEqual(restored.finding, test.finding)
+        expectEqual(restored.finding.verdict, test.verdict)
         let kept = test.kept.map { Array(entries[Int($0.lowerBound - 1)..<Int($0.upperBound)]) }
-        #expect(restored.log.entries == kept ?? [])
+        expectEqual(restored.log.entries, kept ?? [])
         guard test.verdict != .dead else { return }
 
         // A replica that may have acknowledged a lost entry remembers where its log ended.
         let remembers = test.verdict == .recovering || test.verdict == .rebuilding
         #expect(restored.metadata.hardState.recoveryTarget == (remembers ? Self.position(5) : nil))
-        #expect(restored.metadata.hardState.term == Term(1))
-        #expect(restored.metadata.hardState.vote == NodeID(1))
+        expectEqual(restored.metadata.hardState.term, Term(1))
+        expectEqual(restored.metadata.hardState.vote, NodeID(1))
         #expect(restored.metadata.stateGeneration == (test.verdict == .rebuilding ? 1 : 0))
         let applied = test.verdict == .rebuilding ? 0 : test.applied
-        #expect(restored.log.before.index == LogIndex(applied))
+        expectEqual(restored.log.before.index, LogIndex(applied))
         try self.expectLasting(restored, applied: applied, in: log)
     }
 
@@ -105,10 +106,10 @@ import Testing
     ) throws {
         try log.store.write(restored.repairs, .synced)
         let again = try log.restored(applied: applied)
-        #expect(again.finding == .intact)
+        expectEqual(again.finding, .intact)
         #expect(again.repairs.isEmpty)
-        #expect(again.metadata == restored.metadata)
-        #expect(again.log == restored.log)
+        expectEqual(again.metadata, restored.metadata)
+        expectEqual(again.log, restored.log)
         _ = RaftReplica(
             settings: RaftSettings(node: NodeID(1), voters: [NodeID(1)], seed: 1),
             hardState: again.metadata.hardState, log: again.log, applied: LogIndex(applied))
@@ -121,36 +122,36 @@ import Testing
         try log.store.write(first.repairs, .synced)
         try log.drop(2)
         let second = try log.restored()
-        #expect(second.metadata.last.position == Self.position(1))
-        #expect(second.metadata.hardState.recoveryTarget == Self.position(5))
+        expectEqual(second.metadata.last.position, Self.position(1))
+        expectEqual(second.metadata.hardState.recoveryTarget, Self.position(5))
         try self.expectLasting(second, applied: 0, in: log)
     }
 
     @Test func `a state that ends before its log starts is rebuilt`() throws {
         var (log, entries) = try FormatLog.holding(5)
         try log.truncate(through: entries[2].anchor)
-        #expect(try log.damage(applied: 3) == nil)
+        try expectNil(log.damage(applied: 3))
         let restored = try log.restored(applied: 2)
-        #expect(
-            restored.finding == .stateBehindLog(applied: LogIndex(2), begins: Self.position(3)))
-        #expect(restored.metadata.hardState.recoveryTarget == Self.position(5))
-        #expect(restored.metadata.truncated == .zero)
+        expectEqual(
+            restored.finding, .stateBehindLog(applied: LogIndex(2), begins: Self.position(3)))
+        expectEqual(restored.metadata.hardState.recoveryTarget, Self.position(5))
+        expectEqual(restored.metadata.truncated, .zero)
         try self.expectLasting(restored, applied: 0, in: log)
     }
 
     @Test func `an unreadable state is rebuilt from a complete log`() throws {
         var (log, entries) = try FormatLog.holding(5)
         let complete = try log.restored(stateError: "bad block")
-        #expect(complete.finding.verdict == .healthy)
-        #expect(complete.log.entries == entries)
-        #expect(complete.metadata.stateGeneration == 1)
-        #expect(complete.metadata.hardState.recoveryTarget == nil)
+        expectEqual(complete.finding.verdict, .healthy)
+        expectEqual(complete.log.entries, entries)
+        expectEqual(complete.metadata.stateGeneration, 1)
+        expectNil(complete.metadata.hardState.recoveryTarget)
 
         try log.truncate(through: entries[0].anchor)
         let truncated = try log.restored(stateError: "bad block")
-        #expect(truncated.finding == .stateUnreadable("bad block", isLogComplete: false))
-        #expect(truncated.finding.verdict == .rebuilding)
-        #expect(truncated.metadata.hardState.recoveryTarget == Self.position(5))
+        expectEqual(truncated.finding, .stateUnreadable("bad block", isLogComplete: false))
+        expectEqual(truncated.finding.verdict, .rebuilding)
+        expectEqual(truncated.metadata.hardState.recoveryTarget, Self.position(5))
         try self.expectLasting(truncated, applied: 0, in: log)
     }
 
@@ -161,15 +162,15 @@ import Testing
         let key = RaftLogTables.key(FormatLog.group)
         let row = try log.hardRow
         try log.change { $0.delete(RaftLogTables.hard, key) }
-        #expect(try log.damage() == .rowMissing)
-        #expect(try log.damage(applied: 2) == .rowMissing)
+        try expectEqual(log.damage(), .rowMissing)
+        try expectEqual(log.damage(applied: 2), .rowMissing)
         try log.change { $0.put(RaftLogTables.hard, key, Array(row.dropLast())) }
         let finding = try #require(try log.damage())
         guard case .rowUnreadable = finding else {
             Issue.record("\(finding)")
             return
         }
-        #expect(finding.verdict == .dead)
+        expectEqual(finding.verdict, .dead)
     }
 
     @Test func `metadata older than its log makes the replica dead`() throws {
@@ -178,7 +179,7 @@ import Testing
         let key = RaftLogTables.key(FormatLog.group)
         try log.write(FormatLog.entries(1, after: entries[4].anchor, term: 1))
         try log.change { $0.put(RaftLogTables.hard, key, old) }
-        #expect(try log.damage() == .rowOlderThanLog(end: Self.position(5)))
+        try expectEqual(log.damage(), .rowOlderThanLog(end: Self.position(5)))
 
         // The same length, and another history.
         (log, entries) = try FormatLog.holding(5)
@@ -186,14 +187,14 @@ import Testing
             FormatLog.entries(1, after: entries[3].anchor, term: 2),
             HardState(term: Term(2), vote: nil, commit: .zero))
         try log.change { $0.put(RaftLogTables.hard, key, old) }
-        #expect(try log.damage() == .rowOlderThanLog(end: Self.position(5)))
+        try expectEqual(log.damage(), .rowOlderThanLog(end: Self.position(5)))
     }
 
     @Test func `the message names the entries and the consequence`() {
         let finding = Self.lost(from: 4, held: 3)
-        #expect(
-            finding.description
-                == "entry 4 is missing; the log is valid through 1/3 but ended at 1/5: until the "
+        expectEqual(
+            finding.description,
+            "entry 4 is missing; the log is valid through 1/3 but ended at 1/5: until the "
                 + "leader has resent the rest, this replica will not lead, and will vote only for "
                 + "candidates whose log reaches that far")
     }

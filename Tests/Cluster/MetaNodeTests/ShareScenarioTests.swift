@@ -3,6 +3,7 @@ import ClusterClient
 import IORuntime
 import Primitives
 import SimulatedRuntime
+import TestSupport
 import Testing
 
 struct ShareScenarioTests {
@@ -34,7 +35,7 @@ struct ShareScenarioTests {
                     let deadline = process.environment.loops[0].now + .seconds(10)
                     return (try? await process.client.submit(grant, deadline: deadline)) != nil
                 }
-                #expect(isSubmitted == true)
+                expectEqual(isSubmitted, true)
             }
             let query = SharesQuery(with: recipient)
             try await world.waitAsync("the last notice arrives") {

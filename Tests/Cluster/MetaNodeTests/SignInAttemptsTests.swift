@@ -1,6 +1,7 @@
 import Catalog
 import MetaNode
 import Primitives
+import TestSupport
 import Testing
 
 @Suite struct SignInAttemptsTests {
@@ -13,17 +14,17 @@ import Testing
         let ada = try #require(Self.ada)
         var attempts = SignInAttempts()
         for _ in 0..<5 {
-            #expect(attempts.wait(for: ada, at: "1", now: self.at(0)) == nil)
+            expectNil(attempts.wait(for: ada, at: "1", now: self.at(0)))
             attempts.failed(for: ada, at: "1", now: self.at(0))
         }
-        #expect(attempts.wait(for: ada, at: "1", now: self.at(0)) == .seconds(1))
-        #expect(attempts.wait(for: ada, at: "1", now: self.at(1)) == nil)
+        expectEqual(attempts.wait(for: ada, at: "1", now: self.at(0)), .seconds(1))
+        expectNil(attempts.wait(for: ada, at: "1", now: self.at(1)))
         attempts.failed(for: ada, at: "1", now: self.at(1))
-        #expect(attempts.wait(for: ada, at: "1", now: self.at(1)) == .seconds(2))
+        expectEqual(attempts.wait(for: ada, at: "1", now: self.at(1)), .seconds(2))
         // Failures elsewhere don't delay a user's own address.
-        #expect(attempts.wait(for: ada, at: "2", now: self.at(1)) == nil)
+        expectNil(attempts.wait(for: ada, at: "2", now: self.at(1)))
         attempts.succeeded(for: ada, at: "1")
-        #expect(attempts.wait(for: ada, at: "1", now: self.at(1)) == nil)
+        expectNil(attempts.wait(for: ada, at: "1", now: self.at(1)))
     }
 
     @Test func `guesses from many addresses are slowed, but not where the user has signed in`()
@@ -34,8 +35,8 @@ import Testing
         attempts.succeeded(for: ada, at: "home")
         for number in 0..<60 { attempts.failed(for: ada, at: "\(number)", now: self.at(0)) }
         #expect(attempts.wait(for: ada, at: "new", now: self.at(0)) != nil)
-        #expect(attempts.wait(for: ada, at: "home", now: self.at(0)) == nil)
-        #expect(attempts.wait(for: ada, at: "new", now: self.at(3_700)) == nil)
+        expectNil(attempts.wait(for: ada, at: "home", now: self.at(0)))
+        expectNil(attempts.wait(for: ada, at: "new", now: self.at(3_700)))
     }
 
     @Test func `one persistent stranger doesn't delay the user at a new address`() throws {
@@ -43,8 +44,8 @@ import Testing
         var attempts = SignInAttempts()
         for round in 0..<Int64(100) {
             let now = self.at(round * 300)
-            #expect(attempts.begin(for: ada, at: "stranger", now: now) == nil)
-            #expect(attempts.wait(for: ada, at: "new", now: now) == nil)
+            expectNil(attempts.begin(for: ada, at: "stranger", now: now))
+            expectNil(attempts.wait(for: ada, at: "new", now: now))
         }
     }
 
@@ -52,10 +53,10 @@ import Testing
         let ada = try #require(Self.ada)
         var attempts = SignInAttempts()
         let waits = (0..<20).map { _ in attempts.begin(for: ada, at: "1", now: self.at(0)) }
-        #expect(waits.filter { $0 == nil }.count == 5)
+        expectEqual(waits.filter { $0 == nil }.count, 5)
         // The first was correct, or got no answer.
         attempts.forgive(ada, at: "1")
-        #expect(attempts.begin(for: ada, at: "1", now: self.at(0)) == nil)
+        expectNil(attempts.begin(for: ada, at: "1", now: self.at(0)))
         #expect(attempts.begin(for: ada, at: "1", now: self.at(0)) != nil)
     }
 }

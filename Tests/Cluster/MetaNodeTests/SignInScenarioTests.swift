@@ -4,6 +4,7 @@ import Cryptography
 import IORuntime
 import Primitives
 import SimulatedRuntime
+import TestSupport
 import Testing
 
 struct SignInScenarioTests {
@@ -48,7 +49,7 @@ struct SignInScenarioTests {
                         user, releasingAfter: .microseconds(100 * step), epoch: 10 + 2 * step,
                         on: $0)
                 }
-                #expect(outcome == .signedIn, "step \(step)")
+                expectEqual(outcome, .signedIn, "step \(step)")
             }
         }
     }

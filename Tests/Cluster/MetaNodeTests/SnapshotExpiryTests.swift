@@ -5,6 +5,7 @@ import MetaNode
 import Primitives
 import SimulatedRuntime
 import Telemetry
+import TestSupport
 import Testing
 
 /// The expiry of snapshots. The third of three nodes was down and needs a snapshot of each group.
@@ -31,7 +32,7 @@ struct SnapshotExpiryTests {
             world.restart(third)
             try await Self.awaitLevel(third, world)
             let counters = try #require(world.process(first)?.meta.counters.snapshots)
-            #expect(counters.made.value == 2, "one of each group")
+            expectEqual(counters.made.value, 2, "one of each group")
         }
     }
 
@@ -51,7 +52,7 @@ struct SnapshotExpiryTests {
             }
             try await Self.awaitLevel(third, world)
             let counters = try #require(world.process(first)?.meta.counters.snapshots)
-            #expect(counters.made.value == 3)
+            expectEqual(counters.made.value, 3)
         }
     }
 
@@ -76,7 +77,7 @@ struct SnapshotExpiryTests {
             try await Self.create(name, at: first, world)
             let registered = try await world.administer(
                 AnyCommand(RegisterNode(record)), from: first)
-            #expect(registered == CommandResult(RegisterNode.Outcome.nodeRegistered))
+            expectEqual(registered, CommandResult(RegisterNode.Outcome.nodeRegistered))
         }
     }
 
@@ -92,7 +93,7 @@ struct SnapshotExpiryTests {
                     AnyCommand(create), deadline: process.environment.now + .seconds(5))
             } catch { return nil }
         }
-        #expect(answer == .some(CommandResult(CreateBucket.Outcome.bucketCreated)))
+        expectEqual(answer, .some(CommandResult(CreateBucket.Outcome.bucketCreated)))
     }
 
     /// The names of buckets whose slots the group owns.

@@ -2,6 +2,7 @@ import ClusterClient
 import Consensus
 import MetaNode
 import Primitives
+import TestSupport
 import Testing
 import Wire
 
@@ -17,18 +18,18 @@ import Wire
         group: GroupID(3), snapshot: SnapshotID(7), file: 1, offset: 1 << 20, count: 4096)
 
     @Test func `the kinds of the snapshot calls are stable`() {
-        #expect(MetaCallKind.snapshotManifest == 0x0130)
-        #expect(MetaCallKind.snapshotPiece == 0x0131)
-        #expect(MetaCallKind.snapshotWanted == 0x0132)
+        expectEqual(MetaCallKind.snapshotManifest, 0x0130)
+        expectEqual(MetaCallKind.snapshotPiece, 0x0131)
+        expectEqual(MetaCallKind.snapshotWanted, 0x0132)
     }
 
     @Test func `the messages round-trip`() throws {
-        #expect(try SnapshotManifest(decoding: Self.manifest.encoded) == Self.manifest)
-        #expect(try SnapshotPieceRequest(decoding: Self.piece.encoded) == Self.piece)
-        #expect(Self.manifest.sizeBytes == 70_016)
+        try expectEqual(SnapshotManifest(decoding: Self.manifest.encoded), Self.manifest)
+        try expectEqual(SnapshotPieceRequest(decoding: Self.piece.encoded), Self.piece)
+        expectEqual(Self.manifest.sizeBytes, 70_016)
         for offer in [nil, SnapshotOffer(snapshot: SnapshotID(7), anchor: Self.manifest.anchor)] {
             let answer = SnapshotWantedResponse(offer: offer)
-            #expect(try SnapshotWantedResponse(decoding: answer.encoded) == answer)
+            try expectEqual(SnapshotWantedResponse(decoding: answer.encoded), answer)
         }
     }
 
@@ -61,10 +62,10 @@ import Wire
             }
             bytes = Array(bytes.prefix(Int(generator.next() % UInt64(bytes.count + 8))))
             if let manifest = try? SnapshotManifest(decoding: bytes) {
-                #expect(manifest.encoded == bytes)
+                expectEqual(manifest.encoded, bytes)
             }
             if let piece = try? SnapshotPieceRequest(decoding: bytes) {
-                #expect(piece.encoded == bytes)
+                expectEqual(piece.encoded, bytes)
             }
         }
     }

@@ -10,10 +10,10 @@ import Testing
 struct SnapshotScenarioTests {
     @Test func `a node that missed truncated entries gets a snapshot`() throws {
         let ending = try SnapshotScenario(seed: 1, nil).run()
-        #expect(ending.installed == 1)
+        expectEqual(ending.installed, 1)
         #expect(ending.piecesReceived > 10)
-        #expect(ending.bytesResumed == 0)
-        #expect(ending.directories == ["0-0", "1-1"])
+        expectEqual(ending.bytesResumed, 0)
+        expectEqual(ending.directories, ["0-0", "1-1"])
     }
 
     @Test func `a fetch resumes after a crash`() throws {
@@ -26,7 +26,7 @@ struct SnapshotScenarioTests {
 
     @Test func `a fetch keeps to its rate`() throws {
         let slow = try SnapshotScenario(seed: 1, nil, bytesPerSecond: 64 << 10).run()
-        #expect(slow.installed == 1)
+        expectEqual(slow.installed, 1)
         let seconds = Double(slow.bytesReceived) / Double(64 << 10)
         #expect(slow.time > .seconds(seconds * 0.9))
     }

@@ -3,6 +3,7 @@ import CatalogSupport
 import MetaNode
 import OrderedStorage
 import Primitives
+import TestSupport
 import Testing
 import Wire
 
@@ -54,26 +55,27 @@ import Wire
     /// Log time stands still without writes, so the leader's clock decides what is due.
     @Test func `a grace period ends even in a group without writes`() throws {
         let view = try Self.view([Self.orphan])
-        #expect(try self.steps(view, at: .seconds(100)) == [])
+        try expectEqual(self.steps(view, at: .seconds(100)), [])
         let steps = try self.steps(view, at: .seconds(101))
-        #expect(steps.map(\.kind) == [.authorize])
-        #expect(steps.map(\.operation) == [Self.authorize])
+        expectEqual(steps.map(\.kind), [.authorize])
+        expectEqual(steps.map(\.operation), [Self.authorize])
     }
 
     @Test func `downtime does not count towards a grace period`() throws {
         let view = try Self.view([Self.orphan])
-        #expect(try self.steps(view, at: .seconds(1_099), downtime: .seconds(1_000)) == [])
-        #expect(try self.steps(view, at: .seconds(1_100), downtime: .seconds(1_000)).count == 1)
+        try expectEqual(self.steps(view, at: .seconds(1_099), downtime: .seconds(1_000)), [])
+        try expectEqual(self.steps(view, at: .seconds(1_100), downtime: .seconds(1_000)).count, 1)
     }
 
     @Test func `deletions are confirmed on behalf of a removed node`() throws {
         let soon = AnyCommand(
             AuthorizeDeletions(grace: .zero, chunks: [.init(key: Self.key(1), homes: Self.homes)]))
         let view = try Self.view([Self.orphan, soon])
-        #expect(try self.steps(view, at: .seconds(300)) == [])
+        try expectEqual(self.steps(view, at: .seconds(300)), [])
         let steps = try self.steps(view, at: .seconds(300), removed: [NodeID(2), NodeID(9)])
-        #expect(
-            steps.map(\.operation) == [
+        expectEqual(
+            steps.map(\.operation),
+            [
                 AnyCommand(ConfirmDeletions(node: NodeID(2), chunks: [Self.key(1)]))
             ])
     }
@@ -83,9 +85,9 @@ import Wire
             AuthorizeDeletions(grace: .zero, chunks: [.init(key: Self.key(1), homes: [NodeID(4)])]))
         let confirm = AnyCommand(ConfirmDeletions(node: NodeID(4), chunks: [Self.key(1)]))
         let view = try Self.view([Self.orphan, soon, confirm])
-        #expect(try self.steps(view, at: .seconds(86_402)) == [])
+        try expectEqual(self.steps(view, at: .seconds(86_402)), [])
         let steps = try self.steps(view, at: .seconds(86_403))
-        #expect(steps.map(\.kind) == [.forget])
-        #expect(steps.map(\.operation) == [AnyCommand(ForgetChunks([Self.key(1)]))])
+        expectEqual(steps.map(\.kind), [.forget])
+        expectEqual(steps.map(\.operation), [AnyCommand(ForgetChunks([Self.key(1)]))])
     }
 }

@@ -7,6 +7,7 @@ import Placement
 import Primitives
 import SimulatedRuntime
 import Telemetry
+import TestSupport
 import Testing
 import Wire
 
@@ -152,7 +153,7 @@ struct SweepScenarioTests {
 
     // MARK: Scenarios
 
-    @Test(arguments: 1...3 as ClosedRange<UInt64>)
+    @Test(arguments: Tier.sample(1...3 as ClosedRange<UInt64>))
     func `the leader marks, waits and authorizes, and the homes confirm`(seed: UInt64) throws {
         let world = try MetaWorld(seed: seed, sweep: Self.settings)
         try world.run {
@@ -173,14 +174,14 @@ struct SweepScenarioTests {
                 let list = DeletionsQuery(node: node, after: nil, limit: 10, isDiskFull: false)
                 let told = try await Self.query(
                     AnyQuery(list), in: world, through: machine)
-                #expect(
-                    told
-                        == .found(
-                            AnyAnswer(DeletionPage(chunks: Page([key])), to: DeletionsQuery.self)))
+                expectEqual(
+                    told,
+                    .found(
+                        AnyAnswer(DeletionPage(chunks: Page([key])), to: DeletionsQuery.self)))
                 let confirm = ConfirmDeletions(node: node, chunks: [key])
-                #expect(
-                    try await Self.propose(AnyCommand(confirm), in: world, through: machine)
-                        == .success(CommandResult(ChunkOutcome.chunks([.done]))))
+                try await expectEqual(
+                    Self.propose(AnyCommand(confirm), in: world, through: machine),
+                    .success(CommandResult(ChunkOutcome.chunks([.done]))))
             }
             try await Self.wait(
                 until: { if case .deleted = $0 { true } else { false } }, of: key, in: world,
@@ -188,7 +189,7 @@ struct SweepScenarioTests {
         }
     }
 
-    @Test(arguments: 1...3 as ClosedRange<UInt64>)
+    @Test(arguments: Tier.sample(1...3 as ClosedRange<UInt64>))
     func `a new leader continues the sweep`(seed: UInt64) throws {
         let world = try MetaWorld(seed: seed, sweep: Self.settings)
         try world.run {
@@ -266,13 +267,13 @@ struct SweepScenarioTests {
                 until: { $0 == .referenced(1) }, of: key, in: world, through: machine)
             // Wait out the grace period: the wrong count no longer has any effect.
             try await world.simulator.loop.sleep(for: .seconds(6))
-            #expect(
-                try await Self.lifecycle(of: key, in: world, through: machine) == .referenced(1))
+            try await expectEqual(
+                Self.lifecycle(of: key, in: world, through: machine), .referenced(1))
             var corrected: UInt64 = 0
             for machine in world.machines {
                 corrected += world.process(machine)?.meta.dutyReports.recount.corrected.value ?? 0
             }
-            #expect(corrected == 1)
+            expectEqual(corrected, 1)
         }
     }
 
@@ -300,7 +301,7 @@ struct SweepScenarioTests {
         try world.run {
             try await world.simulator.loop.sleep(for: .seconds(17))
             let reports = try #require(world.process(world.machines[0])).meta.dutyReports
-            #expect(Int(reports.recount.recounts.value) == 2 * (MetaWorld.groups.count - 1))
+            expectEqual(Int(reports.recount.recounts.value), 2 * (MetaWorld.groups.count - 1))
         }
     }
 
@@ -333,7 +334,7 @@ struct SweepScenarioTests {
                     }
                 }
             }
-            #expect(try await Self.lifecycle(of: key, in: world, through: world.machines[0]) == nil)
+            try await expectNil(Self.lifecycle(of: key, in: world, through: world.machines[0]))
         }
     }
 }

@@ -1,5 +1,6 @@
 import MetaNode
 import Primitives
+import TestSupport
 import Testing
 
 struct TickClockTests {
@@ -18,37 +19,37 @@ struct TickClockTests {
         var clock = Self.clock()
         clock.plan(clock.nextHeartbeat)
         let firstLook = clock.advance(to: Self.time(1_000_019))
-        #expect(firstLook == Passed())
+        expectEqual(firstLook, Passed())
         let secondLook = clock.advance(to: Self.time(1_000_020))
-        #expect(secondLook == Passed(beforeHeartbeat: 1))
+        expectEqual(secondLook, Passed(beforeHeartbeat: 1))
         let thirdLook = clock.advance(to: Self.time(1_000_039))
-        #expect(thirdLook == Passed())
+        expectEqual(thirdLook, Passed())
         let fourthLook = clock.advance(to: Self.time(1_000_101))
-        #expect(fourthLook == Passed(beforeHeartbeat: 4))
+        expectEqual(fourthLook, Passed(beforeHeartbeat: 4))
     }
 
     @Test func `a heartbeat splits the elapsed ticks`() {
         var clock = Self.clock()
         clock.plan(clock.nextHeartbeat)
-        #expect(clock.time(of: clock.nextHeartbeat) == Self.time(1_000_200))
+        expectEqual(clock.time(of: clock.nextHeartbeat), Self.time(1_000_200))
         let firstLook = clock.advance(to: Self.time(1_000_200))
-        #expect(firstLook == Passed(beforeHeartbeat: 10, isHeartbeat: true))
+        expectEqual(firstLook, Passed(beforeHeartbeat: 10, isHeartbeat: true))
         clock.plan(clock.nextHeartbeat)
         // Woken a tick late.
         let secondLook = clock.advance(to: Self.time(1_000_420))
-        #expect(secondLook == Passed(beforeHeartbeat: 10, isHeartbeat: true, afterHeartbeat: 1))
-        #expect(clock.time(of: clock.nextHeartbeat) == Self.time(1_000_600))
+        expectEqual(secondLook, Passed(beforeHeartbeat: 10, isHeartbeat: true, afterHeartbeat: 1))
+        expectEqual(clock.time(of: clock.nextHeartbeat), Self.time(1_000_600))
     }
 
     @Test func `a stall of the machine does not count`() {
         var clock = Self.clock()
         clock.plan(clock.tick + 3)
         let passed = clock.advance(to: Self.time(9_000_000))
-        #expect(passed.count == 4)
+        expectEqual(passed.count, 4)
         #expect(passed.isHeartbeat)
         clock.plan(clock.nextHeartbeat)
         let firstLook = clock.advance(to: Self.time(9_000_020))
-        #expect(firstLook == Passed(beforeHeartbeat: 1))
+        expectEqual(firstLook, Passed(beforeHeartbeat: 1))
     }
 
     @Test func `any sequence of readings yields the ticks of the grid`() {
@@ -64,7 +65,7 @@ struct TickClockTests {
             ticks += passed.count
             beats += passed.isHeartbeat ? 1 : 0
         }
-        #expect(ticks == Int(now / 20 - 1_000_007 / 20))
-        #expect(beats == Int(now / 200 - 1_000_007 / 200))
+        expectEqual(ticks, Int(now / 20 - 1_000_007 / 20))
+        expectEqual(beats, Int(now / 200 - 1_000_007 / 200))
     }
 }

@@ -1,6 +1,7 @@
 import Consensus
 import MetaNode
 import Primitives
+import TestSupport
 import Testing
 
 /// Raft log retention.
@@ -15,24 +16,24 @@ struct TruncationTests {
     }
 
     @Test func `all but a few of the entries that every voter holds are truncated`() {
-        #expect(self.last(durable: 500, heldByAll: 400) == 390)
-        #expect(self.last(durable: 300, heldByAll: 400) == 290)
-        #expect(self.last(durable: 500, heldByAll: 8) == 0)
-        #expect(self.last(durable: 5, heldByAll: 5) == 0)
+        expectEqual(self.last(durable: 500, heldByAll: 400), 390)
+        expectEqual(self.last(durable: 300, heldByAll: 400), 290)
+        expectEqual(self.last(durable: 500, heldByAll: 8), 0)
+        expectEqual(self.last(durable: 5, heldByAll: 5), 0)
     }
 
     @Test func `entries for an absent voter are kept only within the bounds`() {
-        #expect(self.last(durable: 1_000, heldByAll: 0) == 0)
-        #expect(self.last(durable: 1_500, heldByAll: 0) == 500)
-        #expect(self.last(durable: 800, heldByAll: 0, sizeBound: 700) == 700)
-        #expect(self.last(durable: 600, heldByAll: 0, sizeBound: 700) == 600)
-        #expect(self.last(durable: 1_500, heldByAll: 1_500) == 1_490)
+        expectEqual(self.last(durable: 1_000, heldByAll: 0), 0)
+        expectEqual(self.last(durable: 1_500, heldByAll: 0), 500)
+        expectEqual(self.last(durable: 800, heldByAll: 0, sizeBound: 700), 700)
+        expectEqual(self.last(durable: 600, heldByAll: 0, sizeBound: 700), 600)
+        expectEqual(self.last(durable: 1_500, heldByAll: 1_500), 1_490)
     }
 
     @Test func `entries after a held snapshot are kept`() {
-        #expect(self.last(durable: 5_000, heldByAll: 0, sizeBound: 4_900, pin: 2_000) == 2_000)
-        #expect(self.last(durable: 5_000, heldByAll: 5_000, pin: 2_000) == 2_000)
-        #expect(self.last(durable: 1_500, heldByAll: 0, pin: 1_200) == 500)
+        expectEqual(self.last(durable: 5_000, heldByAll: 0, sizeBound: 4_900, pin: 2_000), 2_000)
+        expectEqual(self.last(durable: 5_000, heldByAll: 5_000, pin: 2_000), 2_000)
+        expectEqual(self.last(durable: 1_500, heldByAll: 0, pin: 1_200), 500)
     }
 
     @Test func `a snapshot is kept while the log after it is no larger than the snapshot`() {

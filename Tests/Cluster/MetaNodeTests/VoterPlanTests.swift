@@ -2,6 +2,7 @@ import Catalog
 import MetaNode
 import Placement
 import Primitives
+import TestSupport
 import Testing
 
 struct VoterPlanTests {
@@ -36,19 +37,19 @@ struct VoterPlanTests {
         guard let next = VoterPlan.next(after: table, for: nodes, silent: silent) else {
             return nil
         }
-        #expect(next.version == table.version + 1)
-        #expect(
-            VoterPlan.next(after: next, for: nodes, silent: silent) == nil,
+        expectEqual(next.version, table.version + 1)
+        expectNil(
+            VoterPlan.next(after: next, for: nodes, silent: silent),
             "a plan is carried out once")
-        #expect(Set(next.groups.map(\.voters)).count == 1)
+        expectEqual(Set(next.groups.map(\.voters)).count, 1)
         return (
             next.groups[0].voters.map(\.rawValue), next.groups.map { $0.preferredLeader?.rawValue }
         )
     }
 
     @Test func `nothing changes while all is well`() {
-        #expect(Self.plan(Self.table([1, 2, 3, 4, 5], leader: 1), Self.nodes("aabbc")) == nil)
-        #expect(Self.plan(Self.table([1, 2, 3, 4, 5], leader: 1), Self.nodes("aabbcc")) == nil)
+        expectNil(Self.plan(Self.table([1, 2, 3, 4, 5], leader: 1), Self.nodes("aabbc")))
+        expectNil(Self.plan(Self.table([1, 2, 3, 4, 5], leader: 1), Self.nodes("aabbcc")))
     }
 
     @Test(
@@ -74,7 +75,7 @@ struct VoterPlanTests {
         expected: [UInt32]?
     ) {
         let nodes = Self.nodes(zones, draining: draining, removed: removed)
-        #expect(Self.plan(Self.table(voters, leader: voters[0]), nodes)?.voters == expected)
+        expectEqual(Self.plan(Self.table(voters, leader: voters[0]), nodes)?.voters, expected)
     }
 
     @Test(
@@ -93,22 +94,22 @@ struct VoterPlanTests {
     ) {
         let plan = Self.plan(
             Self.table(voters, leader: voters[0]), Self.nodes(zones), silent: silent)
-        #expect(plan?.voters == expected)
+        expectEqual(plan?.voters, expected)
     }
 
     @Test func `leaving voters stay if no other node is reachable`() {
         let nodes = Self.nodes("abca", draining: [1, 2, 3])
-        #expect(Self.plan(Self.table([1, 2, 3], leader: 1), nodes, silent: [4]) == nil)
+        expectNil(Self.plan(Self.table([1, 2, 3], leader: 1), nodes, silent: [4]))
     }
 
     @Test func `a single node's leaderships are spread when the cluster grows`() {
-        #expect(Self.plan(Self.table([1], leader: 1), Self.nodes("abc"))?.leaders == [2, 3, 1])
+        expectEqual(Self.plan(Self.table([1], leader: 1), Self.nodes("abc"))?.leaders, [2, 3, 1])
     }
 
     @Test func `a leaving node's leaderships are spread over the others`() {
         let nodes = Self.nodes("aabbc", draining: [1])
         let plan = Self.plan(Self.table([1, 2, 3, 4, 5], leader: 1), nodes)
-        #expect(plan?.leaders == [2, 3, 4])
+        expectEqual(plan?.leaders, [2, 3, 4])
     }
 
     @Test(
@@ -127,8 +128,8 @@ struct VoterPlanTests {
         let (nodes, table) = (Self.nodes(zones), Self.table(voters, leader: 1))
         let seen = Set(nodes.map(\.id).filter { !unseen.contains($0.rawValue) })
         let next = VoterPlan.next(after: table, for: nodes, seen: seen)
-        #expect(next?.groups[0].voters.map(\.rawValue) == expected)
-        #expect(VoterPlan.next(after: next ?? table, for: nodes, seen: seen) == nil)
+        expectEqual(next?.groups[0].voters.map(\.rawValue), expected)
+        expectNil(VoterPlan.next(after: next ?? table, for: nodes, seen: seen))
     }
 
     @Test func `a witness is no preferred leader`() {
@@ -136,6 +137,6 @@ struct VoterPlanTests {
             descriptor: NodeDescriptor(id: NodeID(5), zone: "c"), address: "h:5", roles: .meta)
         let plan = Self.plan(
             Self.table([1, 2, 3, 4, 5], leader: 5), Self.nodes("aabb") + [witness])
-        #expect(plan?.leaders == [1, 2, 3])
+        expectEqual(plan?.leaders, [1, 2, 3])
     }
 }

@@ -1,6 +1,7 @@
 import Catalog
 import CatalogSupport
 import Primitives
+import TestSupport
 import Testing
 
 /// The bucket `photos` over many days. It begins at 00:16 on the first day of 1970.
@@ -16,7 +17,7 @@ struct AgingBucket {
     }
 
     func configure(_ change: ConfigureBucket.Change) throws {
-        #expect(try self.group.send(ConfigureBucket(photos, change)) == .bucketConfigured)
+        try expectEqual(self.group.send(ConfigureBucket(photos, change)), .bucketConfigured)
     }
 
     @discardableResult

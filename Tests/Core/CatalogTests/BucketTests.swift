@@ -1,6 +1,7 @@
 import Catalog
 import CatalogSupport
 import Primitives
+import TestSupport
 import Testing
 
 @Suite struct BucketTests {
@@ -11,43 +12,44 @@ import Testing
             try group.send(SetBucketTags(bucket: photos, value: value))
         }
         let done = CommandResult(SetBucketTags.Outcome.bucketTagsSet)
-        #expect(try set([1, 2]) == done)
-        #expect(try set([3]) == done)
+        try expectEqual(set([1, 2]), done)
+        try expectEqual(set([3]), done)
         let query = BucketTagsQuery(of: photos)
         let answer = try group.view.answer(AnyQuery(query))
-        #expect(answer.result(of: BucketTagsQuery.self) == .found([3]))
-        #expect(try set(nil) == done)
-        #expect(try group.view.answer(AnyQuery(query)) == .absent)
-        #expect(try set([4]) == done)
-        #expect(try group.view.bucket(photos) == bucket)
-        #expect(try group.send(DeleteBucket(photos)) == .bucketDeleted)
-        #expect(try group.view.answer(AnyQuery(query)) == .noSuchBucket)
-        #expect(try set([5]) == CommandResult(SetBucketTags.Outcome.noSuchBucket))
+        expectEqual(answer.result(of: BucketTagsQuery.self), .found([3]))
+        try expectEqual(set(nil), done)
+        try expectEqual(group.view.answer(AnyQuery(query)), .absent)
+        try expectEqual(set([4]), done)
+        try expectEqual(group.view.bucket(photos), bucket)
+        try expectEqual(group.send(DeleteBucket(photos)), .bucketDeleted)
+        try expectEqual(group.view.answer(AnyQuery(query)), .noSuchBucket)
+        try expectEqual(set([5]), CommandResult(SetBucketTags.Outcome.noSuchBucket))
     }
 
     @Test func `a bucket belongs to whoever created it first`() throws {
         let group = try CatalogGroup.withBucket()
-        #expect(try group.send(create(photos)) == .bucketAlreadyOwned)
-        #expect(try group.send(create(photos, owner: bob)) == .bucketTaken)
-        #expect(try group.view.bucket(photos)?.owner == alice)
+        try expectEqual(group.send(create(photos)), .bucketAlreadyOwned)
+        try expectEqual(group.send(create(photos, owner: bob)), .bucketTaken)
+        try expectEqual(group.view.bucket(photos)?.owner, alice)
     }
 
     @Test func `only an empty bucket can be deleted`() throws {
         let group = try CatalogGroup.withBucket()
         try group.send(put("a"))
-        #expect(try group.send(DeleteBucket(photos)) == .bucketNotEmpty)
-        #expect(
-            try group.apply([group.command(delete("a")), group.command(DeleteBucket(photos))])
-                .results == [
-                    CommandResult(DeleteObject.Outcome.objectDeleted(existed: true)),
-                    CommandResult(DeleteBucket.Outcome.bucketDeleted),
-                ])
-        #expect(try group.send(DeleteBucket(photos)) == .noSuchBucket)
-        #expect(try group.send(put("a")) == .noSuchBucket)
-        #expect(try group.send(delete("a")) == .noSuchBucket)
-        #expect(
-            try group.view.answer(AnyQuery(ObjectQuery(key("a"), in: photos, withManifest: false)))
-                == .noSuchBucket)
+        try expectEqual(group.send(DeleteBucket(photos)), .bucketNotEmpty)
+        try expectEqual(
+            group.apply([group.command(delete("a")), group.command(DeleteBucket(photos))])
+                .results,
+            [
+                CommandResult(DeleteObject.Outcome.objectDeleted(existed: true)),
+                CommandResult(DeleteBucket.Outcome.bucketDeleted),
+            ])
+        try expectEqual(group.send(DeleteBucket(photos)), .noSuchBucket)
+        try expectEqual(group.send(put("a")), .noSuchBucket)
+        try expectEqual(group.send(delete("a")), .noSuchBucket)
+        try expectEqual(
+            group.view.answer(AnyQuery(ObjectQuery(key("a"), in: photos, withManifest: false))),
+            .noSuchBucket)
     }
 
     @Test func `data encrypted for a deleted bucket is refused by its successor`() throws {
@@ -59,29 +61,30 @@ import Testing
             group.command(put("a", sealedFor: old)),
             group.command(put("a", sealedFor: old, if: .present)),
         ])
-        #expect(
-            late.results == [
+        expectEqual(
+            late.results,
+            [
                 CommandResult(DeleteBucket.Outcome.bucketDeleted),
                 CommandResult(CreateBucket.Outcome.bucketCreated),
                 CommandResult(PutObject.Outcome.bucketReplaced),
                 CommandResult(PutObject.Outcome.bucketReplaced),
             ])
-        #expect(late.invalidations == [.bucket(photos), .bucket(photos)])
+        expectEqual(late.invalidations, [.bucket(photos), .bucket(photos)])
         let new = VersionID(index: group.index, ordinal: 1)
-        #expect(try group.version(of: photos) == new)
-        #expect(
-            try group.view.answer(AnyQuery(ObjectQuery(key("a"), in: photos, withManifest: true)))
-                == .absent)
-        #expect(
-            try group.view.manifest(
+        try expectEqual(group.version(of: photos), new)
+        try expectEqual(
+            group.view.answer(AnyQuery(ObjectQuery(key("a"), in: photos, withManifest: true))),
+            .absent)
+        try expectNil(
+            group.view.manifest(
                 ManifestID(VersionID(index: group.index, ordinal: 2)),
-                in: photos) == nil)
+                in: photos))
 
         try group.send(put("a", sealedFor: new))
-        #expect(try group.view.head(key("a"), in: photos)?.sealedFor == new)
+        try expectEqual(group.view.head(key("a"), in: photos)?.sealedFor, new)
         let version = unwrap(try group.view.head(key("a"), in: photos)).version
         try group.send(copy("a", version, to: "b"))
-        #expect(try group.view.head(key("b"), in: photos)?.sealedFor == new)
+        try expectEqual(group.view.head(key("b"), in: photos)?.sealedFor, new)
     }
 
     @Test func `a refused put references no chunk`() throws {
@@ -89,8 +92,8 @@ import Testing
         try group.apply([
             group.command(DeleteBucket(photos)), group.command(create(photos)),
         ])
-        #expect(try group.send(put("a", chunks: [chunk(1)])) == .bucketReplaced)
-        #expect(try group.view.chunk(chunk(1).name, in: photos.slot) == nil)
+        try expectEqual(group.send(put("a", chunks: [chunk(1)])), .bucketReplaced)
+        try expectNil(group.view.chunk(chunk(1).name, in: photos.slot))
     }
 
     @Test func `a version in a deleted bucket can't be copied in its successor`() throws {
@@ -101,7 +104,7 @@ import Testing
             group.command(delete("a")), group.command(DeleteBucket(photos)),
             group.command(create(photos)),
         ])
-        #expect(try group.send(copy("a", old, to: "a")) == .sourceChanged)
+        try expectEqual(group.send(copy("a", old, to: "a")), .sourceChanged)
     }
 
     @Test func `objects in similarly named buckets don't prevent deletion`() throws {
@@ -109,11 +112,11 @@ import Testing
         for name in ["photo", "photos-", "photos.1", "photos2"].compactMap({ BucketName($0) }) {
             try group.own([name.slot])
             try group.send(create(name))
-            #expect(
-                try group.send(put("a", in: name, sealedFor: group.version(of: name)))
-                    == .stored(VersionID(index: group.index, ordinal: 0), at: group.time))
+            try expectEqual(
+                group.send(put("a", in: name, sealedFor: group.version(of: name))),
+                .stored(VersionID(index: group.index, ordinal: 0), at: group.time))
         }
-        #expect(try group.send(DeleteBucket(photos)) == .bucketDeleted)
+        try expectEqual(group.send(DeleteBucket(photos)), .bucketDeleted)
     }
 
     @Test func `an owner's buckets are listed in pages, by name`() throws {
@@ -123,10 +126,10 @@ import Testing
             try group.send(create(name, owner: bob))
         }
         let first = try group.view.buckets(BucketsQuery(owner: bob, limit: 2))
-        #expect(first.map(\.name.text) == ["apple", "mango"])
+        expectEqual(first.map(\.name.text), ["apple", "mango"])
         let second = try group.view.buckets(
             BucketsQuery(owner: bob, after: first.last?.name, limit: 2))
-        #expect(second.map(\.name.text) == ["zebra"])
+        expectEqual(second.map(\.name.text), ["zebra"])
         #expect(try group.view.buckets(BucketsQuery(owner: owner("b"))).isEmpty)
     }
 
@@ -147,8 +150,8 @@ import Testing
             guard let last = page.last else { break }
             after = last.name
         }
-        #expect(seen.count == 26)
-        #expect(Set(seen) == names)
+        expectEqual(seen.count, 26)
+        expectEqual(Set(seen), names)
     }
 
     @Test func `creating an access key is idempotent, and its ID is unique`() throws {
@@ -157,47 +160,43 @@ import Testing
         try group.own([id.slot])
         let accessKey = AccessKey(id: id, owner: alice, state: .active, wrappedSecret: [1])
         let other = AccessKey(id: id, owner: bob, state: .active, wrappedSecret: [1])
-        #expect(try group.apply(operation: CreateAccessKey(accessKey)) == .accessKeyCreated)
-        #expect(try group.apply(operation: CreateAccessKey(accessKey)) == .accessKeyCreated)
-        #expect(try group.apply(operation: CreateAccessKey(other)) == .accessKeyTaken)
-        #expect(
-            try group.view.answer(AnyQuery(AccessKeyQuery(id)))
-                == .found(AnyAnswer(accessKey, to: AccessKeyQuery.self)))
-        #expect(
-            try group.view.answer(AnyQuery(AccessKeyQuery(id))).withoutSecrets
-                == .found(
-                    AnyAnswer(
-                        AccessKey(id: id, owner: alice, state: .active, wrappedSecret: []),
-                        to: AccessKeyQuery.self)))
-        #expect(try group.send(DeleteAccessKey(id)) == .accessKeyDeleted)
-        #expect(try group.view.answer(AnyQuery(AccessKeyQuery(id))) == .absent)
+        try expectEqual(group.apply(operation: CreateAccessKey(accessKey)), .accessKeyCreated)
+        try expectEqual(group.apply(operation: CreateAccessKey(accessKey)), .accessKeyCreated)
+        try expectEqual(group.apply(operation: CreateAccessKey(other)), .accessKeyTaken)
+        try expectEqual(
+            group.view.answer(AnyQuery(AccessKeyQuery(id))),
+            .found(AnyAnswer(accessKey, to: AccessKeyQuery.self)))
+        try expectEqual(
+            group.view.answer(AnyQuery(AccessKeyQuery(id))).withoutSecrets,
+            .found(
+                AnyAnswer(
+                    AccessKey(id: id, owner: alice, state: .active, wrappedSecret: []),
+                    to: AccessKeyQuery.self)))
+        try expectEqual(group.send(DeleteAccessKey(id)), .accessKeyDeleted)
+        try expectEqual(group.view.answer(AnyQuery(AccessKeyQuery(id))), .absent)
     }
 
     @Test func `an access key keeps its secret when disabled and enabled`() throws {
         let group = try CatalogGroup.withBucket()
         let id = accessKeyID("AKIDEXAMPLE")
         try group.own([id.slot])
-        #expect(
-            try group.apply(operation: SetAccessKeyState(id: id, state: .disabled))
-                == .noSuchAccessKey)
+        try expectEqual(
+            group.apply(operation: SetAccessKeyState(id: id, state: .disabled)), .noSuchAccessKey)
         let key = AccessKey(id: id, owner: alice, state: .active, wrappedSecret: [1])
         try group.apply(operation: CreateAccessKey(key))
-        #expect(
-            try group.apply(operation: SetAccessKeyState(id: id, state: .disabled))
-                == .accessKeyStateSet)
-        #expect(
-            try group.view.answer(AnyQuery(AccessKeyQuery(id)))
-                == .found(
-                    AnyAnswer(
-                        AccessKey(id: id, owner: alice, state: .disabled, wrappedSecret: [1]),
-                        to: AccessKeyQuery.self))
-        )
-        #expect(
-            try group.apply(operation: SetAccessKeyState(id: id, state: .active))
-                == .accessKeyStateSet)
-        #expect(
-            try group.view.answer(AnyQuery(AccessKeyQuery(id)))
-                == .found(AnyAnswer(key, to: AccessKeyQuery.self)))
+        try expectEqual(
+            group.apply(operation: SetAccessKeyState(id: id, state: .disabled)), .accessKeyStateSet)
+        try expectEqual(
+            group.view.answer(AnyQuery(AccessKeyQuery(id))),
+            .found(
+                AnyAnswer(
+                    AccessKey(id: id, owner: alice, state: .disabled, wrappedSecret: [1]),
+                    to: AccessKeyQuery.self)))
+        try expectEqual(
+            group.apply(operation: SetAccessKeyState(id: id, state: .active)), .accessKeyStateSet)
+        try expectEqual(
+            group.view.answer(AnyQuery(AccessKeyQuery(id))),
+            .found(AnyAnswer(key, to: AccessKeyQuery.self)))
     }
 
     @Test func `paging lists each of the group's access keys once`() throws {

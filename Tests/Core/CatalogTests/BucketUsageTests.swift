@@ -1,6 +1,7 @@
 import Catalog
 import OrderedStorage
 import Primitives
+import TestSupport
 import Testing
 
 @Suite struct BucketUsageTests {
@@ -26,7 +27,7 @@ import Testing
             for name in SlotMoveGroups.names {
                 guard let bucket = try group.view.bucket(name) else { continue }
                 let usage = try group.view.usage(of: name, ownedBy: bucket.owner)
-                #expect(try Self.sizeBytes(of: name, in: group.view) == usage.sizeBytes)
+                try expectEqual(Self.sizeBytes(of: name, in: group.view), usage.sizeBytes)
             }
         }
     }

@@ -3,6 +3,7 @@ import CatalogSupport
 import OrderedStorage
 import Placement
 import Primitives
+import TestSupport
 import Testing
 import Wire
 
@@ -44,16 +45,16 @@ import Wire
     {
         let nothing = try self.apply { $0.delete(path("missing")) }
         let tooDeep = try self.apply { $0.makeFolder(Self.deep("a", 64), createsParents: true) }
-        #expect(tooDeep.result == CommandResult(DriveOutcome.driveRefused(.tooDeep)))
-        #expect(tooDeep.rows == nothing.rows)
+        expectEqual(tooDeep.result, CommandResult(DriveOutcome.driveRefused(.tooDeep)))
+        expectEqual(tooDeep.rows, nothing.rows)
 
         let tooLarge = try self.apply { world in
             PutFiles(
                 (0..<128).map { world.file(Self.deep("a/\($0)", 63), size: 1) }, in: world.drive,
                 by: ada)
         }
-        #expect(tooLarge.result == .refused(.overBudget))
-        #expect(tooLarge.rows == nothing.rows)
+        expectEqual(tooLarge.result, .refused(.overBudget))
+        expectEqual(tooLarge.rows, nothing.rows)
     }
 
     @Test func `a rolled-back command is charged, and ends the entry after its proposal`() throws {
@@ -65,7 +66,7 @@ import Wire
         let evaluation = try group.catalog.evaluate(
             [[refused, others[0]], [others[1]]], at: group.index.next,
             clock: ClockReading(steady: group.time), maxRows: 64, reading: group.store)
-        #expect(evaluation.results.count == 2)
+        expectEqual(evaluation.results.count, 2)
         #expect((64..<CatalogLimits.rowsPerCommand).contains(evaluation.rowCounts[0]))
     }
 
@@ -77,7 +78,7 @@ import Wire
                 .answer(AnyQuery(TreeQuery(below: ItemPath(), in: world.drive, for: ada)))
                 .found(by: TreeQuery.self)?.items.count
         }
-        #expect(try count(.proceed) == 100)
+        try expectEqual(count(.proceed), 100)
         #expect((1...64).contains(try count(.finish) ?? 0))
         #expect(throws: StoreError.aborted) { try count(.abort) }
     }
@@ -86,7 +87,7 @@ import Wire
         let group = try CatalogGroup.withBucket()
         try group.apply(operation: RetainSlots(slots: photosSlots, epoch: Epoch(.max)))
         let release = ReleaseSlots(slots: photosSlots, epoch: Epoch(2))
-        #expect(try group.apply(operation: release) == .staleEpoch(Epoch(.max)))
+        try expectEqual(group.apply(operation: release), .staleEpoch(Epoch(.max)))
     }
 
     @Test func `a file with many large versions is purged in steps`() throws {
@@ -105,7 +106,7 @@ import Wire
         try world.change(PurgeItem(item, in: world.drive, by: ada))
         #expect((1..<100).contains(try world.group.manifestCount(of: world.drive)))
         try world.expireRows()
-        #expect(try world.group.manifestCount(of: world.drive) == 0)
+        try expectEqual(world.group.manifestCount(of: world.drive), 0)
     }
 
     @Test func `deleting a file never prunes folders above a session's scope`() throws {

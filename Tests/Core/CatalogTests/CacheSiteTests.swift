@@ -2,6 +2,7 @@ import Catalog
 import Placement
 import Primitives
 import Signing
+import TestSupport
 import Testing
 import Wire
 
@@ -14,6 +15,6 @@ struct CacheSiteTests {
         let record = NodeRecord(
             descriptor: NodeDescriptor(id: NodeID(6), zone: "branch"), address: "10.1.0.1:9206",
             roles: .cache, cacheSite: site)
-        #expect(try NodeRecord(decoding: record.encoded) == record)
+        try expectEqual(NodeRecord(decoding: record.encoded), record)
     }
 }

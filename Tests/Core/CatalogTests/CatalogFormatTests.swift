@@ -2,6 +2,7 @@ import Catalog
 import CatalogSupport
 import Placement
 import Primitives
+import TestSupport
 import Testing
 import Wire
 
@@ -313,16 +314,16 @@ import Wire
     @Test func `every command, result, query and answer survives a round trip`() throws {
         for operation in try Self.operations() {
             let command = Self.command(operation)
-            #expect(try CatalogCommand(decoding: command.encoded) == command)
+            try expectEqual(CatalogCommand(decoding: command.encoded), command)
         }
         for result in try Self.results + DriveSamples.results() {
-            #expect(try CommandResult(decoding: result.encoded) == result)
+            try expectEqual(CommandResult(decoding: result.encoded), result)
         }
         for query in Self.queries {
-            #expect(try AnyQuery(decoding: query.encoded) == query)
+            try expectEqual(AnyQuery(decoding: query.encoded), query)
         }
         for answer in try Self.answers() {
-            #expect(try CatalogAnswer(decoding: answer.encoded) == answer)
+            try expectEqual(CatalogAnswer(decoding: answer.encoded), answer)
         }
     }
 
@@ -333,21 +334,21 @@ import Wire
             for _ in 0..<300 {
                 let bytes = Self.mutated(sample, using: &random)
                 guard let command = try? CatalogCommand(decoding: bytes) else { continue }
-                #expect(command.encoded == bytes)
+                expectEqual(command.encoded, bytes)
             }
         }
         for sample in Self.queries.map(\.encoded) {
             for _ in 0..<100 {
                 let bytes = Self.mutated(sample, using: &random)
                 guard let query = try? AnyQuery(decoding: bytes) else { continue }
-                #expect(query.encoded == bytes)
+                expectEqual(query.encoded, bytes)
             }
         }
         for sample in try Self.answers().map(\.encoded) where sample.count < 1_000 {
             for _ in 0..<100 {
                 let bytes = Self.mutated(sample, using: &random)
                 guard let answer = try? CatalogAnswer(decoding: bytes) else { continue }
-                #expect(answer.encoded == bytes)
+                expectEqual(answer.encoded, bytes)
             }
         }
         for _ in 0..<2_000 {
@@ -383,14 +384,14 @@ import Wire
         (String(repeating: "a", count: 64), false), ("a.-b", true),
     ])
     func `a bucket's name follows the rules of S3`(text: String, isValid: Bool) {
-        #expect((BucketName(text) != nil) == isValid)
+        expectEqual((BucketName(text) != nil), isValid)
     }
 
     @Test func `a key is one to 1,024 bytes of UTF-8 and differs by its bytes`() {
-        #expect(ObjectKey("") == nil)
+        expectNil(ObjectKey(""))
         #expect(ObjectKey(String(repeating: "é", count: 512)) != nil)
-        #expect(ObjectKey(String(repeating: "é", count: 513)) == nil)
-        #expect(ObjectKey(utf8: [0xc3]) == nil)
+        expectNil(ObjectKey(String(repeating: "é", count: 513)))
+        expectNil(ObjectKey(utf8: [0xc3]))
         #expect(key("e\u{301}") != key("\u{e9}"))
     }
 

@@ -3,6 +3,7 @@ import CatalogSupport
 import OrderedStorage
 import Placement
 import Primitives
+import TestSupport
 import Testing
 import Wire
 
@@ -24,7 +25,7 @@ final class CatalogGroup {
         let group = CatalogGroup()
         try group.own([photos.slot])
         try group.open(client)
-        #expect(try group.send(create(photos)) == .bucketCreated)
+        try expectEqual(group.send(create(photos)), .bucketCreated)
         return group
     }
 
@@ -177,7 +178,7 @@ extension CatalogGroup {
         try self.apply(operation: AnyCommand(authorized))
         try self.apply(operation: ConfirmDeletions(node: store, chunks: [key]))
         self.pass(CatalogLimits.tombstoneLifetime)
-        #expect(try self.apply(operation: ForgetChunks([key])) == .chunks([.done]))
+        try expectEqual(self.apply(operation: ForgetChunks([key])), .chunks([.done]))
         // The previous command stream has expired.
         try self.open(client)
     }

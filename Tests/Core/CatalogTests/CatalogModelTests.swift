@@ -3,6 +3,7 @@ import CatalogSupport
 import OrderedStorage
 import Placement
 import Primitives
+import TestSupport
 import Testing
 import Wire
 
@@ -40,7 +41,7 @@ import Wire
             for (position, result) in applied.results.enumerated() {
                 let command = commands[position]
                 if let repeated = repeated[position] {
-                    #expect(result == repeated)
+                    expectEqual(result, repeated)
                     continue
                 }
                 sent.append((command, result))
@@ -48,7 +49,7 @@ import Wire
                     command.operation,
                     as: VersionID(index: group.index, ordinal: position),
                     at: applied.position.time)
-                #expect(result == expected, "\(command.operation)")
+                expectEqual(result, expected, "\(command.operation)")
             }
             if round % 5 == 0 { expiredCount += try self.expire(group, &model) }
             if round % 20 == 0 { try self.compare(group, with: model) }
@@ -113,14 +114,14 @@ import Wire
         try group.sweep()
         for bucket in self.names {
             let present = try group.view.bucket(bucket)
-            #expect(present?.owner == model.buckets[bucket]?.owner)
-            #expect(present?.version == model.buckets[bucket]?.version)
+            expectEqual(present?.owner, model.buckets[bucket]?.owner)
+            expectEqual(present?.version, model.buckets[bucket]?.version)
             try self.compareObjects(of: bucket, group, with: model)
             try self.compareVersions(of: bucket, group, with: model)
             try self.compareUploads(of: bucket, group, with: model)
             try self.compareChunks(of: bucket, group, with: model)
         }
-        #expect(try group.recount(ReferenceSums()).differing == [])
+        try expectEqual(group.recount(ReferenceSums()).differing, [])
     }
 
     private func compareObjects(
@@ -128,16 +129,16 @@ import Wire
     ) throws {
         let objects = model.objects[bucket, default: [:]]
         let listed = try group.view.objects(ListObjects(bucket: bucket)).entries
-        #expect(listed.map(\.key) == objects.keys.sorted())
+        expectEqual(listed.map(\.key), objects.keys.sorted())
         for object in listed {
             let head = unwrap(try group.view.head(object.key, in: bucket))
             let expected = unwrap(objects[object.key])
-            #expect(head.etag == expected.tag)
-            #expect(head.version == expected.version)
-            #expect(head.sealedFor == model.buckets[bucket]?.version)
+            expectEqual(head.etag, expected.tag)
+            expectEqual(head.version, expected.version)
+            expectEqual(head.sealedFor, model.buckets[bucket]?.version)
             let chunks = try group.chunks(of: head.manifest, in: bucket)
-            #expect(chunks == model.contents[expected.content])
-            #expect(head.size == chunks.reduce(0) { $0 + UInt64($1.plainLength) })
+            expectEqual(chunks, model.contents[expected.content])
+            expectEqual(head.size, chunks.reduce(0) { $0 + UInt64($1.plainLength) })
         }
     }
 
@@ -162,18 +163,18 @@ import Wire
             guard let next = page.next else { break }
             start = next
         }
-        #expect(found.map { VersionName(of: $0.id) } == expected.map(\.name))
-        #expect(found.filter(\.isLatest).map { VersionName(of: $0.id) } == latest)
+        expectEqual(found.map { VersionName(of: $0.id) }, expected.map(\.name))
+        expectEqual(found.filter(\.isLatest).map { VersionName(of: $0.id) }, latest)
         for (listed, older) in zip(found, expected) {
             let version = try group.view.version(older.name, of: listed.key, in: bucket)
-            #expect(version?.id == listed.id)
+            expectEqual(version?.id, listed.id)
             guard case .object(let object) = older, case .object(let head) = version else {
                 #expect(version == nil || older.isDeleteMarker)
                 continue
             }
-            #expect(head.etag == object.tag)
+            expectEqual(head.etag, object.tag)
             let chunks = try group.chunks(of: head.manifest, in: bucket)
-            #expect(chunks == model.contents[object.content])
+            expectEqual(chunks, model.contents[object.content])
         }
     }
 
@@ -185,15 +186,15 @@ import Wire
             .map { (key: $0.value.key, id: $0.key.id) }
             .sorted { ($0.key, $0.id) < ($1.key, $1.id) }
         let listed = try group.view.uploads(ListUploads(bucket: bucket)).entries
-        #expect(listed.map(\.key) == shown.map(\.key))
-        #expect(listed.map(\.id) == shown.map(\.id))
+        expectEqual(listed.map(\.key), shown.map(\.key))
+        expectEqual(listed.map(\.id), shown.map(\.id))
         for (name, upload) in open {
             let page = unwrap(try group.view.parts(of: name, after: nil, limit: 100))
-            #expect(page.revision == upload.revision)
-            #expect(page.parts.map(\.number) == upload.parts.keys.sorted())
+            expectEqual(page.revision, upload.revision)
+            expectEqual(page.parts.map(\.number), upload.parts.keys.sorted())
             for part in page.parts {
-                #expect(part.etag == upload.parts[part.number]?.tag)
-                #expect(part.size == upload.parts[part.number]?.size)
+                expectEqual(part.etag, upload.parts[part.number]?.tag)
+                expectEqual(part.size, upload.parts[part.number]?.size)
             }
         }
     }
@@ -209,7 +210,7 @@ import Wire
             #expect((row != nil) == (model.chunks[bucket.slot]?[name] != nil))
             switch row?.lifecycle {
             case nil, .referenced: break
-            case .unreferenced: #expect(row?.references == 0)
+            case .unreferenced: expectEqual(row?.references, 0)
             case .markedForDeletion, .authorized, .deleted:
                 Issue.record("\(name) was marked for deletion")
             }
@@ -235,7 +236,7 @@ import Wire
         for commands in [
             adoptions.map { CatalogCommand($0) },
             streams.map { CatalogCommand(OpenCommandStream($0)) },
-        ] { #expect(try first.apply(commands) == second.apply(commands)) }
+        ] { try expectEqual(first.apply(commands), second.apply(commands)) }
         for round in 0..<200 {
             let commands = (0..<10).map { position in
                 let sequence = 2 << 20 + UInt64(round * 10 + position)
@@ -247,7 +248,7 @@ import Wire
             }
             let clock = Timestamp(milliseconds: Int64(2_000_000 + round * 7_000))
             let one = try first.apply(commands, at: clock)
-            #expect(try second.apply(commands, at: clock) == one)
+            try expectEqual(second.apply(commands, at: clock), one)
             for (position, command) in commands.enumerated() {
                 _ = model.apply(
                     command.operation,

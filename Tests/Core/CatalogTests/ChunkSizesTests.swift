@@ -1,5 +1,6 @@
 import Catalog
 import Primitives
+import TestSupport
 import Testing
 
 @Suite struct ChunkSizesTests {
@@ -18,6 +19,6 @@ import Testing
             try group.view.answer(AnyQuery(query)).found(by: ChunkSizesQuery.self))
         let ratios = [Double(sizes.totalBytes) / 550_000, Double(sizes.largeBytes) / 500_000]
         for ratio in ratios { #expect(abs(ratio - 1) <= tolerance) }
-        #expect(sizes.next == nil)
+        expectNil(sizes.next)
     }
 }

@@ -1,6 +1,7 @@
 import Catalog
 import OrderedStorage
 import Primitives
+import TestSupport
 import Testing
 
 /// What others may hold in `ada`'s drive of 100 bytes, where `bob` and `eve` manage `in`.
@@ -39,20 +40,20 @@ import Testing
     }
 
     @Test func `an editor's uploads use up only their own limit`() throws {
-        #expect(try self.open(201, by: Subject(self.bob)) == CatalogLimits.claimsPerUser)
-        #expect(try self.open(by: Subject(self.eve)) == 1)
-        #expect(try self.open(by: Subject(ada)) == 1)
+        try expectEqual(self.open(201, by: Subject(self.bob)), CatalogLimits.claimsPerUser)
+        try expectEqual(self.open(by: Subject(self.eve)), 1)
+        try expectEqual(self.open(by: Subject(ada)), 1)
         try self.grant(nil, to: self.bob)
-        #expect(try self.holders() == [self.eve, ada])
+        try expectEqual(self.holders(), [self.eve, ada])
     }
 
     @Test func `a link's uploads use up neither another link's limit nor its creator's`() throws {
         var visitor = Subject(ada)
         visitor.scope = AccessScope(.uploader, on: DriveItem(self.folder, in: ada.drive))
-        #expect(try self.open(101, by: visitor, link: 1) == 100)
-        #expect(try self.open(101, by: visitor, link: 2) == 100)
-        #expect(try self.open(by: visitor, link: 3) == 0)
-        #expect(try self.open(by: Subject(ada)) == 1)
+        try expectEqual(self.open(101, by: visitor, link: 1), 100)
+        try expectEqual(self.open(101, by: visitor, link: 2), 100)
+        try expectEqual(self.open(by: visitor, link: 3), 0)
+        try expectEqual(self.open(by: Subject(ada)), 1)
     }
 
     @Test func `announced uploads leave the owner half of the free space`() throws {
@@ -71,7 +72,7 @@ import Testing
         try self.open(size: 10, by: member)
         try self.open(size: 1, by: Subject(ada))
         try self.world.send(RevokeClaims(of: member.user, in: ada.drive, keeping: member.teams))
-        #expect(try self.world.group.drive(ada.drive)?.reservedBytes == 11)
+        try expectEqual(self.world.group.drive(ada.drive)?.reservedBytes, 11)
         switch ending {
         case .revoked: try self.grant(nil, to: crew)
         case .demoted: try self.grant(.viewer, to: crew)
@@ -82,8 +83,8 @@ import Testing
             try self.world.change(self.world.delete(path("in")))
             try self.world.change(PurgeItem(self.folder, in: ada.drive, by: ada))
         }
-        #expect(try self.holders() == [ada])
-        #expect(try self.world.group.drive(ada.drive)?.reservedBytes == 1)
+        try expectEqual(self.holders(), [ada])
+        try expectEqual(self.world.group.drive(ada.drive)?.reservedBytes, 1)
     }
 
     @Test func `a manager can take only half of an item's links`() throws {
@@ -91,7 +92,7 @@ import Testing
             CreateShareLink(UsersTests.token(number), to: path("in"), in: ada.drive, by: name)
         }
         for number: UInt8 in 0..<50 { try self.world.change(create(number, by: self.bob)) }
-        #expect(try self.world.send(create(50, by: self.bob)) == .driveRefused(.limitReached))
+        try expectEqual(self.world.send(create(50, by: self.bob)), .driveRefused(.limitReached))
         try self.world.change(create(50, by: self.eve))
     }
 
@@ -119,7 +120,7 @@ import Testing
         query.selection = selection
         let meter = MeteredReader(over: self.world.group.store)
         meter.remainingRows = 2 * count + 1
-        #expect(try query.answer(from: CatalogView(meter)).found?.count == count)
+        try expectEqual(query.answer(from: CatalogView(meter)).found?.count, count)
     }
 
     @Test func `a flood of shares doesn't push out another sender's notification`() throws {

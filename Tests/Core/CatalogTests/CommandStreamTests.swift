@@ -2,6 +2,7 @@ import Catalog
 import CatalogSupport
 import OrderedStorage
 import Primitives
+import TestSupport
 import Testing
 
 @Suite struct CommandStreamTests {
@@ -12,27 +13,29 @@ import Testing
         let version = try group.view.head(key("a"), in: photos)?.version
         try group.send(put("b"))
         let again = try group.apply([command])
-        #expect(again.results == first.results)
-        #expect(try group.view.head(key("a"), in: photos)?.version == version)
+        expectEqual(again.results, first.results)
+        try expectEqual(group.view.head(key("a"), in: photos)?.version, version)
         #expect(again.invalidations.isEmpty)
         // Only the applied position is written.
-        #expect(again.batch.changes.count == 1)
+        expectEqual(again.batch.changes.count, 1)
     }
 
     @Test func `a command twice in one entry is applied once`() throws {
         let group = try CatalogGroup.withBucket()
         let command = group.command(put("a", if: .absent))
         let results = try group.apply([command, command]).results
-        #expect(results.count == 2)
-        #expect(results.first == results.last)
+        expectEqual(results.count, 2)
+        expectEqual(results.first, results.last)
     }
 
     @Test func `a duplicate of a refused command is refused even if it would now succeed`() throws {
         let group = try CatalogGroup.withBucket()
         let command = group.command(put("a", if: .present))
-        #expect(try group.apply([command]).results == [CommandResult(CopyObject.Outcome.noSuchKey)])
+        try expectEqual(
+            group.apply([command]).results, [CommandResult(CopyObject.Outcome.noSuchKey)])
         try group.send(put("a"))
-        #expect(try group.apply([command]).results == [CommandResult(CopyObject.Outcome.noSuchKey)])
+        try expectEqual(
+            group.apply([command]).results, [CommandResult(CopyObject.Outcome.noSuchKey)])
     }
 
     @Test func `a duplicate is recognized after the slot has moved`() throws {
@@ -40,8 +43,8 @@ import Testing
         let command = group.command(put("a"))
         let first = try group.apply([command]).results
         try group.apply(operation: ReleaseSlots(slots: photosSlots, epoch: Epoch(2)))
-        #expect(try group.apply([command]).results == first)
-        #expect(try group.send(put("b")) == .refused(.slotNotOwned(Epoch(2))))
+        try expectEqual(group.apply([command]).results, first)
+        try expectEqual(group.send(put("b")), .refused(.slotNotOwned(Epoch(2))))
     }
 
     @Test func `a client without a stream is refused`() throws {
@@ -49,16 +52,16 @@ import Testing
         let identity = CommandIdentity(
             stream: CommandStreamID(99), sequence: 1 << 20, firstUnacknowledged: 1 << 20)
         let command = CatalogCommand(identity: identity, put("a"))
-        #expect(try group.apply([command]).results == [.refused(.streamUnknown)])
-        #expect(try group.view.head(key("a"), in: photos) == nil)
+        try expectEqual(group.apply([command]).results, [.refused(.streamUnknown)])
+        try expectNil(group.view.head(key("a"), in: photos))
     }
 
     @Test func `a late duplicate of an acknowledged command isn't applied`() throws {
         let group = try CatalogGroup.withBucket()
         let late = group.command(put("a", tag: "old"))
         try group.send(put("a", tag: "new"))
-        #expect(try group.apply([late]).results == [.refused(.streamUnknown)])
-        #expect(try group.view.head(key("a"), in: photos)?.etag == tag("new"))
+        try expectEqual(group.apply([late]).results, [.refused(.streamUnknown)])
+        try expectEqual(group.view.head(key("a"), in: photos)?.etag, tag("new"))
     }
 
     @Test func `the window holds 1,024 results and no more`() throws {
@@ -66,9 +69,9 @@ import Testing
         let first = group.command(put("a"))
         let result = try group.apply([first]).results
         for _ in 0..<1_023 { try group.send(put("b")) }
-        #expect(try group.apply([first]).results == result)
+        try expectEqual(group.apply([first]).results, result)
         try group.send(put("b"))
-        #expect(try group.apply([first]).results == [.refused(.streamUnknown)])
+        try expectEqual(group.apply([first]).results, [.refused(.streamUnknown)])
     }
 
     @Test func `reordered commands are each applied once`() throws {
@@ -99,9 +102,9 @@ import Testing
         let group = try CatalogGroup.withBucket()
         let late = group.command(put("a", tag: "late"))
         group.pass(.seconds(3_601))
-        #expect(try group.send(put("b")) == .refused(.streamUnknown))
+        try expectEqual(group.send(put("b")), .refused(.streamUnknown))
         try group.open(client)
-        #expect(try group.apply([late]).results == [.refused(.streamUnknown)])
+        try expectEqual(group.apply([late]).results, [.refused(.streamUnknown)])
         guard case .stored = try group.send(put("b"))?.read(as: PutObject.Outcome.self) else {
             Issue.record("the new stream does not work")
             return
@@ -112,29 +115,29 @@ import Testing
         let group = try CatalogGroup.withBucket()
         for _ in 0..<10 {
             group.pass(.seconds(1_800))
-            #expect(try group.send(delete("a")) == .objectDeleted(existed: false))
+            try expectEqual(group.send(delete("a")), .objectDeleted(existed: false))
         }
-        #expect(try group.view.streamCount() == 1)
+        try expectEqual(group.view.streamCount(), 1)
     }
 
     @Test func `opening a stream twice returns the same result`() throws {
         let group = CatalogGroup()
         let first = try group.apply(operation: OpenCommandStream(client))
-        #expect(try group.apply(operation: OpenCommandStream(client)) == first)
-        #expect(try group.view.streamCount() == 1)
+        try expectEqual(group.apply(operation: OpenCommandStream(client)), first)
+        try expectEqual(group.view.streamCount(), 1)
     }
 
     @Test func `expired streams are swept as others open`() throws {
         let group = CatalogGroup()
         for number in 1...40 { try group.open(CommandStreamID(UInt64(number))) }
-        #expect(try group.view.streamCount() == 40)
+        try expectEqual(group.view.streamCount(), 40)
         group.pass(.seconds(3_601))
         try group.open(CommandStreamID(100))
-        #expect(try group.view.streamCount() == 25)
+        try expectEqual(group.view.streamCount(), 25)
         try group.open(CommandStreamID(101))
         try group.open(CommandStreamID(102))
-        #expect(try group.view.streamCount() == 3)
-        #expect(try group.view.stream(CommandStreamID(1)) == nil)
+        try expectEqual(group.view.streamCount(), 3)
+        try expectNil(group.view.stream(CommandStreamID(1)))
     }
 
     @Test func `a full group evicts the least recently used stream`() throws {
@@ -147,10 +150,10 @@ import Testing
             group.pass(.milliseconds(1))
             try group.apply(Array(opening[start..<start + 4_096]))
         }
-        #expect(try group.view.streamCount() == limit)
+        try expectEqual(group.view.streamCount(), limit)
         try group.open(CommandStreamID(limit + 1))
-        #expect(try group.view.streamCount() == limit)
-        #expect(try group.view.stream(CommandStreamID(1)) == nil)
+        try expectEqual(group.view.streamCount(), limit)
+        try expectNil(group.view.stream(CommandStreamID(1)))
         #expect(try group.view.stream(CommandStreamID(2)) != nil)
     }
 
@@ -166,7 +169,7 @@ import Testing
         let identity = CommandIdentity(
             stream: client, sequence: number, firstUnacknowledged: number, nonce: 1)
         let other = CatalogCommand(identity: identity, delete(name))
-        #expect(try group.apply([other, first]).results == [.refused(.streamUnknown)] + result)
+        try expectEqual(group.apply([other, first]).results, [.refused(.streamUnknown)] + result)
         #expect(try group.view.head(key(name), in: photos) != nil)
     }
 }

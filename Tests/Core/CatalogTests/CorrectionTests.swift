@@ -2,6 +2,7 @@ import Catalog
 import OrderedStorage
 import Placement
 import Primitives
+import TestSupport
 import Testing
 
 /// Tests the correction of wrong reference counts.
@@ -24,16 +25,16 @@ import Testing
         let group = try CatalogGroup.withBucket()
         try group.send(put("a", chunks: [chunk(1)]))
         let recounted = group.index
-        #expect(
-            try self.correct(group, by: 2, asOf: recounted)
-                == CommandResult(ChunkOutcome.chunks([.done])))
-        #expect(
-            try self.correct(group, by: 2, asOf: recounted)
-                == CommandResult(ChunkOutcome.chunks([.outdated])))
-        #expect(try self.lifecycle(group) == .referenced(3))
+        try expectEqual(
+            self.correct(group, by: 2, asOf: recounted), CommandResult(ChunkOutcome.chunks([.done]))
+        )
+        try expectEqual(
+            self.correct(group, by: 2, asOf: recounted),
+            CommandResult(ChunkOutcome.chunks([.outdated])))
+        try expectEqual(self.lifecycle(group), .referenced(3))
         // A later recount has seen the first correction.
-        #expect(try self.correct(group, by: -1) == CommandResult(ChunkOutcome.chunks([.done])))
-        #expect(try self.lifecycle(group) == .referenced(2))
+        try expectEqual(self.correct(group, by: -1), CommandResult(ChunkOutcome.chunks([.done])))
+        try expectEqual(self.lifecycle(group), .referenced(2))
     }
 
     @Test func `a correction commutes with changes made since the recount`() throws {
@@ -42,20 +43,19 @@ import Testing
         let recounted = group.index
         try group.send(put("b", chunks: [chunk(1)]))
         try self.correct(group, by: 1, asOf: recounted)
-        #expect(try self.lifecycle(group) == .referenced(3))
+        try expectEqual(self.lifecycle(group), .referenced(3))
     }
 
     @Test func `a chunk corrected to zero references is queued as unreferenced`() throws {
         let group = try CatalogGroup.withBucket()
         try group.send(put("a", chunks: [chunk(1)]))
-        #expect(try self.correct(group, by: -1) == CommandResult(ChunkOutcome.chunks([.done])))
-        #expect(
-            try self.lifecycle(group)
-                == .unreferenced(.init(index: group.index, time: group.time)))
-        #expect(
-            try group.view.oldest(in: .unreferenced, through: group.time, limit: 1)
-                == [chunkKey(1)])
-        #expect(try self.correct(group, by: -1) == CommandResult(ChunkOutcome.chunks([.outdated])))
+        try expectEqual(self.correct(group, by: -1), CommandResult(ChunkOutcome.chunks([.done])))
+        try expectEqual(
+            self.lifecycle(group), .unreferenced(.init(index: group.index, time: group.time)))
+        try expectEqual(
+            group.view.oldest(in: .unreferenced, through: group.time, limit: 1), [chunkKey(1)])
+        try expectEqual(
+            self.correct(group, by: -1), CommandResult(ChunkOutcome.chunks([.outdated])))
     }
 
     @Test func `an object can be deleted even if its chunk's count is already zero`() throws {
@@ -64,17 +64,17 @@ import Testing
         try self.correct(group, by: -3)
         let gone = try self.lifecycle(group)
         group.pass(.seconds(1))
-        #expect(try group.send(delete("a")) == .objectDeleted(existed: true))
-        #expect(try self.lifecycle(group) == gone)
+        try expectEqual(group.send(delete("a")), .objectDeleted(existed: true))
+        try expectEqual(self.lifecycle(group), gone)
         try group.apply(operation: MarkChunksForDeletion(chunks: [chunkKey(1)]))
         let marked = try self.lifecycle(group)
-        #expect(try group.send(delete("b")) == .objectDeleted(existed: true))
-        #expect(try self.lifecycle(group) == marked)
+        try expectEqual(group.send(delete("b")), .objectDeleted(existed: true))
+        try expectEqual(self.lifecycle(group), marked)
         try group.deleteAndForget(1)
-        #expect(try group.send(delete("c")) == .objectDeleted(existed: true))
-        #expect(try self.lifecycle(group) == nil)
+        try expectEqual(group.send(delete("c")), .objectDeleted(existed: true))
+        try expectNil(self.lifecycle(group))
         for queue in ChunkQueue.allCases {
-            #expect(try group.view.oldest(in: queue, through: group.time, limit: 1) == [])
+            try expectEqual(group.view.oldest(in: queue, through: group.time, limit: 1), [])
         }
     }
 
@@ -84,11 +84,11 @@ import Testing
         var loss = WriteBatch()
         loss.delete(CatalogFamilies.manifests, in: .all)
         try group.store.write(loss, .unlogged)
-        #expect(try group.send(delete("a")) == .objectDeleted(existed: true))
-        #expect(try group.view.head(key("a"), in: photos) == nil)
+        try expectEqual(group.send(delete("a")), .objectDeleted(existed: true))
+        try expectNil(group.view.head(key("a"), in: photos))
         // The remaining error is left for the recount to find.
-        #expect(try self.lifecycle(group) == .referenced(1))
-        #expect(try self.correct(group, by: -1) == CommandResult(ChunkOutcome.chunks([.done])))
+        try expectEqual(self.lifecycle(group), .referenced(1))
+        try expectEqual(self.correct(group, by: -1), CommandResult(ChunkOutcome.chunks([.done])))
     }
 
     @Test func `a chunk marked for deletion because of a wrong count is restored`() throws {
@@ -96,9 +96,10 @@ import Testing
         try group.send(put("a", chunks: [chunk(1)]))
         try self.correct(group, by: -1)
         try group.apply(operation: MarkChunksForDeletion(chunks: [chunkKey(1)]))
-        #expect(try self.correct(group, by: 1) == CommandResult(ChunkOutcome.chunks([.done])))
-        #expect(try self.lifecycle(group) == .referenced(1))
-        #expect(try group.view.oldest(in: .markedForDeletion, through: group.time, limit: 1) == [])
+        try expectEqual(self.correct(group, by: 1), CommandResult(ChunkOutcome.chunks([.done])))
+        try expectEqual(self.lifecycle(group), .referenced(1))
+        try expectEqual(
+            group.view.oldest(in: .markedForDeletion, through: group.time, limit: 1), [])
     }
 
     @Test func `a correction recreates the missing row of a referenced chunk`() throws {
@@ -107,10 +108,10 @@ import Testing
         // The holders are unknown, so the leader must check the homes.
         var repair = ChunkRepair(since: group.time)
         repair.isUnplaced = true
-        #expect(
-            try group.view.chunk(chunk(1).name, in: photos.slot)
-                == ChunkRow(
-                    lifecycle: .referenced(2), sealedLength: 116, holders: [], repair: repair,
-                    corrected: group.index))
+        try expectEqual(
+            group.view.chunk(chunk(1).name, in: photos.slot),
+            ChunkRow(
+                lifecycle: .referenced(2), sealedLength: 116, holders: [], repair: repair,
+                corrected: group.index))
     }
 }

@@ -1,6 +1,7 @@
 import Catalog
 import OrderedStorage
 import Primitives
+import TestSupport
 import Testing
 import Wire
 
@@ -15,17 +16,17 @@ import Wire
 
     @Test func `CORS rules replace earlier ones and are deleted with the bucket`() throws {
         let group = try CatalogGroup.withBucket()
-        #expect(try group.view.bucket(photos)?.crossOrigin == [])
-        #expect(try group.send(Self.set([Self.rule])) == .bucketConfigured)
-        #expect(try group.view.bucket(photos)?.crossOrigin == [Self.rule])
+        try expectEqual(group.view.bucket(photos)?.crossOrigin, [])
+        try expectEqual(group.send(Self.set([Self.rule])), .bucketConfigured)
+        try expectEqual(group.view.bucket(photos)?.crossOrigin, [Self.rule])
         let other = CrossOriginRule(origins: ["*"], methods: ["GET"])
-        #expect(try group.send(Self.set([other])) == .bucketConfigured)
-        #expect(try group.view.bucket(photos)?.crossOrigin == [other])
+        try expectEqual(group.send(Self.set([other])), .bucketConfigured)
+        try expectEqual(group.view.bucket(photos)?.crossOrigin, [other])
 
         try group.send(DeleteBucket(photos))
-        #expect(try group.send(Self.set([other])) == .noSuchBucket)
+        try expectEqual(group.send(Self.set([other])), .noSuchBucket)
         try group.send(create(photos))
-        #expect(try group.view.bucket(photos)?.crossOrigin == [])
+        try expectEqual(group.view.bucket(photos)?.crossOrigin, [])
     }
 
     @Test func `revoking URLs and setting CORS rules don't affect each other`() throws {
@@ -33,9 +34,9 @@ import Wire
         try group.send(Self.set([Self.rule]))
         try group.send(RaiseURLEpoch(of: photos))
         let revocations = try group.view.bucket(photos)?.revocations
-        #expect(try group.view.bucket(photos)?.crossOrigin == [Self.rule])
+        try expectEqual(group.view.bucket(photos)?.crossOrigin, [Self.rule])
         try group.send(Self.set([]))
-        #expect(try group.view.bucket(photos)?.revocations == revocations)
+        try expectEqual(group.view.bucket(photos)?.revocations, revocations)
     }
 
     @Test func `oversized rules are refused`() throws {
@@ -46,8 +47,8 @@ import Wire
         for rules in [[wide], many] { #expect(!CrossOriginRule.areWithinLimits(rules)) }
         #expect(throws: FormatError.self) { try ConfigureBucket(decoding: Self.set(many).encoded) }
         let group = try CatalogGroup.withBucket()
-        #expect(try group.send(Self.set([wide])) == .bucketRefused(.settingsTooLarge))
-        #expect(try group.view.bucket(photos)?.crossOrigin == [])
+        try expectEqual(group.send(Self.set([wide])), .bucketRefused(.settingsTooLarge))
+        try expectEqual(group.view.bucket(photos)?.crossOrigin, [])
         #expect(CrossOriginRule.areWithinLimits([Self.rule]))
     }
 

@@ -3,6 +3,7 @@ import CatalogSupport
 import OrderedStorage
 import Placement
 import Primitives
+import TestSupport
 import Testing
 
 /// Interleaves random writes with random marking, deletions and unreliable stores. Whatever is
@@ -131,7 +132,7 @@ import Testing
     private func check(_ group: CatalogGroup, _ deleted: Set<ChunkKey>) throws {
         let census = try group.recount(Census())
         #expect(census.named.isDisjoint(with: deleted))
-        #expect(try group.recount(ReferenceSums()).differing == [])
+        try expectEqual(group.recount(ReferenceSums()).differing, [])
         var told: [NodeID: Set<ChunkKey>] = [:]
         for (key, row) in census.rows {
             #expect(census.named.contains(key) == (row.references > 0), "\(key)")
@@ -149,7 +150,7 @@ import Testing
                 Issue.record("no page")
                 return
             }
-            #expect(Set(page.chunks) == told[node, default: []])
+            expectEqual(Set(page.chunks), told[node, default: []])
         }
         try self.checkQueues(group, census)
     }
@@ -170,8 +171,8 @@ import Testing
                 }
             }
             let queued = try group.view.oldest(in: queue, through: group.time, limit: 10_000)
-            #expect(queued.count == waiting.count)
-            #expect(Set(queued) == Set(waiting.keys))
+            expectEqual(queued.count, waiting.count)
+            expectEqual(Set(queued), Set(waiting.keys))
         }
     }
 }

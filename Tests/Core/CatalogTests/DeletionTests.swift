@@ -2,6 +2,7 @@ import Catalog
 import OrderedStorage
 import Placement
 import Primitives
+import TestSupport
 import Testing
 
 @Suite struct DeletionTests {
@@ -56,15 +57,15 @@ import Testing
         let marked = try self.lifecycle(group)
         group.pass(Self.grace)
         try group.apply(operation: SetBackupHold(.acquire, holder: 1))
-        #expect(try group.apply(operation: Self.authorize(1)) == .chunks([.tooEarly]))
-        #expect(try self.lifecycle(group) == marked)
+        try expectEqual(group.apply(operation: Self.authorize(1)), .chunks([.tooEarly]))
+        try expectEqual(self.lifecycle(group), marked)
 
         if isReleased {
             try group.apply(operation: SetBackupHold(.release, holder: 1))
         } else {
             group.pass(BackupHold.lifetime)
         }
-        #expect(try group.apply(operation: Self.authorize(1)) == .chunks([.done]))
+        try expectEqual(group.apply(operation: Self.authorize(1)), .chunks([.done]))
     }
 
     private func lifecycle(_ group: CatalogGroup) throws -> ChunkLifecycle? {
@@ -124,7 +125,7 @@ import Testing
                     asOf: group.index,
                     chunks: [.init(key: chunkKey(1), delta: 1, sealedLength: 116)])
             }
-        #expect(try group.verdicts(of: operation) == [verdict])
+        try expectEqual(group.verdicts(of: operation), [verdict])
     }
 
     @Test(arguments: ["absent", "referenced", "unreferenced", "marked", "authorized", "deleted"])
@@ -134,34 +135,34 @@ import Testing
         let before = try self.lifecycle(group)
         let result = try group.send(put("b", chunks: [chunk(2), chunk(1)]))
         if ["absent", "referenced", "unreferenced"].contains(stage) {
-            #expect(
-                result
-                    == CommandResult(
-                        CopyObject.Outcome.stored(
-                            unwrap(try group.view.head(key("b"), in: photos)).version,
-                            at: group.time)))
-            #expect(try self.lifecycle(group) == .referenced(stage == "referenced" ? 2 : 1))
+            expectEqual(
+                result,
+                CommandResult(
+                    CopyObject.Outcome.stored(
+                        unwrap(try group.view.head(key("b"), in: photos)).version,
+                        at: group.time)))
+            try expectEqual(self.lifecycle(group), .referenced(stage == "referenced" ? 2 : 1))
         } else {
-            #expect(
-                result == CommandResult(PutObject.Outcome.chunkMarkedForDeletion(chunk(1).name)))
+            expectEqual(
+                result, CommandResult(PutObject.Outcome.chunkMarkedForDeletion(chunk(1).name)))
             // The whole command is refused: the other chunk has no row either.
-            #expect(try self.lifecycle(group) == before)
-            #expect(try group.view.chunk(chunk(2).name, in: photos.slot) == nil)
-            #expect(try group.view.head(key("b"), in: photos) == nil)
+            try expectEqual(self.lifecycle(group), before)
+            try expectNil(group.view.chunk(chunk(2).name, in: photos.slot))
+            try expectNil(group.view.head(key("b"), in: photos))
         }
     }
 
     @Test func `every possible holder is instructed, but only after the grace period`() throws {
         let group = try Self.group(.marked)
         group.pass(Self.grace - .milliseconds(1))
-        #expect(try group.apply(operation: Self.authorize(1)) == .chunks([.tooEarly]))
-        #expect(try self.deletions(NodeID(1), group) == [])
+        try expectEqual(group.apply(operation: Self.authorize(1)), .chunks([.tooEarly]))
+        try expectEqual(self.deletions(NodeID(1), group), [])
         group.pass(.milliseconds(1))
-        #expect(try group.apply(operation: Self.authorize(1)) == .chunks([.done]))
+        try expectEqual(group.apply(operation: Self.authorize(1)), .chunks([.done]))
         for node in Self.homes + [NodeID(5)] {
-            #expect(try self.deletions(node, group) == [chunkKey(1)])
+            try expectEqual(self.deletions(node, group), [chunkKey(1)])
         }
-        #expect(try self.deletions(NodeID(4), group) == [])
+        try expectEqual(self.deletions(NodeID(4), group), [])
     }
 
     @Test func `the last confirmation leaves a tombstone for one day`()
@@ -171,20 +172,20 @@ import Testing
         for node in [3, 1, 5].map({ NodeID($0) }) {
             try group.apply(operation: Self.confirm(1, by: node))
         }
-        #expect(try self.lifecycle(group) == .authorized([NodeID(2)]))
-        #expect(try self.deletions(NodeID(1), group) == [])
+        try expectEqual(self.lifecycle(group), .authorized([NodeID(2)]))
+        try expectEqual(self.deletions(NodeID(1), group), [])
         try group.apply(operation: Self.confirm(1, by: NodeID(2)))
-        #expect(try self.lifecycle(group) == .deleted(at: group.time))
+        try expectEqual(self.lifecycle(group), .deleted(at: group.time))
 
         group.pass(.seconds(86_399))
-        #expect(try group.apply(operation: ForgetChunks([chunkKey(1)])) == .chunks([.tooEarly]))
+        try expectEqual(group.apply(operation: ForgetChunks([chunkKey(1)])), .chunks([.tooEarly]))
         group.pass(.seconds(1))
         let due = try group.view.oldest(in: .deleted, through: group.time, limit: 10)
-        #expect(due == [chunkKey(1)])
-        #expect(try group.apply(operation: ForgetChunks(due)) == .chunks([.done]))
-        #expect(try self.lifecycle(group) == nil)
+        expectEqual(due, [chunkKey(1)])
+        try expectEqual(group.apply(operation: ForgetChunks(due)), .chunks([.done]))
+        try expectNil(self.lifecycle(group))
         for queue in ChunkQueue.allCases {
-            #expect(try group.view.oldest(in: queue, through: group.time, limit: 1) == [])
+            try expectEqual(group.view.oldest(in: queue, through: group.time, limit: 1), [])
         }
     }
 
@@ -198,18 +199,18 @@ import Testing
             try group.send(delete("\(counter)"))
         }
         let all = [chunkKey(2), chunkKey(3), chunkKey(1)]
-        #expect(try group.view.oldest(in: .unreferenced, through: group.time, limit: 9) == all)
-        #expect(
-            try group.view.oldest(
-                in: .unreferenced, through: group.time + .seconds(-1), limit: 9)
-                == [chunkKey(2), chunkKey(3)])
+        try expectEqual(group.view.oldest(in: .unreferenced, through: group.time, limit: 9), all)
+        try expectEqual(
+            group.view.oldest(
+                in: .unreferenced, through: group.time + .seconds(-1), limit: 9),
+            [chunkKey(2), chunkKey(3)])
         try group.apply(operation: Self.mark(3))
         try group.send(put("again", chunks: [chunk(2)]))
-        #expect(
-            try group.view.oldest(in: .unreferenced, through: group.time, limit: 9)
-                == [chunkKey(1)])
-        #expect(
-            try group.view.oldest(in: .markedForDeletion, through: group.time, limit: 9) == [
+        try expectEqual(
+            group.view.oldest(in: .unreferenced, through: group.time, limit: 9), [chunkKey(1)])
+        try expectEqual(
+            group.view.oldest(in: .markedForDeletion, through: group.time, limit: 9),
+            [
                 chunkKey(3)
             ])
     }
@@ -222,9 +223,9 @@ import Testing
         try group.apply(operation: Self.mark(1, heldBy: NodeID(1)))
         try group.deleteAndForget(1)
         let late = put("late", chunks: [chunk(1)], oldestSealed: sealed)
-        #expect(try group.send(late) == .chunkMarkedForDeletion(chunk(1).name))
-        #expect(try self.lifecycle(group) == nil)
-        #expect(try group.view.head(key("late"), in: photos) == nil)
+        try expectEqual(group.send(late), .chunkMarkedForDeletion(chunk(1).name))
+        try expectNil(self.lifecycle(group))
+        try expectNil(group.view.head(key("late"), in: photos))
     }
 
     @Test(arguments: [
@@ -246,7 +247,7 @@ import Testing
         // A chunk that has a row is accepted at any age.
         let known = put("again", chunks: [chunk(1)], oldestSealed: sealed)
         let next = VersionID(index: group.index.next, ordinal: 0)
-        #expect(try group.send(known) == .stored(next, at: group.time))
+        try expectEqual(group.send(known), .stored(next, at: group.time))
     }
 
     @Test(arguments: [nil, Timestamp(milliseconds: .min)])
@@ -255,7 +256,7 @@ import Testing
     ) throws {
         let group = try CatalogGroup.withBucket()
         let result = try group.send(put("a", chunks: [chunk(1)], oldestSealed: sealed))
-        #expect(result == CommandResult(PutObject.Outcome.chunkMarkedForDeletion(chunk(1).name)))
+        expectEqual(result, CommandResult(PutObject.Outcome.chunkMarkedForDeletion(chunk(1).name)))
     }
 
     @Test
@@ -264,24 +265,23 @@ import Testing
     {
         let group = try CatalogGroup.withBucket()
         try group.apply(operation: Self.mark(1, heldBy: NodeID(4)))
-        #expect(
-            try group.send(put("late", chunks: [chunk(1)]))
-                == .chunkMarkedForDeletion(chunk(1).name))
+        try expectEqual(
+            group.send(put("late", chunks: [chunk(1)])), .chunkMarkedForDeletion(chunk(1).name))
         group.pass(Self.grace)
         try group.apply(operation: Self.authorize(1))
         // A store that reports its copy later is instructed too.
         try group.apply(operation: Self.mark(1, heldBy: NodeID(7)))
         for node in [1, 2, 3, 4, 7] as [UInt32] {
-            #expect(try self.deletions(NodeID(node), group) == [chunkKey(1)])
+            try expectEqual(self.deletions(NodeID(node), group), [chunkKey(1)])
             try group.apply(operation: Self.confirm(1, by: NodeID(node)))
         }
-        #expect(try self.lifecycle(group) == .deleted(at: group.time))
+        try expectEqual(self.lifecycle(group), .deleted(at: group.time))
         // So is one that reports after the deletion is complete.
         try group.apply(operation: Self.mark(1, heldBy: NodeID(8)))
-        #expect(try self.lifecycle(group) == .authorized([NodeID(8)]))
+        try expectEqual(self.lifecycle(group), .authorized([NodeID(8)]))
         try group.apply(operation: Self.confirm(1, by: NodeID(8)))
-        #expect(try self.deletions(NodeID(8), group) == [])
-        #expect(try self.lifecycle(group) == .deleted(at: group.time))
+        try expectEqual(self.deletions(NodeID(8), group), [])
+        try expectEqual(self.lifecycle(group), .deleted(at: group.time))
     }
 
     @Test func `a surplus copy is deleted without affecting the chunk`()
@@ -291,10 +291,10 @@ import Testing
             let group = try Self.group(stage)
             let before = try group.view.chunk(chunk(1).name, in: photos.slot)
             try group.apply(operation: Self.mark(1, heldBy: NodeID(9)))
-            #expect(try self.deletions(NodeID(9), group) == [chunkKey(1)])
-            #expect(try self.deletions(NodeID(5), group) == [])
+            try expectEqual(self.deletions(NodeID(9), group), [chunkKey(1)])
+            try expectEqual(self.deletions(NodeID(5), group), [])
             try group.apply(operation: Self.confirm(1, by: NodeID(9)))
-            #expect(try group.view.chunk(chunk(1).name, in: photos.slot) == before)
+            try expectEqual(group.view.chunk(chunk(1).name, in: photos.slot), before)
         }
     }
 
@@ -305,15 +305,15 @@ import Testing
             Self.mark(1), Self.mark(2, heldBy: NodeID(1)), Self.authorize(1),
             Self.confirm(1, by: NodeID(1)), ForgetChunks([chunkKey(1)]),
         ] {
-            #expect(try group.verdicts(of: operation) == [.slotNotOwned])
+            try expectEqual(group.verdicts(of: operation), [.slotNotOwned])
         }
-        #expect(
-            try group.apply(operation: ReportBadCopy(chunk: chunkKey(1), node: NodeID(1)))
-                == .refused(.slotNotOwned(Epoch(2))))
-        #expect(try self.deletions(NodeID(1), group) == [])
-        #expect(
-            try group.view.answer(AnyQuery(ChunkStatesQuery([chunkKey(1)])))
-                == .found(AnyAnswer([.slotNotOwned], to: ChunkStatesQuery.self)))
+        try expectEqual(
+            group.apply(operation: ReportBadCopy(chunk: chunkKey(1), node: NodeID(1))),
+            .refused(.slotNotOwned(Epoch(2))))
+        try expectEqual(self.deletions(NodeID(1), group), [])
+        try expectEqual(
+            group.view.answer(AnyQuery(ChunkStatesQuery([chunkKey(1)]))),
+            .found(AnyAnswer([.slotNotOwned], to: ChunkStatesQuery.self)))
     }
 
     @Test func `each chunk in a command gets its own verdict`() throws {
@@ -321,19 +321,18 @@ import Testing
         try group.send(put("b", chunks: [chunk(2)]))
         let foreign = ChunkKey(slot: Slot(rawValue: photos.slot.rawValue &+ 1), name: chunk(3).name)
         let keys = [foreign, chunkKey(2), chunkKey(1), chunkKey(4)]
-        #expect(
-            try group.apply(operation: MarkChunksForDeletion(chunks: keys))
-                == .chunks([.slotNotOwned, .referenced, .done, .absent]))
+        try expectEqual(
+            group.apply(operation: MarkChunksForDeletion(chunks: keys)),
+            .chunks([.slotNotOwned, .referenced, .done, .absent]))
         group.pass(Self.grace)
-        #expect(
-            try group.apply(
+        try expectEqual(
+            group.apply(
                 operation: AuthorizeDeletions(
                     grace: Self.grace,
                     chunks: keys.enumerated().map {
                         .init(key: $1, homes: [NodeID(UInt32($0 + 10))])
-                    }))
-                == .chunks([.slotNotOwned, .notMarked, .done, .absent]))
-        #expect(try self.deletions(NodeID(12), group) == [chunkKey(1)])
+                    })), .chunks([.slotNotOwned, .notMarked, .done, .absent]))
+        try expectEqual(self.deletions(NodeID(12), group), [chunkKey(1)])
     }
 
     @Test func `a node's deletions are listed in pages`() throws {
@@ -355,6 +354,6 @@ import Testing
             pages.append(page.chunks.items)
             after = page.chunks.next
         } while after != nil
-        #expect(pages == [Array(keys[..<2]), Array(keys[2..<4]), Array(keys[4...])])
+        expectEqual(pages, [Array(keys[..<2]), Array(keys[2..<4]), Array(keys[4...])])
     }
 }

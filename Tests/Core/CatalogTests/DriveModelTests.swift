@@ -1,6 +1,7 @@
 import Catalog
 import CatalogSupport
 import Primitives
+import TestSupport
 import Testing
 
 @Suite struct DriveModelTests {
@@ -28,8 +29,8 @@ import Testing
         try world.expireRows()
         try Self.compare(world, with: model)
         let drive = unwrap(try world.group.drive(world.drive))
-        #expect(drive.trashBytes == model.trashBytes)
-        #expect(drive.versionBytes == model.versionBytes)
+        expectEqual(drive.trashBytes, model.trashBytes)
+        expectEqual(drive.versionBytes, model.versionBytes)
 
         try Self.comparePaths(world, with: model, &random)
 
@@ -39,11 +40,11 @@ import Testing
         try world.expireRows()
         let later = unwrap(try world.group.drive(world.drive))
         #expect(later.trashBytes == 0 && later.versionBytes == 0)
-        #expect(
-            try world.query(TrashQuery(of: world.drive, for: ada)).found?.items
-                .filter { !$0.isPresent } == [])
+        try expectEqual(
+            world.query(TrashQuery(of: world.drive, for: ada)).found?.items
+                .filter { !$0.isPresent }, [])
         try Self.compare(world, with: model)
-        #expect(try world.group.manifestCount(of: world.drive) == Int(model.files(.root)))
+        try expectEqual(world.group.manifestCount(of: world.drive), Int(model.files(.root)))
     }
 
     @Test(arguments: 1...12 as ClosedRange<UInt64>)
@@ -241,18 +242,18 @@ import Testing
         var rest = [ItemNumber.root]
         while let number = rest.popLast() {
             let item = unwrap(try world.item(ItemPath(from: number)))
-            #expect(item.bytes == model.bytes(number))
-            #expect(item.sums?.files == model.files(number))
-            #expect(item.sums?.folders == model.folders(number))
+            expectEqual(item.bytes, model.bytes(number))
+            expectEqual(item.sums?.files, model.files(number))
+            expectEqual(item.sums?.folders, model.folders(number))
             let children = try world.children(number, limit: 7)
-            #expect(Set(children.map(\.number)) == Set(model.children(of: number)))
+            expectEqual(Set(children.map(\.number)), Set(model.children(of: number)))
             for child in children {
                 #expect(child.change <= item.change && child.revision <= child.change)
-                #expect(child.name == model.nodes[child.number]?.name)
+                expectEqual(child.name, model.nodes[child.number]?.name)
                 if child.isFolder {
                     rest.append(child.number)
                 } else {
-                    #expect(child.bytes == model.nodes[child.number]?.size)
+                    expectEqual(child.bytes, model.nodes[child.number]?.size)
                 }
             }
         }
@@ -313,7 +314,7 @@ struct ChangeReader {
         for item in left { self.remove(item) }
         let copy = self.items.mapValues { "\($0.folder) \($0.name) \($0.revision)" }
         try self.readAll()
-        #expect(copy == self.items.mapValues { "\($0.folder) \($0.name) \($0.revision)" })
+        expectEqual(copy, self.items.mapValues { "\($0.folder) \($0.name) \($0.revision)" })
     }
 
     private mutating func remove(_ item: ItemNumber) {

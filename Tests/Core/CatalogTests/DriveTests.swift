@@ -3,6 +3,7 @@ import CatalogSupport
 import OrderedStorage
 import Placement
 import Primitives
+import TestSupport
 import Testing
 import Wire
 
@@ -19,9 +20,9 @@ import Wire
         }
         let few = try rename("work", "play")
         for number in 0..<300 { try world.change(world.put(path("play/\(number)"))) }
-        #expect(try rename("play", "rest") == few)
-        #expect(try world.item(path("work/note.txt")) == nil)
-        #expect(try world.item(path("rest/note.txt"))?.number == note.item.number)
+        try expectEqual(rename("play", "rest"), few)
+        try expectNil(world.item(path("work/note.txt")))
+        try expectEqual(world.item(path("rest/note.txt"))?.number, note.item.number)
     }
 
     @Test func `a rename doesn't undo a concurrent move`() throws {
@@ -31,26 +32,26 @@ import Wire
         try world.change(world.move(path("work/note.txt"), to: path("archive/note.txt")))
         let renamed = world.move(
             ItemPath(from: note.number), to: ItemPath(from: .none, [name("plan.txt")]))
-        #expect(try world.change(renamed).item.name == name("plan.txt"))
-        #expect(try world.item(path("archive/plan.txt"))?.number == note.number)
+        try expectEqual(world.change(renamed).item.name, name("plan.txt"))
+        try expectEqual(world.item(path("archive/plan.txt"))?.number, note.number)
     }
 
     @Test func `names ignore case and normalization, and keep their spelling`() throws {
         let world = try DriveWorld()
         let written = try world.change(world.put(path("Äpfel"), if: .absent))
         for same in ["äpfel", "A\u{308}pfel", "ÄPFEL"] {
-            #expect(try world.item(path(same))?.number == written.item.number)
-            #expect(try world.send(world.put(path(same), if: .absent)) == .driveRefused(.changed))
+            try expectEqual(world.item(path(same))?.number, written.item.number)
+            try expectEqual(world.send(world.put(path(same), if: .absent)), .driveRefused(.changed))
         }
-        #expect(try world.item(path("apfel")) == nil)
+        try expectNil(world.item(path("apfel")))
         // A rename that changes only the case.
         try world.change(world.move(path("äpfel"), to: path("äPFEL")))
-        #expect(try world.children(.root).map(\.name.description) == ["äPFEL"])
+        try expectEqual(world.children(.root).map(\.name.description), ["äPFEL"])
     }
 
     @Test(arguments: ["", ".", "..", "a/b", "a\u{0}", "a\n", String(repeating: "x", count: 256)])
     func `a name that file systems can't store is invalid`(text: String) {
-        #expect(ItemName(text) == nil)
+        expectNil(ItemName(text))
     }
 
     @Test func `a write that is based on an outdated version changes nothing`() throws {
@@ -60,13 +61,13 @@ import Wire
             world.put(path("a"), size: 5, if: .revision(first.revision))
         ).item
         #expect(second.number == first.number && second.revision > first.revision)
-        #expect(
-            try world.send(world.put(path("a"), if: .revision(first.revision)))
-                == .driveRefused(.changed))
+        try expectEqual(
+            world.send(world.put(path("a"), if: .revision(first.revision))), .driveRefused(.changed)
+        )
         let versions = try world.query(
             FileVersionsQuery(of: path("a"), in: world.drive, for: ada)
         ).found
-        #expect(versions?.map(\.file.head.size) == [3])
+        expectEqual(versions?.map(\.file.head.size), [3])
         // Restoring an old version creates a new one.
         let restored = try world.change(
             CopyFile(
@@ -79,12 +80,12 @@ import Wire
         let world = try DriveWorld()
         try world.change(world.put(path("a/b/c"), createsParents: true))
         let deleted = try world.change(world.delete(path("a"))).item
-        #expect(try world.item(path("a/b/c")) == nil)
+        try expectNil(world.item(path("a/b/c")))
         let trash = unwrap(try world.query(TrashQuery(of: world.drive, for: ada)).found)
-        #expect(trash.items.map(\.item.number) == [deleted.number])
+        expectEqual(trash.items.map(\.item.number), [deleted.number])
         try world.change(world.move(ItemPath(from: deleted.number), to: path("d")))
-        #expect(try world.item(path("d/b/c"))?.bytes == 3)
-        #expect(try world.query(TrashQuery(of: world.drive, for: ada)).found == TrashPage())
+        try expectEqual(world.item(path("d/b/c"))?.bytes, 3)
+        try expectEqual(world.query(TrashQuery(of: world.drive, for: ada)).found, TrashPage())
     }
 
     @Test func `a late restore doesn't move an item that has been restored`() throws {
@@ -94,7 +95,7 @@ import Wire
         let restore = MoveItem(item, to: path("a"), in: world.drive, by: ada, precondition: .absent)
         try world.change(restore)
         try world.change(world.move(item, to: path("b")))
-        #expect(try world.send(restore) == .driveRefused(.changed))
+        try expectEqual(world.send(restore), .driveRefused(.changed))
     }
 
     @Test func `a large trash is emptied without affecting other files`() throws {
@@ -106,28 +107,28 @@ import Wire
         try world.group.apply((puts + deletes).map { world.group.command($0) })
         try world.change(world.delete(path("a")))
         let bob = user("bob")
-        #expect(try world.send(EmptyTrash(of: world.drive, by: bob)) == .noSuchBucket)
+        try expectEqual(world.send(EmptyTrash(of: world.drive, by: bob)), .noSuchBucket)
         var commands = 1
         while try world.send(EmptyTrash(of: world.drive, by: ada)) == .trashNotEmpty {
             commands += 1
         }
         #expect(commands > 1)
-        #expect(try world.query(TrashQuery(of: world.drive, for: ada)).found == TrashPage())
+        try expectEqual(world.query(TrashQuery(of: world.drive, for: ada)).found, TrashPage())
         try world.expireRows()
-        #expect(try world.group.drive(world.drive)?.trashBytes == 0)
-        #expect(try world.group.manifestCount(of: world.drive) == 1)
+        try expectEqual(world.group.drive(world.drive)?.trashBytes, 0)
+        try expectEqual(world.group.manifestCount(of: world.drive), 1)
         #expect(try world.item(path("stays")) != nil)
     }
 
     @Test func `the quota counts current and restored files`() throws {
         let world = try DriveWorld(quotaBytes: 10)
         try world.change(world.put(path("a"), size: 6))
-        #expect(try world.send(world.put(path("b"), size: 5)) == .driveRefused(.quotaExceeded))
+        try expectEqual(world.send(world.put(path("b"), size: 5)), .driveRefused(.quotaExceeded))
         let deleted = try world.change(world.delete(path("a"))).item
         try world.change(world.put(path("b"), size: 5))
-        #expect(
-            try world.send(world.move(ItemPath(from: deleted.number), to: path("a")))
-                == .driveRefused(.quotaExceeded))
+        try expectEqual(
+            world.send(world.move(ItemPath(from: deleted.number), to: path("a"))),
+            .driveRefused(.quotaExceeded))
     }
 
     @Test func `the depth limit of a move ignores deleted descendants`() throws {
@@ -138,27 +139,25 @@ import Wire
         let deleted = try world.change(world.delete(path("f/t"))).item
         try world.change(world.makeFolder(path(deep), createsParents: true))
         try world.change(world.move(path("f"), to: path(deep + "/f")))
-        #expect(
-            try world.send(world.delete(ItemPath(from: bottom.number)))
-                == .driveRefused(.noSuchItem))
+        try expectEqual(
+            world.send(world.delete(ItemPath(from: bottom.number))), .driveRefused(.noSuchItem))
         let restore = world.move(ItemPath(from: deleted.number), to: path(deep + "/f/t"))
-        #expect(try world.send(restore) == .driveRefused(.tooDeep))
+        try expectEqual(world.send(restore), .driveRefused(.tooDeep))
         try world.change(world.move(ItemPath(from: deleted.number), to: path("t")))
-        #expect(try world.item(path("t/" + deep))?.number == bottom.number)
+        try expectEqual(world.item(path("t/" + deep))?.number, bottom.number)
     }
 
     @Test func `no folder exceeds the depth limit`() throws {
         let world = try DriveWorld()
         let deep = Array(repeating: "x", count: CatalogLimits.itemDepth - 1).joined(separator: "/")
         try world.change(world.makeFolder(path(deep), createsParents: true))
-        #expect(
-            try world.send(world.makeFolder(path(deep + "/y"))) == .driveRefused(.tooDeep))
+        try expectEqual(world.send(world.makeFolder(path(deep + "/y"))), .driveRefused(.tooDeep))
         try world.change(world.put(path(deep + "/file")))
         try world.change(world.makeFolder(path("top")))
-        #expect(try world.send(world.move(path("x"), to: path("top/x"))) == .driveRefused(.tooDeep))
-        #expect(
-            try world.send(world.move(path("x"), to: path("x/x/z"))) == .driveRefused(.insideItself)
-        )
+        try expectEqual(
+            world.send(world.move(path("x"), to: path("top/x"))), .driveRefused(.tooDeep))
+        try expectEqual(
+            world.send(world.move(path("x"), to: path("x/x/z"))), .driveRefused(.insideItself))
     }
 
     @Test func `a drive is invisible to other users and to bucket commands`()
@@ -167,15 +166,14 @@ import Wire
         let world = try DriveWorld()
         try world.change(world.put(path("a")))
         let bob = user("bob")
-        #expect(try world.send(world.put(path("b"), by: bob)) == .driveRefused(.noSuchItem))
-        #expect(try world.query(ItemQuery(path("a"), in: world.drive, for: bob)) == .absent)
+        try expectEqual(world.send(world.put(path("b"), by: bob)), .driveRefused(.noSuchItem))
+        try expectEqual(world.query(ItemQuery(path("a"), in: world.drive, for: bob)), .absent)
         let bucket = world.drive
         let sealedFor = unwrap(try world.group.view.bucket(bucket)).version
-        #expect(try world.group.send(put("a", in: bucket, sealedFor: sealedFor)) == .noSuchBucket)
-        #expect(try world.group.send(DeleteBucket(bucket)) == .noSuchBucket)
-        #expect(try world.group.send(create(bucket, owner: ada.owner)) == .bucketTaken)
-        #expect(
-            try world.query(ObjectQuery(key("2"), in: bucket, withManifest: true)) == .absent)
+        try expectEqual(world.group.send(put("a", in: bucket, sealedFor: sealedFor)), .noSuchBucket)
+        try expectEqual(world.group.send(DeleteBucket(bucket)), .noSuchBucket)
+        try expectEqual(world.group.send(create(bucket, owner: ada.owner)), .bucketTaken)
+        try expectEqual(world.query(ObjectQuery(key("2"), in: bucket, withManifest: true)), .absent)
     }
 
     @Test func `a cursor older than the tombstones requires a full listing`() throws {
@@ -188,11 +186,11 @@ import Wire
                 ItemChangesQuery(below: ItemPath(), since: since, in: world.drive, for: ada)
             ).found
         }
-        #expect(try changes()?.isComplete == true)
+        try expectEqual(changes()?.isComplete, true)
         world.group.pass(CatalogLimits.itemTombstoneLifetime)
         try world.group.open(client)
         try world.expireRows()
-        #expect(try changes()?.isComplete == false)
+        try expectEqual(changes()?.isComplete, false)
     }
 
     @Test func `files in a batch are stored independently and audited together`()
@@ -208,16 +206,16 @@ import Wire
                 names.enumerated().map { world.file(path($1), size: UInt64($0)) }, in: world.drive,
                 by: subject)
         ).files
-        #expect(files[2] == .refused(.wrongKind))
+        expectEqual(files[2], .refused(.wrongKind))
         let changes = files.compactMap { file in
             if case .stored(let file) = file { file.change } else { nil }
         }
         #expect(changes.count == 4 && changes == changes.sorted() && Set(changes).count == 4)
-        #expect(try world.item(path("a/x"))?.bytes == 3)
-        #expect(try world.item(path("a"))?.sums?.files == 2)
+        try expectEqual(world.item(path("a/x"))?.bytes, 3)
+        try expectEqual(world.item(path("a"))?.sums?.files, 2)
         let log = unwrap(try world.query(AuditQuery(of: world.drive, for: ada)).found).items
-        #expect(
-            log.map { "\($0.action) \($0.name) \($0.count)" } == ["created a 3", "created ada 1"])
+        expectEqual(
+            log.map { "\($0.action) \($0.name) \($0.count)" }, ["created a 3", "created ada 1"])
     }
 
     @Test func `in a batch, only the file whose chunk is too old is refused`()
@@ -235,11 +233,11 @@ import Wire
         }
         let put = PutFiles(files, in: world.drive, by: ada)
         let outcome = try world.send(put)
-        #expect(outcome.files[1] == .chunkMarkedForDeletion(chunk(2).name))
+        expectEqual(outcome.files[1], .chunkMarkedForDeletion(chunk(2).name))
         let command = CatalogFormatTests.command(AnyCommand(put))
-        #expect(try CatalogCommand(decoding: command.encoded) == command)
+        try expectEqual(CatalogCommand(decoding: command.encoded), command)
         let result = CommandResult(outcome)
-        #expect(try CommandResult(decoding: result.encoded) == result)
+        try expectEqual(CommandResult(decoding: result.encoded), result)
         for number in UInt64(1)...3 {
             let lifecycle = try world.group.view.chunk(chunk(number).name, in: world.drive.slot)?
                 .lifecycle

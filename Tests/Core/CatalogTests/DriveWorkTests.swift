@@ -1,6 +1,7 @@
 import Catalog
 import OrderedStorage
 import Primitives
+import TestSupport
 import Testing
 
 @Suite struct DriveWorkTests {
@@ -33,10 +34,10 @@ import Testing
 
     @Test func `other files, and copies of decoded ones, leave no rows`() throws {
         try self.put("a/b.txt")
-        #expect(try self.backlog() == [])
+        try expectEqual(self.backlog(), [])
         try self.put("a.JPG")
         let tasks = try self.world.tasks()
-        #expect(try self.backlog() == [1, 0])
+        try expectEqual(self.backlog(), [1, 0])
         try self.world.send(self.world.storeThumbnail(of: path("a.JPG")))
         try self.report(.done, tasks)
         try self.world.change(
@@ -52,8 +53,8 @@ import Testing
         try self.world.change(self.world.move(path("a/b"), to: path("b")))
         try self.world.change(self.world.move(path("renamed"), to: path("a/renamed.png")))
         for _ in 1...2 { try self.world.group.apply(operation: AnyCommand(first)) }
-        #expect(try self.world.tasks().map(\.item) == files)
-        #expect(try self.backlog() == [UInt64(files.count), 0])
+        try expectEqual(self.world.tasks().map(\.item), files)
+        try expectEqual(self.backlog(), [UInt64(files.count), 0])
     }
 
     @Test func `the cursor descends into a restored folder`() throws {
@@ -61,16 +62,16 @@ import Testing
         let tasks = try self.world.tasks()
         let folder = try self.world.change(self.world.delete(path("a"))).item.number
         try self.report(.interrupted, tasks)
-        #expect(try self.backlog() == [])
+        try expectEqual(self.backlog(), [])
         try self.world.change(self.world.move(ItemPath(from: folder), to: path("a")))
-        #expect(try self.world.tasks().map(\.item) == [file])
+        try expectEqual(self.world.tasks().map(\.item), [file])
     }
 
     @Test func `a drive that is deleted during a pass leaves no rows`() throws {
         try self.put("a.jpg")
         let tasks = try self.world.tasks()
         try self.put("b.jpg")
-        #expect(try self.world.send(RemoveUser(ada, newOwner: nil)) == .userRemoved)
+        try expectEqual(self.world.send(RemoveUser(ada, newOwner: nil)), .userRemoved)
         try self.report(.interrupted, tasks)
         #expect(try self.world.tasks().isEmpty && self.backlog().isEmpty)
     }
@@ -81,7 +82,7 @@ import Testing
             for _ in 1...4 { try self.retry(verdict) }
         }
         for _ in 1...3 {
-            #expect(try self.backlog() == [0, 1])
+            try expectEqual(self.backlog(), [0, 1])
             try self.retry(.failed)
         }
         let query = ThumbnailQuery(of: path("a.mp4"), in: self.world.drive, for: ada)
@@ -92,12 +93,12 @@ import Testing
         let file = try self.put("a.jpg")
         let tasks = try self.world.tasks()
         for _ in 1...3 { try self.report(.failed, tasks) }
-        #expect(try self.backlog() == [1, 0])
+        try expectEqual(self.backlog(), [1, 0])
         try self.world.change(self.world.put(path("a.jpg"), size: 4))
         let stale = try self.world.tasks()
         try self.world.change(self.world.put(path("a.jpg"), size: 5))
         try self.report(.impossible, stale)
-        #expect(try self.world.tasks().map(\.item) == [file])
+        try expectEqual(self.world.tasks().map(\.item), [file])
     }
 }
 

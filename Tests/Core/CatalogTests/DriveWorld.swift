@@ -3,6 +3,7 @@ import CatalogSupport
 import OrderedStorage
 import Placement
 import Primitives
+import TestSupport
 import Testing
 import Wire
 
@@ -26,9 +27,8 @@ final class DriveWorld {
             let create = CreateUser(
                 name: owner, isAdministrator: false, password: UsersTests.password,
                 wrappedKey: [1, 2, 3], quotaBytes: quotaBytes)
-            #expect(
-                try group.apply(operation: AnyCommand(create))
-                    == .init(CreateUser.Outcome.userCreated))
+            try expectEqual(
+                group.apply(operation: AnyCommand(create)), .init(CreateUser.Outcome.userCreated))
         }
         self.sealedFor = unwrap(try group.view.bucket(owner.drive)).version
     }

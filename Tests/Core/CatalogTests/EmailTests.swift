@@ -1,5 +1,6 @@
 import Catalog
 import Primitives
+import TestSupport
 import Testing
 
 @Suite struct EmailTests {
@@ -14,7 +15,7 @@ import Testing
 
     @Test(arguments: ["", "ada", "@example.org", "ada@", "a@b@c", "a b@c", "a@b\n"])
     func `an address has two parts and no spaces`(text: String) {
-        #expect(EmailAddress(text) == nil)
+        expectNil(EmailAddress(text))
     }
 
     @Test func `an address stays confirmed until more than its case changes`() throws {
@@ -26,7 +27,7 @@ import Testing
             (Self.change("ada@example.org"), nil),
         ] {
             try world.send(change)
-            #expect(try world.query(UserQuery(ada)).found?.confirmedEmail == expected)
+            try expectEqual(world.query(UserQuery(ada)).found?.confirmedEmail, expected)
         }
     }
 
@@ -34,11 +35,12 @@ import Testing
         let world = try DriveWorld()
         try world.group.own([Self.address.slot])
         let (bob, first) = (user("bob"), ClaimEmail(Self.address, for: ada, replacing: nil))
-        #expect(try world.send(first) == .emailClaimed)
-        #expect(try world.send(ClaimEmail(Self.address, for: bob, replacing: nil)) == .nameTaken)
-        #expect(try world.send(first) == .emailClaimed)
-        #expect(try world.send(ClaimEmail(Self.address, for: bob, replacing: ada)) == .emailClaimed)
-        #expect(try world.query(EmailClaimQuery(Self.address)).found == bob)
+        try expectEqual(world.send(first), .emailClaimed)
+        try expectEqual(world.send(ClaimEmail(Self.address, for: bob, replacing: nil)), .nameTaken)
+        try expectEqual(world.send(first), .emailClaimed)
+        try expectEqual(
+            world.send(ClaimEmail(Self.address, for: bob, replacing: ada)), .emailClaimed)
+        try expectEqual(world.query(EmailClaimQuery(Self.address)).found, bob)
     }
 
     @Test func `the leader doesn't let users confirm their own address`() throws {

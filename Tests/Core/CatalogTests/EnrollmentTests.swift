@@ -1,6 +1,7 @@
 import Catalog
 import Placement
 import Primitives
+import TestSupport
 import Testing
 
 @Suite struct EnrollmentTests {
@@ -50,9 +51,9 @@ import Testing
 
     @Test func `a token admits one key, with the token's roles`() throws {
         let node = try self.invite(Self.offer(1))
-        #expect(try self.invite(Self.offer(1)) == node, "a repeated command reserves no other ID")
+        try expectEqual(self.invite(Self.offer(1)), node, "a repeated command reserves no other ID")
         #expect(try self.invite(Self.offer(2)) > node)
-        #expect(try self.group.view.nodes() == self.founders)
+        try expectEqual(self.group.view.nodes(), self.founders)
         #expect(try !self.enrolls(node, key: 7, secret: 2))
         #expect(try !self.enrolls(node, key: 7, secret: nil))
         #expect(try self.enrolls(node, key: 7, secret: 1))
@@ -60,16 +61,16 @@ import Testing
         #expect(try self.enrolls(node, key: 7, secret: 1), "a retry succeeds")
         let record = NodeRecord(
             descriptor: NodeDescriptor(id: node, zone: "z"), address: "new:9201", roles: .store)
-        #expect(try self.group.view.nodes() == self.founders + [record])
+        try expectEqual(self.group.view.nodes(), self.founders + [record])
     }
 
     @Test func `an expired token admits nobody, and the next token deletes it`() throws {
         let node = try self.invite(Self.offer(1, expires: 0))
         #expect(try !self.enrolls(node, key: 7, secret: 1))
         _ = try self.invite(Self.offer(2))
-        #expect(
-            try EnrollmentQuery(node).answer(from: self.group.view).found
-                == EnrollmentQuery.Answer(record: nil, enrollment: nil))
+        try expectEqual(
+            EnrollmentQuery(node).answer(from: self.group.view).found,
+            EnrollmentQuery.Answer(record: nil, enrollment: nil))
     }
 
     @Test func `a founder's key is recorded once, and is void after its removal`() throws {
@@ -77,7 +78,7 @@ import Testing
         #expect(try !self.enrolls(NodeID(99), key: 7, secret: nil))
         #expect(try self.enrolls(founder.id, key: 7, secret: nil))
         #expect(try !self.enrolls(founder.id, key: 8, secret: nil))
-        #expect(try self.group.view.nodes() == self.founders)
+        try expectEqual(self.group.view.nodes(), self.founders)
         try self.group.apply(operation: RegisterNode(founder.with(.removed)))
         #expect(try !self.enrolls(founder.id, key: 7, secret: nil))
     }
@@ -96,16 +97,16 @@ import Testing
         try self.group.apply(
             operation: EnrollNode(
                 node: node, key: secret, secret: secret, address: "b:1", bootID: bootID))
-        #expect(try self.group.view.node(node)?.descriptor.zone == expected)
+        try expectEqual(self.group.view.node(node)?.descriptor.zone, expected)
     }
 
     @Test func `nodes are updated all or none, and a drain keeps the updates`() throws {
         let first = self.founders[0]
         try self.group.apply(operation: UpdateNodes([first.id: .zone("x"), NodeID(9): .resume]))
-        #expect(try self.group.view.nodes() == self.founders)
+        try expectEqual(self.group.view.nodes(), self.founders)
         try self.group.apply(operation: UpdateNodes([first.id: .weight(7)]))
         try self.group.apply(operation: RegisterNode(first.with(.draining)))
         let expected = first.descriptor.with(weight: 7).with(.draining)
-        #expect(try self.group.view.node(first.id)?.descriptor == expected)
+        try expectEqual(self.group.view.node(first.id)?.descriptor, expected)
     }
 }

@@ -2,6 +2,7 @@ import Catalog
 import CatalogSupport
 import OrderedStorage
 import Primitives
+import TestSupport
 import Testing
 import Wire
 
@@ -46,19 +47,19 @@ import Wire
             entries.append(evaluation.results)
             proposals = proposals.dropFirst(evaluation.results.count)
         }
-        #expect(entries.map(\.count) == [2, 1, 1])
-        #expect(entries[1] == [.refused(.invalidRow)])
+        expectEqual(entries.map(\.count), [2, 1, 1])
+        expectEqual(entries[1], [.refused(.invalidRow)])
         for name in ["a", "b", "c"] { #expect(try group.view.head(key(name), in: photos) != nil) }
     }
 
     @Test func `a refusal is logged, so that a delayed duplicate can't succeed`() throws {
         let group = try self.groupWithBadRow()
         let command = group.command(put("bad"))
-        #expect(try group.apply([command]).results == [.refused(.invalidRow)])
+        try expectEqual(group.apply([command]).results, [.refused(.invalidRow)])
         var repair = WriteBatch()
         repair.delete(CatalogFamilies.heads, in: .all)
         try group.store.write(repair, .unlogged)
-        #expect(try group.apply([command]).results == [.refused(.invalidRow)])
+        try expectEqual(group.apply([command]).results, [.refused(.invalidRow)])
     }
 
     @Test func `a failure of the leader's disk isn't blamed on the command`() throws {
@@ -95,6 +96,6 @@ import Wire
                 .object(name, key("k")), .bucket(name), .drive(name), .access(name), .urlKeys,
                 .slots(slots), .file(DriveItem(.root, in: name)), .allFiles(name),
             ])
-        #expect(try RowEntry(decoding: entry.encoded) == entry)
+        try expectEqual(RowEntry(decoding: entry.encoded), entry)
     }
 }

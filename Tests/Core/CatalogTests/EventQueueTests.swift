@@ -50,7 +50,7 @@ import Testing
         try self.group.send(Self.watch(photos, targets: ["app", "app", "log"]))
         try self.group.send(DeleteObject(bucket: photos, key: key("missing")))
         try self.group.send(put("a"))
-        #expect(try self.queues().map(\.count) == [1, 1])
+        try expectEqual(self.queues().map(\.count), [1, 1])
         for (queue, event) in try zip(self.queues(), self.events()) {
             try self.group.apply(operation: RemoveEvents([event.id, event.id], of: queue.id))
         }
@@ -64,17 +64,17 @@ import Testing
         let rule = LifecycleRule(id: "all", expiration: .age(.seconds(60)), noncurrentAge: .zero)
         try self.group.send(ConfigureBucket(photos, .lifecycle([rule])))
         for _ in 1...2 { try self.pass(hours: 1) }
-        #expect(
-            try self.events().map(\.kind) == [.put, .put, .expiryMarker, .expiry, .expiry, .expiry])
+        try expectEqual(
+            self.events().map(\.kind), [.put, .put, .expiryMarker, .expiry, .expiry, .expiry])
     }
 
     @Test func `an event is dropped after three days of uptime, which shows for a day`() throws {
         try self.group.send(put("a"))
         self.group.jump(.seconds(100 * 86_400))
         try self.pass(hours: 71)
-        #expect(try self.queues().map { [$0.count, $0.dropped] } == [[1, 0]])
+        try expectEqual(self.queues().map { [$0.count, $0.dropped] }, [[1, 0]])
         try self.pass(hours: 2)
-        #expect(try self.queues().map { [$0.count, $0.dropped] } == [[0, 1]])
+        try expectEqual(self.queues().map { [$0.count, $0.dropped] }, [[0, 1]])
         try self.pass(hours: 25)
         #expect(try self.queues().isEmpty)
     }
@@ -87,9 +87,9 @@ import Testing
         try self.group.send(put("unwatched", sealedFor: self.group.version(of: photos)))
         try self.group.send(Self.watch(photos))
         try self.group.send(put("new", sealedFor: self.group.version(of: photos)))
-        #expect(try self.queues().map { "\($0.owner.text) \($0.count)" } == ["alice 2", "bob 1"])
+        try expectEqual(self.queues().map { "\($0.owner.text) \($0.count)" }, ["alice 2", "bob 1"])
         try self.pass(hours: 2)
-        #expect(try self.events().map(\.key) == [key("new")])
+        try expectEqual(self.events().map(\.key), [key("new")])
     }
 
     @Test(.long) func `a full queue counts what it drops, and refuses nothing`() throws {
@@ -97,9 +97,9 @@ import Testing
         for _ in 0..<EventQueue.maxBytes / 1_024 { try self.group.send(put(name)) }
         let outcome: DeleteObject.Outcome? = try self.group.send(
             DeleteObject(bucket: photos, key: key(name)))
-        #expect(outcome == .objectDeleted(existed: true))
+        expectEqual(outcome, .objectDeleted(existed: true))
         let queue = try #require(try self.queues().first)
         #expect(queue.dropped > 0)
-        #expect(queue.count + queue.dropped == EventQueue.maxBytes / 1_024 + 1)
+        expectEqual(queue.count + queue.dropped, EventQueue.maxBytes / 1_024 + 1)
     }
 }

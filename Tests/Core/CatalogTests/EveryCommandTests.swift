@@ -1,5 +1,6 @@
 import Catalog
 import Primitives
+import TestSupport
 import Testing
 import Wire
 
@@ -21,7 +22,7 @@ import Wire
 
     @Test func `the samples cover every command`() throws {
         #expect(Self.tags.count >= 49)
-        #expect(Set(try CatalogFormatTests.operations().map { $0.encoded[0] }) == Set(Self.tags))
+        expectEqual(Set(try CatalogFormatTests.operations().map { $0.encoded[0] }), Set(Self.tags))
     }
 
     /// A meta node decodes as little of a command as possible before appending it to the log.
@@ -29,8 +30,8 @@ import Wire
         for operation in try CatalogFormatTests.operations() {
             for identity in operation.isIdempotent ? [nil, Self.identity] : [Self.identity] {
                 let command = CatalogCommand(identity: identity, operation: operation)
-                #expect(
-                    try CatalogCommand.proposer(ofEncoded: command.encoded) == operation.proposer,
+                try expectEqual(
+                    CatalogCommand.proposer(ofEncoded: command.encoded), operation.proposer,
                     "\(operation)")
             }
         }
@@ -60,6 +61,6 @@ import Wire
             }
         }
         #expect(tags.count >= 34)
-        #expect(Set(CatalogFormatTests.queries.map { $0.encoded[0] }) == Set(tags))
+        expectEqual(Set(CatalogFormatTests.queries.map { $0.encoded[0] }), Set(tags))
     }
 }

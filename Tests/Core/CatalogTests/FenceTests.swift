@@ -1,5 +1,6 @@
 import Catalog
 import Primitives
+import TestSupport
 import Testing
 
 @Suite struct FenceTests {
@@ -33,6 +34,6 @@ import Testing
 
     @Test func `a user without access can't fence`() throws {
         let command = FenceWriter(1, at: ItemPath(), in: self.world.drive, by: user("eve"))
-        #expect(try self.world.send(command) == .noSuchItem)
+        try expectEqual(self.world.send(command), .noSuchItem)
     }
 }

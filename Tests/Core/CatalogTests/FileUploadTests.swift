@@ -2,6 +2,7 @@ import Catalog
 import CatalogSupport
 import Placement
 import Primitives
+import TestSupport
 import Testing
 import Wire
 
@@ -60,15 +61,15 @@ import Wire
         let world = try DriveWorld(quotaBytes: 20)
         let upload = try self.open(self.plan, path("a"), world)
         for chunk in [3, 1] { try self.send(chunk, of: upload, world) }
-        #expect(try world.send(self.complete(upload, revision: 2)) == .driveRefused(.changed))
-        #expect(try world.item(path("a")) == nil)
+        try expectEqual(world.send(self.complete(upload, revision: 2)), .driveRefused(.changed))
+        try expectNil(world.item(path("a")))
         // The upload's size is reserved in the meantime.
-        #expect(try world.send(world.put(path("b"), size: 12)) == .driveRefused(.quotaExceeded))
+        try expectEqual(world.send(world.put(path("b"), size: 12)), .driveRefused(.quotaExceeded))
         try self.send(2, of: upload, world)
         let file = try world.change(self.complete(upload)).item
         #expect(file.number == upload.item && file.bytes == 9)
         // An edge that missed the response retries.
-        #expect(try world.change(self.complete(upload)).item == file)
+        try expectEqual(world.change(self.complete(upload)).item, file)
         try world.change(world.put(path("b"), size: 11))
     }
 
@@ -86,9 +87,9 @@ import Wire
                 try self.send(chunk, of: upload, world, range: range)
             }
         }
-        #expect(try world.send(self.complete(upload, revision: 4)) == .driveRefused(.changed))
+        try expectEqual(world.send(self.complete(upload, revision: 4)), .driveRefused(.changed))
         try self.send(1, of: upload, world)
-        #expect(try world.change(self.complete(upload, revision: 5)).item.bytes == 9)
+        try expectEqual(world.change(self.complete(upload, revision: 5)).item.bytes, 9)
     }
 
     @Test func `a client finds its upload by the hashes of the chunks`() throws {
@@ -96,7 +97,7 @@ import Wire
         var plan = self.plan
         plan.fingerprint = Array(repeating: 1, count: 32)
         let first = try self.open(plan, path("a"), world)
-        #expect(try self.open(plan, path("a"), world) == first)
+        try expectEqual(self.open(plan, path("a"), world), first)
         #expect(try self.open(plan, path("b"), world).id != first.id)
         plan.fingerprint = Array(repeating: 2, count: 32)
         #expect(try self.open(plan, path("a"), world).id != first.id)
@@ -114,10 +115,10 @@ import Wire
             for chunk in 1...3 { try self.send(chunk, of: upload, world) }
         }
         try world.change(world.move(path("in"), to: path("out")))
-        #expect(try world.change(self.complete(renamed)).folders.map(\.name) == [name("out")])
+        try expectEqual(world.change(self.complete(renamed)).folders.map(\.name), [name("out")])
         try world.change(world.delete(path("out")))
-        #expect(try world.send(self.complete(lost)) == .driveRefused(.folderGone))
-        #expect(try world.change(self.complete(lost, to: path("b"))).item.number == lost.item)
+        try expectEqual(world.send(self.complete(lost)), .driveRefused(.folderGone))
+        try expectEqual(world.change(self.complete(lost, to: path("b"))).item.number, lost.item)
     }
 
     @Test func `an uploader's file gets its folders when it is complete`() throws {
@@ -130,12 +131,12 @@ import Wire
             let upload = try self.open(self.plan, path(place, from: folder), world, by: bob)
             // The outcome is the same whether or not the folder exists.
             #expect(upload.folder == folder && upload.name == name("a"))
-            #expect(try FileUpload(decoding: upload.encoded) == upload)
+            try expectEqual(FileUpload(decoding: upload.encoded), upload)
             for chunk in 1...3 { try self.send(chunk, of: upload, world) }
-            #expect(try world.item(path("in/new")) == nil)
+            try expectNil(world.item(path("in/new")))
             let stored = try world.change(self.complete(upload, by: bob))
-            #expect(stored.item.number == upload.item)
-            #expect(try world.item(path("in/" + place))?.bytes == 9)
+            expectEqual(stored.item.number, upload.item)
+            try expectEqual(world.item(path("in/" + place))?.bytes, 9)
         }
     }
 
@@ -146,7 +147,7 @@ import Wire
         try world.change(world.put(path("a")))
         let stored = try world.change(self.complete(upload)).item
         #expect(stored.number == upload.item && stored.name != name("a"))
-        #expect(try world.item(path("a"))?.bytes == 3)
+        try expectEqual(world.item(path("a"))?.bytes, 3)
     }
 
     @Test func `an upload can't overwrite a file in the trash`() throws {
@@ -155,17 +156,17 @@ import Wire
         let deleted = ItemPath(from: try world.change(world.delete(path("a"))).item.number)
         let upload = try self.open(self.plan, path("b"), world)
         for chunk in 1...3 { try self.send(chunk, of: upload, world) }
-        #expect(try world.send(self.complete(upload, to: deleted)) == .driveRefused(.noSuchItem))
-        #expect(try world.change(self.complete(upload)).item.name == name("b"))
+        try expectEqual(world.send(self.complete(upload, to: deleted)), .driveRefused(.noSuchItem))
+        try expectEqual(world.change(self.complete(upload)).item.name, name("b"))
     }
 
     @Test func `an aborted upload releases its quota`() throws {
         let world = try DriveWorld(quotaBytes: 9)
         let upload = try self.open(self.plan, path("a"), world)
-        #expect(try world.send(world.put(path("b"))) == .driveRefused(.quotaExceeded))
+        try expectEqual(world.send(world.put(path("b"))), .driveRefused(.quotaExceeded))
         try world.send(AbortUpload(upload: UploadName(bucket: world.drive, id: upload.id)))
         try world.change(world.put(path("b")))
-        #expect(try world.send(self.complete(upload)) == .driveRefused(.noSuchUpload))
+        try expectEqual(world.send(self.complete(upload)), .driveRefused(.noSuchUpload))
     }
 
     @Test(arguments: [false, true])
@@ -180,7 +181,7 @@ import Wire
         plan.fingerprint = link.uploadPrefix + [UInt8](repeating: 0, count: 24)
         _ = try self.open(plan, path("in/a"), world)
         try world.change(world.delete(path("in")))
-        #expect(try world.send(world.put(path("b"))) == .driveRefused(.quotaExceeded))
+        try expectEqual(world.send(world.put(path("b"))), .driveRefused(.quotaExceeded))
         if isPurged {
             try world.change(PurgeItem(folder, in: world.drive, by: ada))
         } else {
@@ -194,10 +195,10 @@ import Wire
         var parts = PartSet()
         for number in numbers { _ = parts.insert(unwrap(PartNumber(number))) }
         let all = Set(numbers)
-        #expect(parts.count == all.count)
-        #expect(parts.ranges == parts.ranges.sorted { $0.lowerBound < $1.lowerBound })
+        expectEqual(parts.count, all.count)
+        expectEqual(parts.ranges, parts.ranges.sorted { $0.lowerBound < $1.lowerBound })
         for number in 1...10 {
-            #expect(parts.contains(unwrap(PartNumber(number))) == all.contains(number))
+            expectEqual(parts.contains(unwrap(PartNumber(number))), all.contains(number))
         }
     }
 
@@ -210,6 +211,6 @@ import Wire
         for chunk in 1...3 { try self.send(chunk, of: upload, world) }
         for _ in 0..<2 { try world.change(self.complete(upload, by: bob)) }
         try world.change(SetGrant(nil, to: bob, on: path("open"), in: world.drive, by: ada))
-        #expect(try world.send(self.complete(upload, by: bob)) == .driveRefused(.noSuchItem))
+        try expectEqual(world.send(self.complete(upload, by: bob)), .driveRefused(.noSuchItem))
     }
 }

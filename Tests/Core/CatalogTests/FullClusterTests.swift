@@ -1,4 +1,5 @@
 import Catalog
+import TestSupport
 import Testing
 
 /// Promise P8: a leader with full disks rejects exactly the commands that grow.
@@ -30,6 +31,6 @@ import Testing
                 #expect(!operation.grows, "\(name)")
             }
         }
-        #expect(Self.accessCommands.subtracting(seen) == [])
+        expectEqual(Self.accessCommands.subtracting(seen), [])
     }
 }

@@ -1,5 +1,6 @@
 import Catalog
 import Primitives
+import TestSupport
 import Testing
 
 private let day = Duration.seconds(86_400)
@@ -58,9 +59,9 @@ extension DriveWorld {
         try self.createHistory()
         try self.world.jump(days: after)
         try self.world.run(days: days - 1)
-        #expect(try [self.world.trashCount(), self.versionCount()] == [1, 1])
+        try expectEqual([self.world.trashCount(), self.versionCount()], [1, 1])
         try self.world.run(days: 1)
-        #expect(try [self.world.trashCount(), self.versionCount()] == [0, 0])
+        try expectEqual([self.world.trashCount(), self.versionCount()], [0, 0])
     }
 
     @Test func `an operator can count downtime as age`() throws {
@@ -69,15 +70,15 @@ extension DriveWorld {
         for (days, left) in [(UInt32(29), 1), (29, 1), (30, 0)] {
             _ = try self.group.propose(AdjustClock.advance(seconds: days * 86_400))
             try self.world.expireRows()
-            #expect(try self.world.trashCount() == left)
+            try expectEqual(self.world.trashCount(), left)
         }
     }
 
     @Test func `an idle group logs its age`() throws {
         self.group.pass(.seconds(599))
-        #expect(try ExpireRows.due(at: self.group.reading, in: self.group.view) == nil)
+        try expectNil(ExpireRows.due(at: self.group.reading, in: self.group.view))
         self.group.pass(.seconds(1))
-        #expect(try ExpireRows.due(at: self.group.reading, in: self.group.view) == ExpireRows([]))
+        try expectEqual(ExpireRows.due(at: self.group.reading, in: self.group.view), ExpireRows([]))
     }
 
     @Test(arguments: 0..<UInt64(4))
@@ -117,9 +118,9 @@ extension DriveWorld {
         let authorize = AuthorizeDeletions(grace: day, chunks: [.init(key: key, homes: [store])])
         for command: any Command in [authorize, ForgetChunks([key])] {
             group.jump(day * 400)
-            #expect(try group.verdicts(of: command) == [.tooEarly])
+            try expectEqual(group.verdicts(of: command), [.tooEarly])
             group.pass(day)
-            #expect(try group.verdicts(of: command) == [.done])
+            try expectEqual(group.verdicts(of: command), [.done])
             _ = try group.propose(ConfirmDeletions(node: store, chunks: [key]))
         }
     }
@@ -132,7 +133,7 @@ extension DriveWorld {
         try group.send(put("a"))
         let late = put("b", chunks: [chunk(1)], oldestSealed: group.time)
         group.jump(day * -400)
-        #expect(try group.send(late)?.isChunkMarkedForDeletion == true)
+        try expectEqual(group.send(late)?.isChunkMarkedForDeletion, true)
     }
 
     /// Jumps in days, and the days by which log time is then ahead of the date.
@@ -143,10 +144,10 @@ extension DriveWorld {
         for days in jumps { try self.world.jump(days: days) }
         try self.world.run(days: 1)
         let clock = try self.group.view.clock()
-        #expect(clock.time == self.group.time + day * lead)
-        #expect(clock.error(of: self.group.time) == day * -lead)
+        expectEqual(clock.time, self.group.time + day * lead)
+        expectEqual(clock.error(of: self.group.time), day * -lead)
         _ = try self.group.propose(AdjustClock.accept)
-        #expect(try self.group.view.clock().time == self.group.time)
+        try expectEqual(self.group.view.clock().time, self.group.time)
     }
 
     @Test(arguments: [(0, 400), (400, -400)])
@@ -154,9 +155,9 @@ extension DriveWorld {
         try self.world.jump(days: before)
         _ = try self.group.propose(SetBackupHold(.acquire, holder: 1))
         try self.world.jump(days: after)
-        #expect(try self.group.propose(SetBackupHold(.acquire, holder: 2)) == .backupHoldTaken)
+        try expectEqual(self.group.propose(SetBackupHold(.acquire, holder: 2)), .backupHoldTaken)
         self.group.pass(BackupHold.lifetime)
-        #expect(try self.group.propose(SetBackupHold(.acquire, holder: 2)) == .backupHoldSet)
+        try expectEqual(self.group.propose(SetBackupHold(.acquire, holder: 2)), .backupHoldSet)
     }
 
     private func signIn(_ number: UInt8) throws -> CreateUserSession.Outcome {
@@ -176,12 +177,12 @@ extension DriveWorld {
         try self.world.send(SetTwoFactor(DriveSamples.twoFactor, of: ada))
         let now = self.group.time
         try self.world.jump(days: 400)
-        #expect(try self.signIn(1) == .signedIn)
-        #expect(try self.session(1)?.isRecentlyAuthenticated(at: now) == false)
+        try expectEqual(self.signIn(1), .signedIn)
+        try expectEqual(self.session(1)?.isRecentlyAuthenticated(at: now), false)
         try self.world.jump(days: -400)
-        #expect(try self.session(1)?.expires == now + .seconds(60))
-        #expect(try self.session(1)?.isRecentlyAuthenticated(at: now + day * 400) == false)
-        #expect(try [self.signIn(2), self.signIn(3)] == [.signedIn, .signInRefused])
+        try expectEqual(self.session(1)?.expires, now + .seconds(60))
+        try expectEqual(self.session(1)?.isRecentlyAuthenticated(at: now + day * 400), false)
+        try expectEqual([self.signIn(2), self.signIn(3)], [.signedIn, .signInRefused])
     }
 
     @Test(arguments: [false, true])
@@ -197,8 +198,8 @@ extension DriveWorld {
         grant.expires = NewSetting(self.group.time + day)
         try self.world.change(grant)
         try self.world.jump(days: 400)
-        #expect(try self.session(1) == nil)
-        #expect(try roles() == [nil, nil])
+        try expectNil(self.session(1))
+        try expectEqual(roles(), [nil, nil])
         if isRevoked {
             try self.world.change(
                 SetGrant(nil, to: self.bob, on: ItemPath(), in: ada.drive, by: ada))
@@ -214,13 +215,13 @@ extension DriveWorld {
         try self.world.jump(days: -400)
         try self.world.change(
             SetGrant(.manager, to: self.bob, on: ItemPath(), in: ada.drive, by: ada))
-        #expect(
-            try [self.world.trashCount(for: self.bob), self.versionCount(for: self.bob)] == [0, 0])
+        try expectEqual(
+            [self.world.trashCount(for: self.bob), self.versionCount(for: self.bob)], [0, 0])
         try self.world.jump(days: -1)
         try self.createHistory()
-        #expect(
-            try [self.world.trashCount(for: self.bob), self.versionCount(for: self.bob)] == [1, 2])
+        try expectEqual(
+            [self.world.trashCount(for: self.bob), self.versionCount(for: self.bob)], [1, 2])
         try self.world.send(EmptyTrash(of: ada.drive, by: self.bob))
-        #expect(try [self.world.trashCount(for: self.bob), self.world.trashCount()] == [0, 1])
+        try expectEqual([self.world.trashCount(for: self.bob), self.world.trashCount()], [0, 1])
     }
 }

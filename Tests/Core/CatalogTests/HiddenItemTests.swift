@@ -1,5 +1,6 @@
 import Catalog
 import Primitives
+import TestSupport
 import Testing
 
 /// Checks that a user with access to part of a drive can't see or change the rest through unusual
@@ -31,9 +32,8 @@ import Testing
         // The first page ends in the folder "secret".
         let start = try tree("secret", as: ada, from: [], limit: 1).next
         #expect(!start.isEmpty)
-        #expect(
-            try tree("open", as: self.bob, from: start, limit: 9).items.map(\.name)
-                == [name("a")])
+        try expectEqual(
+            tree("open", as: self.bob, from: start, limit: 9).items.map(\.name), [name("a")])
 
         func changes(
             _ folder: String, as user: UserName, from start: [ChangePosition], limit: Int
@@ -48,7 +48,7 @@ import Testing
         for number in 0..<3 { try world.change(world.put(path("secret/\(number)"), size: 5)) }
         let next = try changes("secret", as: ada, from: [], limit: 1).next
         #expect(!next.isEmpty)
-        #expect(try changes("open", as: self.bob, from: next, limit: 9).entries == [])
+        try expectEqual(changes("open", as: self.bob, from: next, limit: 9).entries, [])
     }
 
     @Test func `a cursor from before a share reveals no earlier deletion`() throws {
@@ -88,16 +88,16 @@ import Testing
                 FileVersionsQuery(of: ItemPath(from: draft.number), in: world.drive, for: user)
             ).found?.count
         }
-        #expect(try versions(for: self.bob) == 0)
-        #expect(try versions(for: ada) == 1)
+        try expectEqual(versions(for: self.bob), 0)
+        try expectEqual(versions(for: ada), 1)
         let trash = TrashQuery(of: world.drive, for: self.bob)
-        #expect(try world.query(trash).found?.items == [])
+        try expectEqual(world.query(trash).found?.items, [])
 
         // Later versions stay visible, wherever the folder moves within the shared one.
         try world.change(world.put(ItemPath(from: draft.number), size: 6))
         world.group.pass(.seconds(1))
         try world.change(world.move(path("open/below/private"), to: path("open/private")))
-        #expect(try versions(for: self.bob) == 1)
+        try expectEqual(versions(for: self.bob), 1)
     }
 
     @Test func `a folder's history stays hidden when it leaves the parent that it was moved with`()
@@ -111,7 +111,7 @@ import Testing
         world.group.pass(.seconds(1))
         try world.change(world.move(path("private"), to: path("open/private")))
         try world.change(world.move(path("open/private/inner"), to: path("open/inner")))
-        #expect(try world.query(TrashQuery(of: world.drive, for: self.bob)).found?.items == [])
+        try expectEqual(world.query(TrashQuery(of: world.drive, for: self.bob)).found?.items, [])
     }
 
     @Test(arguments: ["inbox", "inbox/secret/inner"])
@@ -122,9 +122,9 @@ import Testing
         try world.change(world.delete(path("inbox/secret/inner/old")))
         world.group.pass(.seconds(1))
         try self.share(folder, world, as: .viewer)
-        #expect(try world.query(TrashQuery(of: world.drive, for: self.bob)).found?.items == [])
+        try expectEqual(world.query(TrashQuery(of: world.drive, for: self.bob)).found?.items, [])
         let found = try world.query(ItemQuery(path(folder), in: world.drive, for: self.bob)).found
-        #expect(found?.located.folders == [])
+        expectEqual(found?.located.folders, [])
     }
 
     @Test func `a manager can't purge items deleted before they got access`() throws {
@@ -134,7 +134,7 @@ import Testing
         world.group.pass(.seconds(1))
         try self.share("open", world)
         let purge = PurgeItem(old.number, in: world.drive, by: self.bob)
-        #expect(try world.send(purge) == .driveRefused(.noSuchItem))
+        try expectEqual(world.send(purge), .driveRefused(.noSuchItem))
         try world.change(world.put(path("open/new")))
         let new = try world.change(world.delete(path("open/new"))).item
         try world.change(PurgeItem(new.number, in: world.drive, by: self.bob))
@@ -151,7 +151,7 @@ import Testing
         try world.change(CreateShareLink(token, to: path("open"), in: world.drive, by: ada))
         let folder = try world.change(world.delete(path("open"))).item
         try world.change(PurgeItem(folder.number, in: world.drive, by: ada))
-        #expect(try world.query(ShareLinkQuery(token, in: ada.slot)).found == nil)
+        try expectNil(world.query(ShareLinkQuery(token, in: ada.slot)).found)
         let notices = try world.group.view.shareNotices(limit: 9)
         #expect(notices.map(\.recipient) == [self.bob] && notices.allSatisfy { $0.role == nil })
     }
@@ -164,7 +164,7 @@ import Testing
         try self.share("open", world, as: .editor)
         let source = ItemPath(from: file.number)
         let restore = MoveItem(source, to: path("open/a"), in: world.drive, by: self.bob)
-        #expect(try world.send(restore) == .driveRefused(.noSuchItem))
+        try expectEqual(world.send(restore), .driveRefused(.noSuchItem))
         try world.change(world.move(source, to: path("open/a")))
     }
 }

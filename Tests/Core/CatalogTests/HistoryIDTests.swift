@@ -2,6 +2,7 @@ import Catalog
 import CatalogSupport
 import OrderedStorage
 import Primitives
+import TestSupport
 import Testing
 
 /// A drive whose server returns to a snapshot. `lost` and `kept` are equal up to the snapshot, and
@@ -41,12 +42,12 @@ import Testing
         let thesis = try self.save("work/thesis", in: self.lost)
         #expect(try !self.accepts(thesis.change))
         let shopping = try self.save("work/shopping", in: self.kept)
-        #expect(shopping.change.position == thesis.change.position)
+        expectEqual(shopping.change.position, thesis.change.position)
         #expect(shopping.number != thesis.number && shopping.number.rawValue < 1 << 53)
         let moved = VersionID(position: before.position, history: shopping.change.history)
         for _ in 0..<2 {
             let cursors = [before, shopping.change, thesis.change, moved]
-            #expect(try cursors.map { try self.accepts($0) } == [true, true, false, false])
+            try expectEqual(cursors.map { try self.accepts($0) }, [true, true, false, false])
             try self.save("work/shopping", in: self.kept)
         }
     }
@@ -59,7 +60,7 @@ import Testing
         try self.pass(days: 100)
         try self.kept.change(self.kept.delete(path("old")))
         try self.pass(days: 95)
-        #expect(try self.kept.item(ItemPath(from: quiet.folder)) == nil)
+        try expectNil(self.kept.item(ItemPath(from: quiet.folder)))
         #expect(try self.accepts(quiet.change, below: ItemPath(from: quiet.folder)))
     }
 
@@ -68,7 +69,7 @@ import Testing
         let kept = try self.save("work/plan", in: self.kept).change
         for condition in [ItemPrecondition.version(lost), .revision(lost), .change(lost)] {
             let outcome = try self.kept.send(self.kept.put(path("work/plan"), if: condition))
-            #expect(outcome == .driveRefused(.changed))
+            expectEqual(outcome, .driveRefused(.changed))
         }
         try self.kept.change(self.kept.put(path("work/plan"), if: .version(kept)))
         for version in [lost, kept] {
@@ -98,7 +99,7 @@ import Testing
             clock: group.time, history: .max, reading: group.store)
         try group.store.write(executed.batch, .unlogged)
         #expect(unwrap(try self.kept.item(path("new"))).number != plan.number)
-        #expect(try self.kept.item(ItemPath(from: plan.number)) == plan)
+        try expectEqual(self.kept.item(ItemPath(from: plan.number)), plan)
     }
 
     @Test func `marking drives as restored reaches all of them, and changes their roots`() throws {
@@ -112,9 +113,9 @@ import Testing
         let time = Timestamp(milliseconds: 5)
         let next = try self.kept.send(MarkDrivesRestored(in: slots, at: time)).next
         #expect(next != nil)
-        #expect(try self.kept.send(MarkDrivesRestored(in: slots, at: time, from: next)).next == nil)
+        try expectNil(self.kept.send(MarkDrivesRestored(in: slots, at: time, from: next)).next)
         for (world, change) in zip(worlds, before) {
-            #expect(try group.view.bucket(world.drive)?.created == time)
+            try expectEqual(group.view.bucket(world.drive)?.created, time)
             #expect(try world.item(ItemPath())?.change != change)
         }
     }

@@ -1,6 +1,7 @@
 import Catalog
 import OrderedStorage
 import Primitives
+import TestSupport
 import Testing
 import Wire
 
@@ -38,7 +39,7 @@ extension DriveWorld {
         let command = SetFileMetadata(
             path("a"), in: world.drive, by: bob, details: FileDetails(isExecutable: true))
         let item = try world.change(command).item
-        #expect([item.author, item.updatedBy] == [ada, bob])
+        expectEqual([item.author, item.updatedBy], [ada, bob])
     }
 
     @Test func `a flood of saves evicts only short-lived versions`() throws {
@@ -48,8 +49,8 @@ extension DriveWorld {
         try world.save("a", 300)
         try world.pass(days: 1)
         for _ in 0..<50 { try world.save("a", 100) }
-        #expect(try world.versions("a") == [100, 100, 100, 100, 100, 300])
-        #expect(try world.trash() == ["old"])
+        try expectEqual(world.versions("a"), [100, 100, 100, 100, 100, 300])
+        try expectEqual(world.trash(), ["old"])
     }
 
     @Test func `short-lived versions are evicted before older unprotected ones`() throws {
@@ -59,8 +60,8 @@ extension DriveWorld {
         try world.save("a", 4)
         try world.pass(days: 8)
         try world.save("b", 3, 2, 1, 1)
-        #expect(try world.versions("a") == [5])
-        #expect(try world.versions("b") == [1, 2])
+        try expectEqual(world.versions("a"), [5])
+        try expectEqual(world.versions("b"), [1, 2])
     }
 
     @Test(arguments: [true, false])
@@ -76,8 +77,8 @@ extension DriveWorld {
         try world.save("a", 1, 4)
         try world.pass(days: 6)
         // Evicting the single short-lived byte wouldn't be enough, so it is kept too.
-        #expect(try world.send(world.put(path("a"))) == .driveRefused(.trashFull))
-        #expect(try world.versions("a") == [1])
+        try expectEqual(world.send(world.put(path("a"))), .driveRefused(.trashFull))
+        try expectEqual(world.versions("a"), [1])
         try world.pass(days: 1)
         try world.save("a", 3)
         let drive = unwrap(try world.group.drive(world.drive))
@@ -90,7 +91,7 @@ extension DriveWorld {
             try world.save(name, 8)
             try world.change(world.delete(path(name)))
         }
-        #expect(try world.send(world.put(path("c"), size: 1)) == .driveRefused(.trashFull))
+        try expectEqual(world.send(world.put(path("c"), size: 1)), .driveRefused(.trashFull))
     }
 
     @Test func `eviction gets past more protected rows than one entry reads`() throws {
@@ -105,7 +106,7 @@ extension DriveWorld {
             try world.group.apply(commands.map { world.group.command($0) })
         }
         for _ in 0..<8 { try world.save("a", 4 << 20) }
-        #expect(try world.versions("a") == [4 << 20, 4 << 20])
+        try expectEqual(world.versions("a"), [4 << 20, 4 << 20])
     }
 
     @Test func `a manager deletes the versions since their share, in batches`() throws {
@@ -119,20 +120,20 @@ extension DriveWorld {
                 DeleteFileVersions(
                     VersionID(rawValue: 0)...latest, of: path("a"), in: world.drive, by: bob))
         }
-        #expect(try delete(upTo: VersionID(rawValue: .max)) == .driveRefused(.forbidden))
+        try expectEqual(delete(upTo: VersionID(rawValue: .max)), .driveRefused(.forbidden))
         try world.change(SetGrant(.manager, to: bob, on: path("a"), in: world.drive, by: ada))
         guard
             case .fileVersionsDeleted(let count, let next?) = try delete(
                 upTo: VersionID(rawValue: .max))
         else { throw DriveWorld.Refused() }
-        #expect(try delete(upTo: next) == .fileVersionsDeleted(count: 100 - count, next: nil))
+        try expectEqual(delete(upTo: next), .fileVersionsDeleted(count: 100 - count, next: nil))
         // The S3 command doesn't treat a drive as a bucket.
-        #expect(
-            try world.send(DeleteVersion(bucket: world.drive, key: key("a"), version: .null))
-                == .noSuchBucket)
-        #expect(try world.versions("a") == [7])
-        #expect(try world.group.drive(world.drive)?.versionBytes == 7)
-        #expect(try world.group.manifestCount(of: world.drive) == 2)
+        try expectEqual(
+            world.send(DeleteVersion(bucket: world.drive, key: key("a"), version: .null)),
+            .noSuchBucket)
+        try expectEqual(world.versions("a"), [7])
+        try expectEqual(world.group.drive(world.drive)?.versionBytes, 7)
+        try expectEqual(world.group.manifestCount(of: world.drive), 2)
     }
 }
 
@@ -163,17 +164,18 @@ extension DriveWorld {
             case .vim:
                 try move("d/doc", "d/doc~")
                 try world.save("d/doc", size)
-                #expect(try world.item(path("d/doc~"))?.bytes == size - 1)
+                try expectEqual(world.item(path("d/doc~"))?.bytes, size - 1)
                 try world.change(world.delete(path("d/doc~")))
             }
         }
         try world.expireRows()
-        #expect(try world.item(path("d/doc"))?.number == original.number)
-        #expect(try world.versions("d/doc") == Array((106...114 as ClosedRange<UInt64>).reversed()))
-        #expect(try world.trash() == [])
+        try expectEqual(world.item(path("d/doc"))?.number, original.number)
+        try expectEqual(
+            world.versions("d/doc"), Array((106...114 as ClosedRange<UInt64>).reversed()))
+        try expectEqual(world.trash(), [])
         let sums = unwrap(try world.item(path(""))?.sums)
         #expect(sums.bytes == 115 && sums.files == 1)
-        #expect(try world.group.manifestCount(of: world.drive) == 10)
+        try expectEqual(world.group.manifestCount(of: world.drive), 10)
     }
 
     @Test(arguments: ["version", "share", "link", "age", "unknown age"])
@@ -193,9 +195,9 @@ extension DriveWorld {
         default: try world.pass(days: 1)
         }
         let saved = try world.change(world.move(path("new"), to: path("doc"), replaces: true))
-        #expect(saved.item.bytes == 2)
-        #expect(try world.versions("doc") == [1])
-        #expect(try world.trash() == ["new"])
+        expectEqual(saved.item.bytes, 2)
+        try expectEqual(world.versions("doc"), [1])
+        try expectEqual(world.trash(), ["new"])
     }
 
     @Test(arguments: ["other name", "too late", "other user"])
@@ -207,7 +209,7 @@ extension DriveWorld {
         try world.change(world.move(path("doc"), to: path(name)))
         if how == "too late" { world.group.pass(.seconds(60)) }
         try world.change(world.put(path("doc"), by: how == "other user" ? bob : ada))
-        #expect(try world.item(path(name))?.number == original.number)
+        try expectEqual(world.item(path(name))?.number, original.number)
     }
 }
 
@@ -236,17 +238,17 @@ extension DriveWorld {
         }
         try target.change(put(0, size: 2))
         try target.change(put(1, size: 1))
-        #expect(try target.send(put(1, size: 1)) == .driveRefused(.nameTaken))
-        #expect(try target.send(put(2, size: 4)) == .driveRefused(.trashFull))
+        try expectEqual(target.send(put(1, size: 1)), .driveRefused(.nameTaken))
+        try expectEqual(target.send(put(2, size: 4)), .driveRefused(.trashFull))
         try target.save("a", 1)
 
         var (member, link) = (Subject(bob), Subject(ada))
         member.teams = [Membership(.viewer, in: team)]
         link.scope = AccessScope(.viewer, on: DriveItem(.root, in: target.drive))
-        #expect(try target.versions("a") == [3, 2, 1])
-        #expect(try target.versions("a", for: member) == [3, 2])
+        try expectEqual(target.versions("a"), [3, 2, 1])
+        try expectEqual(target.versions("a", for: member), [3, 2])
         for stranger in [Subject(bob), Subject(eve), link] {
-            #expect(try target.versions("a", for: stranger) == [3])
+            try expectEqual(target.versions("a", for: stranger), [3])
         }
     }
 
@@ -260,9 +262,10 @@ extension DriveWorld {
                     UsersTests.token(UInt8(number)), to: path(name), in: world.drive, by: ada))
         }
         let moved = DriveItem(unwrap(try world.item(path("moved"))).number, in: world.drive)
-        #expect(try world.send(RevokeNestedShareLinks(below: moved, by: ada)) == .forbidden)
+        try expectEqual(world.send(RevokeNestedShareLinks(below: moved, by: ada)), .forbidden)
         try world.change(world.delete(path("moved")))
-        #expect(try world.send(RevokeNestedShareLinks(below: moved, by: user("bob"))) == .forbidden)
+        try expectEqual(
+            world.send(RevokeNestedShareLinks(below: moved, by: user("bob"))), .forbidden)
         var (start, pages) = ([UInt8](), 0)
         repeat {
             let outcome = try world.send(

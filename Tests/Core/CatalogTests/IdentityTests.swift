@@ -1,5 +1,6 @@
 import Catalog
 import Primitives
+import TestSupport
 import Testing
 
 /// The rows of single sign-on. `SignOnTests` has the whole flows.
@@ -31,29 +32,29 @@ import Testing
         let world = try DriveWorld()
         try world.group.own([AccountPolicy.slot])
         for nonce in 1...UInt8(IdentityClaim.maxSignIns) {
-            #expect(try world.send(Self.claim(nonce: nonce)) == .identityClaimed)
+            try expectEqual(world.send(Self.claim(nonce: nonce)), .identityClaimed)
         }
-        #expect(try world.send(Self.claim(nonce: 1)) == .identityClaimed)
-        #expect(try world.send(Self.claim(nonce: 1, attempt: 2)) == .nonceSpent)
-        #expect(try world.send(Self.claim(nonce: 101)) == .limitReached)
+        try expectEqual(world.send(Self.claim(nonce: 1)), .identityClaimed)
+        try expectEqual(world.send(Self.claim(nonce: 1, attempt: 2)), .nonceSpent)
+        try expectEqual(world.send(Self.claim(nonce: 101)), .limitReached)
         world.group.pass(.seconds(900))
-        #expect(try world.send(Self.claim(nonce: 101)) == .identityClaimed)
-        #expect(try world.query(IdentityClaimQuery(UsersTests.token(200))).found == ada)
+        try expectEqual(world.send(Self.claim(nonce: 101)), .identityClaimed)
+        try expectEqual(world.query(IdentityClaimQuery(UsersTests.token(200))).found, ada)
     }
 
     @Test func `no command gives a linked user a password`() throws {
         let world = try DriveWorld()
         try world.send(ChangeUser(ada, UserChanges(isAdministrator: true)))
         try world.group.apply(operation: UsersTests.signIn(1))
-        #expect(try world.send(Self.link) == .userChanged)
+        try expectEqual(world.send(Self.link), .userChanged)
         let invite = InviteUser(ada, token: UsersTests.token(2), lifetimeSeconds: 60)
-        #expect(try world.send(SetPassword(UsersTests.other, of: ada)) == .passwordSet)
+        try expectEqual(world.send(SetPassword(UsersTests.other, of: ada)), .passwordSet)
         // Only a local administrator keeps it, and a later promotion doesn't bring that back.
         try world.send(ChangeUser(ada, UserChanges(isAdministrator: false)))
         try world.send(ChangeUser(ada, UserChanges(isAdministrator: true)))
-        #expect(try world.send(SetPassword(UsersTests.other, of: ada)) == .hasIdentity)
-        #expect(try world.send(invite) == .hasIdentity)
-        #expect(try world.query(UserQuery(ada)).found?.password == nil)
+        try expectEqual(world.send(SetPassword(UsersTests.other, of: ada)), .hasIdentity)
+        try expectEqual(world.send(invite), .hasIdentity)
+        try expectNil(world.query(UserQuery(ada)).found?.password)
     }
 
     @Test func `unlinking revokes the sessions and keys of a local administrator too`() throws {
@@ -63,8 +64,8 @@ import Testing
         try world.send(Self.link)
         let before = try #require(try world.query(UserQuery(ada)).found)
         try world.send(UnlinkIdentity(of: ada))
-        #expect(try world.query(UserSessionQuery(UsersTests.token(1), in: ada.slot)).found == nil)
-        #expect(try world.query(UserQuery(ada)).found?.keyEpoch == before.keyEpoch + 1)
+        try expectNil(world.query(UserSessionQuery(UsersTests.token(1), in: ada.slot)).found)
+        try expectEqual(world.query(UserQuery(ada)).found?.keyEpoch, before.keyEpoch + 1)
     }
 
     @Test func `an outage of the provider extends the grace period by its length`() throws {
@@ -84,7 +85,7 @@ import Testing
             let identity = try #require(try world.query(UserQuery(ada)).found?.identity)
             let state =
                 identity.isSuspended ? "suspended" : identity.warned == nil ? "active" : "warned"
-            #expect(state == step.state, "step \(number)")
+            expectEqual(state, step.state, "step \(number)")
         }
     }
 }

@@ -1,5 +1,6 @@
 import Catalog
 import Primitives
+import TestSupport
 import Testing
 
 /// Notifications, on `ada`'s drive with the folder `in`.
@@ -60,7 +61,7 @@ import Testing
 
     @Test func `an ordinary write queues nothing`() throws {
         try self.world.change(self.world.put(path("in/a")))
-        #expect(try self.world.group.view.queuedNotifications(limit: 1) == [])
+        try expectEqual(self.world.group.view.queuedNotifications(limit: 1), [])
     }
 
     @Test func `each file is counted once, although deliveries are repeated or late`() throws {
@@ -73,8 +74,8 @@ import Testing
         try self.upload(1)
         try self.deliver()
         try self.world.send(RecordNotification(early, for: ada))
-        #expect(try self.entries().map(\.count) == [6])
-        #expect(try self.world.group.view.queuedNotifications(limit: 1) == [])
+        try expectEqual(self.entries().map(\.count), [6])
+        try expectEqual(self.world.group.view.queuedNotifications(limit: 1), [])
     }
 
     @Test func `marking as read covers only the events that the user has seen`() throws {
@@ -82,12 +83,12 @@ import Testing
         try self.deliver()
         let seen = try self.entries().map(\.id)
         try self.world.send(MarkNotificationsRead(seen, of: ada))
-        #expect(try self.entries().map(\.isRead) == [true])
+        try expectEqual(self.entries().map(\.isRead), [true])
         try self.upload(1)
         try self.deliver()
         try self.world.send(MarkNotificationsRead(seen, of: ada))
-        #expect(try self.entries().map(\.isRead) == [false])
-        #expect(try self.entries().map(\.count) == [1])
+        try expectEqual(self.entries().map(\.isRead), [false])
+        try expectEqual(self.entries().map(\.count), [1])
     }
 
     @Test func `a flood of uploads doesn't push out a password reset`() throws {
@@ -101,7 +102,7 @@ import Testing
             try self.upload(1, to: "f\(number)")
         }
         try self.deliver()
-        #expect(try self.entries().count == Inbox.maxEntries)
+        try expectEqual(self.entries().count, Inbox.maxEntries)
         let oldest = unwrap(try self.entries().last).notification
         #expect(oldest.kind == .passwordReset && oldest.actors == ["admin"])
     }

@@ -1,6 +1,7 @@
 import Catalog
 import Placement
 import Primitives
+import TestSupport
 import Testing
 
 @Suite struct ItemQuotaTests {
@@ -34,29 +35,29 @@ import Testing
     @Test func `a drive full of metadata refuses only what adds to it`() throws {
         let world = self.world
         try self.fill("d")
-        #expect(try self.store("more", weight: 1) == .tooManyFiles)
-        #expect(try self.store("d/0") == .tooManyFiles)
-        #expect(try world.send(world.makeFolder(path("more"))) == .driveRefused(.tooManyFiles))
+        try expectEqual(self.store("more", weight: 1), .tooManyFiles)
+        try expectEqual(self.store("d/0"), .tooManyFiles)
+        try expectEqual(world.send(world.makeFolder(path("more"))), .driveRefused(.tooManyFiles))
         let properties = SetProperties(
             Array(repeating: 1, count: 1_024), of: path("d"), in: ada.drive, by: ada)
-        #expect(try world.send(properties) == .driveRefused(.tooManyFiles))
+        try expectEqual(world.send(properties), .driveRefused(.tooManyFiles))
 
-        #expect(try self.store("d/1") == nil)
+        try expectNil(self.store("d/1"))
         try world.change(world.move(path("d"), to: path("e")))
         let deleted = try world.change(world.delete(path("e/1"))).item
-        #expect(try self.store("more", weight: 1) == nil)
+        try expectNil(self.store("more", weight: 1))
         let restore = world.move(ItemPath(from: deleted.number), to: path("back"))
-        #expect(try world.send(restore) == .driveRefused(.tooManyFiles))
+        try expectEqual(world.send(restore), .driveRefused(.tooManyFiles))
     }
 
     @Test func `empty versions are evicted, and empty trash blocks new items`() throws {
         let world = self.world
         for _ in 0..<130 { try #require(try self.store("a") == nil) }
-        #expect(try self.row.historyItems == 1_000)
+        try expectEqual(self.row.historyItems, 1_000)
         try world.change(world.delete(path("a")))
         try self.fill("d")
         try world.change(world.delete(path("d")))
-        #expect(try world.send(world.makeFolder(path("e"))) == .driveRefused(.trashFull))
+        try expectEqual(world.send(world.makeFolder(path("e"))), .driveRefused(.trashFull))
         try world.send(EmptyTrash(of: ada.drive, by: ada))
         try world.change(world.makeFolder(path("e")))
     }
@@ -71,19 +72,19 @@ import Testing
             for index in 0..<12 {
                 try #require(try self.store("in/d/\(index)", by: visitor) == nil)
             }
-            #expect(try self.store("in/more", by: visitor) == .tooManyFiles)
+            try expectEqual(self.store("in/more", by: visitor), .tooManyFiles)
             try world.change(world.delete(path("in/d")))
         }
-        #expect(try self.store("in/a", by: visitor) == nil)
-        #expect(try self.store("in/b", by: visitor) == .changeQuotaExceeded)
-        #expect(try self.store("in/own") == nil)
+        try expectNil(self.store("in/a", by: visitor))
+        try expectEqual(self.store("in/b", by: visitor), .changeQuotaExceeded)
+        try expectNil(self.store("in/own"))
         world.group.pass(.seconds(86_400))
         try world.group.open(client)
-        #expect(try self.store("in/b", by: visitor) == nil)
+        try expectNil(self.store("in/b", by: visitor))
 
-        #expect(try self.row.auxiliaryItems == 1)
+        try expectEqual(self.row.auxiliaryItems, 1)
         try world.send(DeleteShareLink(token, in: ada.drive, by: ada))
-        #expect(try self.row.auxiliaryItems == 0)
+        try expectEqual(self.row.auxiliaryItems, 0)
     }
 
     @Test func `unfinished uploads are counted with their headers`() throws {
@@ -91,11 +92,11 @@ import Testing
             bucket: ada.drive, key: unwrap(ObjectKey("a")), sealedFor: self.world.sealedFor,
             attributes: ObjectAttributes(contentType: String(repeating: "a", count: 7 << 10)))
         for _ in 0..<125 { try #require(try self.world.send(open) != .tooManyFiles) }
-        #expect(try self.world.send(open) == .tooManyFiles)
+        try expectEqual(self.world.send(open), .tooManyFiles)
         try self.world.change(self.world.makeFolder(path("d")))
         try self.world.change(
             SetGrant(.viewer, to: user("bob"), on: path("d"), in: ada.drive, by: ada))
-        #expect(try self.store("a") == nil)
+        try expectNil(self.store("a"))
     }
 
     @Test func `a flood of the audit log is counted, and hides nothing else`() throws {
@@ -115,8 +116,8 @@ import Testing
             log += page.items
             next = page.next
         } while next != nil
-        #expect(log.count == 10_201 + 3 + 300)
-        #expect(log.compactMap { $0.details[.omitted] } == ["799"])
+        expectEqual(log.count, 10_201 + 3 + 300)
+        expectEqual(log.compactMap { $0.details[.omitted] }, ["799"])
     }
 
     @Test func `an editor who uses up the changes stops nobody else, and only for a day`() throws {
@@ -140,11 +141,11 @@ import Testing
         let world = self.world
         let file = try world.change(world.put(path("a"))).item
         try world.send(world.storeThumbnail(of: path("a")))
-        #expect(try self.row.thumbnailBytes == 30)
+        try expectEqual(self.row.thumbnailBytes, 30)
         try world.change(world.delete(path("a")))
         try world.send(PurgeItem(file.number, in: ada.drive, by: ada))
         try world.expireRows()
-        #expect(try self.row.thumbnailBytes == 0)
+        try expectEqual(self.row.thumbnailBytes, 0)
     }
 
     @Test func `no thumbnail is stored beyond the ceiling`() throws {
@@ -159,8 +160,8 @@ import Testing
         let thumbnail = NewThumbnail(size: 16 << 20, etag: tag("p"), contentType: "a/b", content)
         let manifest = try world.storeThumbnail(of: path("a")).manifest
         try world.send(StoreThumbnail(thumbnail, of: manifest, in: ada.drive))
-        #expect(try world.send(world.storeThumbnail(of: path("b"))) == .thumbnailUnusable)
-        #expect(try self.row.thumbnailBytes == 16 << 20)
+        try expectEqual(world.send(world.storeThumbnail(of: path("b"))), .thumbnailUnusable)
+        try expectEqual(self.row.thumbnailBytes, 16 << 20)
     }
 
     @Test func `a member gets half of the auxiliary rows that others leave`() throws {
@@ -177,11 +178,11 @@ import Testing
             return try world.send(grant) != .driveRefused(.limitReached)
         }
         #expect(try share(.manager, with: "eve", by: ada))
-        #expect(try uploads(by: eve) == 62)
-        #expect(try (0..<5).count { try share(.viewer, with: "guest\($0)", by: eve) } == 3)
+        try expectEqual(uploads(by: eve), 62)
+        try expectEqual((0..<5).count { try share(.viewer, with: "guest\($0)", by: eve) }, 3)
         // Eve gets the refund, although the owner has changed and revoked the grant.
         for role in [DriveRole.editor, nil] { #expect(try share(role, with: "guest0", by: ada)) }
         #expect(try share(.viewer, with: "guest5", by: eve))
-        #expect(try [user("bob"), ada].map(uploads) == [31, 31])
+        try expectEqual([user("bob"), ada].map(uploads), [31, 31])
     }
 }

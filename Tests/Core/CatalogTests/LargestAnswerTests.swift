@@ -5,6 +5,7 @@ import OrderedStorage
 import PeerTransport
 import Placement
 import Primitives
+import TestSupport
 import Testing
 import Wire
 
@@ -51,7 +52,7 @@ private final class LargestAnswers {
         _ query: Q, limit: Int, in group: CatalogGroup? = nil, count: (Q.Answer) -> Int?
     ) throws {
         let found = count(try self.query(query, copies: limit, in: group).answer)
-        #expect(found == limit, "\(Q.self)")
+        expectEqual(found, limit, "\(Q.self)")
     }
 
     /// Checks that the short pages of a listing have each of the stored files once.
@@ -199,7 +200,7 @@ private final class LargestAnswers {
         try answers.queryBuckets()
         try answers.queryCluster()
         let covered = Set(answers.asked.map { "\($0)" } + Self.lookups)
-        #expect(QueryTable.queries.map { "\($0)" }.filter { !covered.contains($0) } == [])
+        expectEqual(QueryTable.queries.map { "\($0)" }.filter { !covered.contains($0) }, [])
     }
 
     @Test func `a page of hidden rows ends empty, and says where to go on`() throws {
@@ -221,8 +222,9 @@ private final class LargestAnswers {
             try world.change(world.put(path("\(prefix)\(name)/file"), createsParents: true))
         }
         let list = ListObjects(bucket: world.drive, prefix: Array(prefix.utf8), delimiter: [0x2f])
-        #expect(
-            try world.query(PathsQuery(list, for: ada)).found?.commonPrefixes == [
+        try expectEqual(
+            world.query(PathsQuery(list, for: ada)).found?.commonPrefixes,
+            [
                 Array("\(prefix)a/".utf8)
             ])
     }
@@ -235,11 +237,11 @@ private final class LargestAnswers {
         plan.attributes.contentType = LargestRows.text(256)
         let file = NewFile(size: 3, etag: tag("t"), attributes: plan.attributes)
         let store = PutFile(file, put.content, to: path("b"), in: drive, by: ada)
-        #expect(try world.send(store) == .driveRefused(.mediaTypeTooLong))
+        try expectEqual(world.send(store), .driveRefused(.mediaTypeTooLong))
         let change = SetFileMetadata(
             path("a"), in: drive, by: ada, attributes: plan.attributes, modifiedNanoseconds: nil)
-        #expect(try world.send(change) == .driveRefused(.mediaTypeTooLong))
+        try expectEqual(world.send(change), .driveRefused(.mediaTypeTooLong))
         let open = OpenFileUpload(plan, to: path("b"), in: drive, by: ada)
-        #expect(try world.send(open) == .driveRefused(.mediaTypeTooLong))
+        try expectEqual(world.send(open), .driveRefused(.mediaTypeTooLong))
     }
 }

@@ -3,6 +3,7 @@ import OrderedStorage
 import Placement
 import Primitives
 import Signing
+import TestSupport
 import Testing
 
 /// Groups that have a row of each listed kind, with its fields filled to their limits.
@@ -235,7 +236,7 @@ struct LargestRows {
         let policy = Self.text(BucketPolicy.maxBytes)
         for change in [ConfigureBucket.Change.crossOrigin(rules), .policy(policy, isPublic: false)]
         {
-            #expect(try self.world.send(ConfigureBucket(photos, change)) == .bucketConfigured)
+            try expectEqual(self.world.send(ConfigureBucket(photos, change)), .bucketConfigured)
         }
     }
 
@@ -249,7 +250,7 @@ struct LargestRows {
             descriptor: NodeDescriptor(
                 id: NodeID(6), zone: Self.text(NodeDescriptor.zoneLimitBytes)),
             address: Self.text(CatalogLimits.addressBytes), roles: .cache, cacheSite: site)
-        #expect(try self.system.apply(operation: RegisterNode(node)) == .nodeRegistered)
+        try expectEqual(self.system.apply(operation: RegisterNode(node)), .nodeRegistered)
         let prefix = Self.text(63) + "/" + Self.text(CatalogLimits.objectKeyBytes.upperBound)
         let key = URLKey(
             id: Self.text(CatalogLimits.urlKeyIDBytes.upperBound), algorithm: .rsa,
@@ -258,7 +259,7 @@ struct LargestRows {
                 owner: alice,
                 prefixes: Array(repeating: prefix, count: CatalogLimits.urlKeyPrefixes),
                 onlySHA256: true))
-        #expect(try self.system.apply(operation: AddURLKey(key)) == .urlKeyAdded)
+        try expectEqual(self.system.apply(operation: AddURLKey(key)), .urlKeyAdded)
     }
 }
 

@@ -1,6 +1,7 @@
 import Catalog
 import CatalogSupport
 import Primitives
+import TestSupport
 import Testing
 
 @Suite struct LifecycleTests {
@@ -22,10 +23,10 @@ import Testing
         try bucket.store("b", Self.tagged)
         try bucket.configure(.lifecycle([rule, off]))
         try bucket.pass(days: 1)
-        #expect(try bucket.versions().count == 5)
+        try expectEqual(bucket.versions().count, 5)
         try bucket.pass(days: 1)
-        #expect(try bucket.versions() == ["a/2", "a/4", "a/untagged", "b"])
-        #expect(try bucket.group.view.usage(of: photos, ownedBy: alice).expiredCount == 1)
+        try expectEqual(bucket.versions(), ["a/2", "a/4", "a/untagged", "b"])
+        try expectEqual(bucket.group.view.usage(of: photos, ownedBy: alice).expiredCount, 1)
     }
 
     @Test(arguments: ["rule", "tag", "overwrite"])
@@ -41,7 +42,7 @@ import Testing
         if change == "tag" { try bucket.change("a", version, .tags([])) }
         if change == "overwrite" { try bucket.store("a", Self.tagged) }
         try bucket.group.apply(operation: due)
-        #expect(try bucket.versions() == ["a"])
+        try expectEqual(bucket.versions(), ["a"])
     }
 
     @Test func `only the keys that are due are visited`() throws {
@@ -51,8 +52,8 @@ import Testing
         for number in 0..<300 { try bucket.store("\(number)") }
         try bucket.configure(.lifecycle([LifecycleRule(id: "r", expiration: .age(Self.day * 30))]))
         try bucket.pass(days: 0)
-        #expect(try [20, 1, 9, 1, 100].map { try bucket.pass(days: $0) } == [0, 1, 0, 300, 0])
-        #expect(try bucket.versions() == [])
+        try expectEqual([20, 1, 9, 1, 100].map { try bucket.pass(days: $0) }, [0, 1, 0, 300, 0])
+        try expectEqual(bucket.versions(), [])
     }
 
     @Test func `a version ages from when it was hidden, and its marker goes last`() throws {
@@ -62,9 +63,9 @@ import Testing
         try bucket.store("a")
         try bucket.pass(days: 2)
         try bucket.pass(days: 5)
-        #expect(try bucket.versions() == ["-a", "a"])
+        try expectEqual(bucket.versions(), ["-a", "a"])
         try bucket.pass(days: 1)
-        #expect(try bucket.versions() == [])
+        try expectEqual(bucket.versions(), [])
     }
 
     @Test func `the newest noncurrent versions are kept, however many others go`() throws {
@@ -76,7 +77,7 @@ import Testing
             try bucket.pass(days: count > 1 ? 2 : 0)
             let left = try bucket.group.view.versions(ListVersions(bucket: photos)).entries.map(
                 \.id)
-            #expect(left == Array(all.suffix(3).reversed()))
+            expectEqual(left, Array(all.suffix(3).reversed()))
         }
     }
 
@@ -88,7 +89,7 @@ import Testing
         try bucket.change("a", all[3], .tags(Self.tagged.tags))
         try bucket.pass(days: 0)
         try bucket.pass(days: 2)
-        #expect(try bucket.versions().count == 149)
+        try expectEqual(bucket.versions().count, 149)
     }
 
     @Test func `abandoned uploads are aborted`() throws {
@@ -98,7 +99,7 @@ import Testing
                 OpenUpload(bucket: photos, key: key("a"), sealedFor: photosVersion))
             try bucket.pass(days: days)
         }
-        #expect(try bucket.group.view.usage(of: photos, ownedBy: alice).items == 1)
+        try expectEqual(bucket.group.view.usage(of: photos, ownedBy: alice).items, 1)
     }
 
     @Test(arguments: [
@@ -111,12 +112,12 @@ import Testing
         try bucket.pass(days: 1)
         try bucket.configure(.lifecycle([LifecycleRule(id: "again", expiration: expiration)]))
         try bucket.pass(days: 1)
-        #expect(try bucket.versions() == ["a"])
+        try expectEqual(bucket.versions(), ["a"])
         bucket.group.jump(Self.day * -365)
         // The two days with the wrong date are lost to the age clock.
         try bucket.pass(days: 0)
         try bucket.pass(days: 10)
-        #expect(try bucket.versions() == [])
+        try expectEqual(bucket.versions(), [])
     }
 
     @Test func `objects that downtime has left too young don't hold up others`() throws {
@@ -127,7 +128,7 @@ import Testing
         bucket.group.jump(Self.day * 3)
         try bucket.store("a")
         try bucket.pass(days: 0)
-        #expect(try bucket.versions().count == 70)
+        try expectEqual(bucket.versions().count, 70)
     }
 
     @Test func `a pass with many rules leaves other keys their turn`() throws {
@@ -141,13 +142,13 @@ import Testing
         for number in 0..<20 { try bucket.store("z\(number)") }
         let due = try #require(try ExpireRows.due(at: bucket.group.reading, in: bucket.group.view))
         try bucket.group.apply(operation: due)
-        #expect(try bucket.versions().count == 50)
+        try expectEqual(bucket.versions().count, 50)
     }
 
     @Test func `a deleted key leaves nothing in the queue`() throws {
         let bucket = try AgingBucket(.lifecycle([Self.daily]))
         try bucket.store("a")
         try bucket.group.send(delete("a"))
-        #expect(try bucket.pass(days: 5) == 0)
+        try expectEqual(bucket.pass(days: 5), 0)
     }
 }

@@ -1,6 +1,7 @@
 import Catalog
 import OrderedStorage
 import Primitives
+import TestSupport
 import Testing
 
 @Suite struct ListingTests {
@@ -35,22 +36,22 @@ import Testing
         let slash = Array("/".utf8)
         let first = try group.view.objects(
             ListObjects(bucket: photos, delimiter: slash, limit: 1))
-        #expect(first.next == .afterPrefix(Array("a/".utf8)))
+        expectEqual(first.next, .afterPrefix(Array("a/".utf8)))
         let second = try group.view.objects(
             ListObjects(
                 bucket: photos, delimiter: slash, start: unwrap(first.next), limit: 1))
-        #expect(second.entries.map(\.key) == [key("b")])
+        expectEqual(second.entries.map(\.key), [key("b")])
         #expect(!second.hasMore)
     }
 
     @Test func `a page with a limit of zero is empty and not truncated`() throws {
         let page = try self.group(["a"]).view.objects(ListObjects(bucket: photos, limit: 0))
-        #expect(page == ObjectPage())
+        expectEqual(page, ObjectPage())
     }
 
     @Test func `a full page that ends with the last key is the last page`() throws {
         let page = try self.group(["a", "b"]).view.objects(ListObjects(bucket: photos, limit: 2))
-        #expect(page.entries.count == 2)
+        expectEqual(page.entries.count, 2)
         #expect(!page.hasMore)
     }
 
@@ -91,7 +92,7 @@ import Testing
         let reader = CountingReader(group.store)
         let page = try CatalogView(reader).objects(
             ListObjects(bucket: photos, delimiter: Array("/".utf8)))
-        #expect(page.commonPrefixes.count == 3)
+        expectEqual(page.commonPrefixes.count, 3)
         #expect(reader.steps <= 4)
     }
 
@@ -152,21 +153,21 @@ import Testing
                 #expect(merged.count <= limit)
                 lines += merged
                 guard let next = page.next else { break }
-                #expect(merged.count == limit)
+                expectEqual(merged.count, limit)
                 start = next
             }
-            #expect(lines == self.oracle(sorted, prefix: prefix, delimiter: delimiter))
+            expectEqual(lines, self.oracle(sorted, prefix: prefix, delimiter: delimiter))
 
             // A client may start after any key, whether or not it exists.
             let after = Array(
                 (0..<3).map { _ in unwrap(alphabet.randomElement(using: &random)) }.joined().utf8)
             let page = try group.view.objects(
                 ListObjects(bucket: photos, prefix: prefix, start: .after(after)))
-            #expect(
-                page.entries.map(\.key.utf8)
-                    == sorted.filter {
-                        $0.starts(with: prefix) && after.lexicographicallyPrecedes($0)
-                    })
+            expectEqual(
+                page.entries.map(\.key.utf8),
+                sorted.filter {
+                    $0.starts(with: prefix) && after.lexicographicallyPrecedes($0)
+                })
         }
     }
 }

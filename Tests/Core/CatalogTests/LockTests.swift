@@ -2,6 +2,7 @@ import Catalog
 import CatalogSupport
 import OrderedStorage
 import Primitives
+import TestSupport
 import Testing
 
 /// Locks, on a drive with the files `top/in/a`, `top/b` and `c`, where `bob` may edit `top`.
@@ -51,10 +52,10 @@ import Testing
         group.jump(isCorrected ? jump * -1 : jump)
         try self.world.expireRows()
         group.pass(.seconds(59))
-        #expect(try self.refusal(self.put("top/b")) == .locked)
-        #expect(try self.locks().map(\.expires) == [group.time + .seconds(1)])
+        try expectEqual(self.refusal(self.put("top/b")), .locked)
+        try expectEqual(self.locks().map(\.expires), [group.time + .seconds(1)])
         group.pass(.seconds(1))
-        #expect(try self.refusal(self.put("top/b")) == nil)
+        try expectNil(self.refusal(self.put("top/b")))
     }
 
     private func presenting(_ numbers: Int..., as name: UserName) -> Subject {
@@ -100,20 +101,19 @@ import Testing
             world.delete(file), world.delete(path("top")),
         ]
         let before = try world.item(path(""))
-        for command in commands { #expect(try self.refusal(command) == .locked, "\(command)") }
-        #expect(try world.item(path("")) == before)
-        #expect(try self.refusal(self.put("top/in/other")) == nil)
-        #expect(
-            try self.refusal(SetGrant(.viewer, to: user("eve"), on: file, in: self.drive, by: ada))
-                == nil)
+        for command in commands { try expectEqual(self.refusal(command), .locked, "\(command)") }
+        try expectEqual(world.item(path("")), before)
+        try expectNil(self.refusal(self.put("top/in/other")))
+        try expectNil(
+            self.refusal(SetGrant(.viewer, to: user("eve"), on: file, in: self.drive, by: ada)))
     }
 
     @Test func `only the holder can use a token`() throws {
         try self.lock("top/b")
-        #expect(try self.refusal(self.put("top/b", by: self.presenting(1, as: ada))) == .locked)
-        #expect(try self.refusal(self.put("top/b", by: Subject(self.bob))) == .locked)
-        #expect(try self.refusal(self.put("top/b", by: self.presenting(1, as: self.bob))) == nil)
-        #expect(try self.locks().count == 1)
+        try expectEqual(self.refusal(self.put("top/b", by: self.presenting(1, as: ada))), .locked)
+        try expectEqual(self.refusal(self.put("top/b", by: Subject(self.bob))), .locked)
+        try expectNil(self.refusal(self.put("top/b", by: self.presenting(1, as: self.bob))))
+        try expectEqual(self.locks().count, 1)
     }
 
     @Test(arguments: [false, true])
@@ -127,7 +127,7 @@ import Testing
             world.move(path("c"), to: path("top/c")), world.move(path("top/b"), to: path("b")),
             SetProperties([1], of: path("top"), in: self.drive, by: ada),
         ]
-        for command in ofMembers { #expect(try self.refusal(command) == .locked, "\(command)") }
+        for command in ofMembers { try expectEqual(self.refusal(command), .locked, "\(command)") }
         for file in ["top/b", "top/in/a", "top/in/new"] {
             #expect(try self.refusal(self.put(file)) == (deep ? .locked : nil))
         }
@@ -146,7 +146,7 @@ import Testing
             let put = PutFile(
                 file.file, .object(file.content), to: path(text, from: top), in: self.drive,
                 by: eve, missingFolders: .created)
-            #expect(try self.refusal(put) == expected, "\(text)")
+            try expectEqual(self.refusal(put), expected, "\(text)")
         }
     }
 
@@ -154,17 +154,17 @@ import Testing
         try self.lock("top/b")
         let files = ["top/b", "d"].map { self.world.file(path($0), size: 3) }
         let outcome = try self.world.send(PutFiles(files, in: self.drive, by: ada))
-        #expect(outcome.files.map { $0 == .refused(.locked) } == [true, false])
+        expectEqual(outcome.files.map { $0 == .refused(.locked) }, [true, false])
     }
 
     @Test func `overlapping locks conflict unless all are shared`() throws {
         try self.lock("top/in", deep: true, shared: true)
-        #expect(try self.lock("top/in", 2) == .locked)
-        #expect(try self.lock("top/in/a", 2) == .locked)
-        #expect(try self.lock("top", 2, deep: true) == .locked)
-        #expect(try self.lock("top", 2) == nil)
-        #expect(try self.lock("top/in", 3, deep: true, shared: true, by: Subject(ada)) == nil)
-        #expect(try self.refusal(self.put("top/in/a", by: self.presenting(3, as: ada))) == nil)
+        try expectEqual(self.lock("top/in", 2), .locked)
+        try expectEqual(self.lock("top/in/a", 2), .locked)
+        try expectEqual(self.lock("top", 2, deep: true), .locked)
+        try expectNil(self.lock("top", 2))
+        try expectNil(self.lock("top/in", 3, deep: true, shared: true, by: Subject(ada)))
+        try expectNil(self.refusal(self.put("top/in/a", by: self.presenting(3, as: ada))))
     }
 
     @Test func `moving a folder releases the locks in it, and a replaced file keeps its own`()
@@ -178,7 +178,7 @@ import Testing
         try self.world.change(
             MoveItem(
                 path("top/out/a"), to: path("top/b"), in: self.drive, by: holder, replaces: true))
-        #expect(try self.locks().map(\.token) == [Self.token(2)])
+        try expectEqual(self.locks().map(\.token), [Self.token(2)])
     }
 
     @Test func `a lock ends an hour after its last refresh, and leaves no row`() throws {
@@ -189,12 +189,12 @@ import Testing
             seconds: .max)
         try self.world.send(refresh)
         self.world.group.pass(.seconds(3_599))
-        #expect(try self.refusal(self.put("top/b")) == .locked)
+        try expectEqual(self.refusal(self.put("top/b")), .locked)
         self.world.group.pass(.seconds(1))
-        #expect(try self.world.send(refresh) == .driveRefused(.noSuchLock))
+        try expectEqual(self.world.send(refresh), .driveRefused(.noSuchLock))
         #expect(try self.world.group.drive(self.drive) != before)
         try self.world.expireRows()
-        #expect(try self.world.group.drive(self.drive) == before)
+        try expectEqual(self.world.group.drive(self.drive), before)
         #expect(!refresh.grows)
     }
 
@@ -203,10 +203,10 @@ import Testing
         try self.lock("top/in/a")
         try self.lock("top/b", 2, by: Subject(ada))
         try self.grant(.manager, to: self.bob)
-        #expect(try self.locks().count == 2)
+        try expectEqual(self.locks().count, 2)
         try self.grant(role, to: self.bob)
         try self.grant(.editor, to: self.bob)
-        #expect(try self.locks().map(\.holder) == [ada])
+        try expectEqual(self.locks().map(\.holder), [ada])
     }
 
     @Test func `leaving a team ends only the locks that depend on it`() throws {
@@ -217,11 +217,11 @@ import Testing
         try self.lock("top/b", 2)
         try self.world.send(RevokeClaims(of: member.user, in: self.drive, keeping: member.teams))
         try self.world.send(RevokeClaims(of: self.bob, in: self.drive, keeping: []))
-        #expect(try self.locks().count == 2)
+        try expectEqual(self.locks().count, 2)
         try self.world.send(RevokeClaims(of: member.user, in: self.drive, keeping: []))
-        #expect(try self.locks().map(\.holder) == [self.bob])
+        try expectEqual(self.locks().map(\.holder), [self.bob])
         try self.world.send(RevokeClaims(of: self.bob, in: self.drive, keeping: nil))
-        #expect(try self.locks() == [])
+        try expectEqual(self.locks(), [])
     }
 
     @Test func `a manager can break a lock on an item that they manage, but not above it`() throws {
@@ -230,11 +230,11 @@ import Testing
         func unlock(by name: UserName) -> UnlockItem {
             UnlockItem(Self.token(1), on: path("top/b"), in: self.drive, by: name)
         }
-        #expect(try self.refusal(unlock(by: self.bob)) == .forbidden)
-        #expect(try self.refusal(unlock(by: ada)) == nil)
-        #expect(try self.refusal(unlock(by: ada)) == .noSuchLock)
+        try expectEqual(self.refusal(unlock(by: self.bob)), .forbidden)
+        try expectNil(self.refusal(unlock(by: ada)))
+        try expectEqual(self.refusal(unlock(by: ada)), .noSuchLock)
         try self.lock("top/b", by: Subject(ada))
-        #expect(try self.refusal(unlock(by: self.bob)) == nil)
+        try expectNil(self.refusal(unlock(by: self.bob)))
     }
 
     @Test func `locks are limited per item and per user, and one command can release them all`()
@@ -246,19 +246,19 @@ import Testing
             if number % perItem == 0 { try self.world.change(self.put(file)) }
             try #require(try self.lock(file, number, shared: true) == nil)
             if number == perItem - 1 {
-                #expect(try self.lock(file, 9_999, shared: true) == .limitReached)
+                try expectEqual(self.lock(file, 9_999, shared: true), .limitReached)
             }
         }
-        #expect(try self.lock("top/b", 9_999) == .limitReached)
+        try expectEqual(self.lock("top/b", 9_999), .limitReached)
         try self.grant(.editor, to: user("eve"))
         for name in [ada, user("eve")] {
-            #expect(try self.lock("top/b", by: Subject(name)) == nil)
+            try expectNil(self.lock("top/b", by: Subject(name)))
             try self.world.change(
                 UnlockItem(Self.token(1), on: path("top/b"), in: self.drive, by: name))
         }
         try self.grant(nil, to: self.bob)
-        #expect(try self.locks() == [])
-        #expect(try self.lock("top/b", by: Subject(ada)) == nil)
+        try expectEqual(self.locks(), [])
+        try expectNil(self.lock("top/b", by: Subject(ada)))
     }
 
     @Test func `refused moves and listings read no more rows as locks are added`() throws {
@@ -270,14 +270,14 @@ import Testing
             }
             let meter = MeteredReader(over: group.store)
             let move = self.world.move(path("top"), to: path("d"))
-            #expect(try self.refusal(move) == .locked)
+            try expectEqual(self.refusal(move), .locked)
             _ = try group.catalog.execute(
                 [group.command(move)], at: group.index.next, clock: group.time, reading: meter)
             _ = try ChildrenQuery(of: path(""), in: self.drive, for: ada)
                 .answer(from: CatalogView(meter))
             return .max - meter.remainingRows
         }
-        #expect(try rowsRead(afterLocking: 0..<3) == rowsRead(afterLocking: 3..<30))
+        try expectEqual(rowsRead(afterLocking: 0..<3), rowsRead(afterLocking: 3..<30))
     }
 
     @Test func `saving a file checks the client's conditions, and tells whether it was new`() throws
@@ -288,11 +288,11 @@ import Testing
             return self.put(text).with(conditions)
         }
         let stamp = try self.world.item(path("c"))?.stamp
-        #expect(try self.refusal(save("C") { $0.isCaseSensitive = true }) == .changed)
-        #expect(try self.refusal(save("c") { $0.lock = Self.token(1) }) == .changed)
-        #expect(try self.refusal(save("d") { $0.stamp = stamp }) == .changed)
+        try expectEqual(self.refusal(save("C") { $0.isCaseSensitive = true }), .changed)
+        try expectEqual(self.refusal(save("c") { $0.lock = Self.token(1) }), .changed)
+        try expectEqual(self.refusal(save("d") { $0.stamp = stamp }), .changed)
         #expect(try self.world.change(save("c") { $0.stamp = stamp }).isReplacement)
-        #expect(try self.refusal(save("c") { $0.stamp = stamp }) == .changed)
+        try expectEqual(self.refusal(save("c") { $0.stamp = stamp }), .changed)
         #expect(try !self.world.change(save("d") { _ in }).isReplacement)
     }
 }

@@ -1,5 +1,6 @@
 import Catalog
 import Primitives
+import TestSupport
 import Testing
 
 /// Sign-ins that a user approves in a browser on behalf of an app.
@@ -29,41 +30,42 @@ import Testing
 
     @Test func `a pending session authenticates nothing, and is claimed once`() throws {
         let world = try DriveWorld()
-        #expect(try world.send(Self.pendingSignIn) == .signedIn)
-        #expect(try self.session(Self.login, world) == nil)
-        #expect(try world.send(Self.claim(1)) == .sessionClaimed)
-        #expect(try world.send(Self.claim(2)) == .noPendingSession)
+        try expectEqual(world.send(Self.pendingSignIn), .signedIn)
+        try expectNil(self.session(Self.login, world))
+        try expectEqual(world.send(Self.claim(1)), .sessionClaimed)
+        try expectEqual(world.send(Self.claim(2)), .noPendingSession)
         let session = try #require(try self.session(UsersTests.token(1), world))
         #expect(session.label == "phone" && session.scope == .allFiles)
-        #expect(session.expires == session.created + .seconds(86_400))
-        #expect(try world.query(UserSessionsQuery(of: ada)).found == [session])
+        expectEqual(session.expires, session.created + .seconds(86_400))
+        try expectEqual(world.query(UserSessionsQuery(of: ada)).found, [session])
     }
 
     @Test func `a node can neither take over nor replace a usable session`() throws {
         let world = try DriveWorld()
         try world.group.apply(operation: UsersTests.signIn(1))
-        #expect(try world.send(Self.claim(2, UsersTests.token(1))) == .noPendingSession)
+        try expectEqual(world.send(Self.claim(2, UsersTests.token(1))), .noPendingSession)
         try world.send(Self.pendingSignIn)
-        #expect(try world.send(Self.claim(1)) == .noPendingSession)
+        try expectEqual(world.send(Self.claim(1)), .noPendingSession)
     }
 
     @Test func `a new password revokes a pending session`() throws {
         let world = try DriveWorld()
         try world.send(Self.pendingSignIn)
         try world.send(SetPassword(UsersTests.other, of: ada))
-        #expect(try world.send(Self.claim(1)) == .noPendingSession)
+        try expectEqual(world.send(Self.claim(1)), .noPendingSession)
     }
 
     @Test func `the first approval wins, and expires with its session`() throws {
         let world = try DriveWorld()
         try world.send(Self.pendingSignIn)
-        #expect(try world.send(ApproveLogin(Self.login, by: ada)) == .loginApproved)
-        #expect(try world.send(ApproveLogin(Self.login, by: user("bob"))) == .approvedByAnotherUser)
-        #expect(try world.query(LoginApprovalQuery(Self.login)).found?.user == ada)
+        try expectEqual(world.send(ApproveLogin(Self.login, by: ada)), .loginApproved)
+        try expectEqual(
+            world.send(ApproveLogin(Self.login, by: user("bob"))), .approvedByAnotherUser)
+        try expectEqual(world.query(LoginApprovalQuery(Self.login)).found?.user, ada)
         world.group.pass(.seconds(Int64(LoginApproval.lifetimeSeconds)))
-        #expect(try world.send(Self.claim(1)) == .noPendingSession)
+        try expectEqual(world.send(Self.claim(1)), .noPendingSession)
         try world.expireRows()
-        #expect(try world.query(LoginApprovalQuery(Self.login)).found == nil)
+        try expectNil(world.query(LoginApprovalQuery(Self.login)).found)
     }
 
     @Test func `a sign-in can't replace the session of another user in the slot`() throws {
@@ -74,7 +76,7 @@ import Testing
         let signIn = CreateUserSession(
             user: other, token: Self.login, label: "", lifetimeSeconds: 60,
             password: UsersTests.password.sha256)
-        #expect(try world.send(signIn) == .signInRefused)
-        #expect(try world.send(Self.claim(1)) == .sessionClaimed)
+        try expectEqual(world.send(signIn), .signInRefused)
+        try expectEqual(world.send(Self.claim(1)), .sessionClaimed)
     }
 }

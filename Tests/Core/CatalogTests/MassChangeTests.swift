@@ -1,6 +1,7 @@
 import Catalog
 import CatalogSupport
 import Primitives
+import TestSupport
 import Testing
 
 /// Warnings, on `ada`'s drive with 40 files in `docs` and one beside it.
@@ -44,8 +45,8 @@ import Testing
             try self.write(target, 9)
         }
         let warnings = try self.warnings()
-        #expect(warnings.map(\.before) == [times[0] + .milliseconds(-1)])
-        #expect(warnings.map { method == "copy" ? $0.deleted : $0.changed } == [40])
+        expectEqual(warnings.map(\.before), [times[0] + .milliseconds(-1)])
+        expectEqual(warnings.map { method == "copy" ? $0.deleted : $0.changed }, [40])
     }
 
     @Test func `a deleted folder counts with its files, and again after a restore`() throws {
@@ -54,7 +55,7 @@ import Testing
             let folder = try self.world.change(self.world.delete(path("docs"))).item.number
             try self.world.change(self.world.move(ItemPath(from: folder), to: path("docs")))
         }
-        #expect(try self.warnings().map { [$0.changed, $0.deleted] } == [[0, 40], [0, 40]])
+        try expectEqual(self.warnings().map { [$0.changed, $0.deleted] }, [[0, 40], [0, 40]])
     }
 
     @Test(arguments: [DriveRole.editor, .manager])
@@ -83,7 +84,7 @@ import Testing
                 try world.change(world.delete(path("lock")))
             }
         }
-        #expect(try self.warnings() == [])
+        try expectEqual(self.warnings(), [])
     }
 
     @Test func `files that were imported after an edit are watched too`() throws {
@@ -91,6 +92,6 @@ import Testing
         for size in [UInt64(3), 9] {
             for index in 0..<30 { try self.write("new/\(index)", size) }
         }
-        #expect(try self.warnings().map(\.changed) == [30])
+        try expectEqual(self.warnings().map(\.changed), [30])
     }
 }

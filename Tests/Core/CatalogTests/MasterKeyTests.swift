@@ -1,6 +1,7 @@
 import Catalog
 import OrderedStorage
 import Primitives
+import TestSupport
 import Testing
 import Wire
 
@@ -32,8 +33,8 @@ import Wire
         try group.own([photos.slot, key.id.slot, accessKeyID("AKIE").slot, otherBucket.slot])
         try group.open(client)
         let create = Self.create(photos, Self.envelope(Self.old, 1))
-        #expect(try group.send(create) == .bucketCreated)
-        #expect(try group.apply(operation: CreateAccessKey(key)) == .accessKeyCreated)
+        try expectEqual(group.send(create), .bucketCreated)
+        try expectEqual(group.apply(operation: CreateAccessKey(key)), .accessKeyCreated)
         return group
     }
 
@@ -42,16 +43,16 @@ import Wire
         try group.own([AccountPolicy.slot])
         let (old, new) = (Self.envelope(Self.old, 1), Self.envelope(Self.new, 1))
         let set = ChangeConfig("mail", values: [:], wrappedSecret: old)
-        #expect(try group.apply(operation: set) == .configChanged)
+        try expectEqual(group.apply(operation: set), .configChanged)
         _ = try group.apply(operation: self.choose(Self.new, 1, former: [Self.old]))
-        #expect(try group.apply(operation: set) == .wrongMasterKey)
+        try expectEqual(group.apply(operation: set), .wrongMasterKey)
         let found = try group.view.secrets(notUnder: Self.new, from: nil, rows: 10).items
-        #expect(found == [StoredSecret(place: .config("mail"), envelope: old)])
+        expectEqual(found, [StoredSecret(place: .config("mail"), envelope: old)])
         let rewrap = RewrapSecrets([RewrappedSecret(place: .config("mail"), old: old, new: new)])
-        #expect(try group.apply(operation: rewrap) == .secretsRewrapped(count: 1))
-        #expect(try self.counts(group) == [0, 1, 0])
+        try expectEqual(group.apply(operation: rewrap), .secretsRewrapped(count: 1))
+        try expectEqual(self.counts(group), [0, 1, 0])
         _ = try group.apply(operation: ChangeConfig("mail", values: ["password": ""]))
-        #expect(try self.counts(group) == [0, 0, 0])
+        try expectEqual(self.counts(group), [0, 0, 0])
     }
 
     private let otherBucket = unwrap(BucketName("other-bucket"))
@@ -69,37 +70,37 @@ import Wire
 
     @Test func `secrets are counted as they are added and removed`() throws {
         let group = try self.group()
-        #expect(try self.counts(group) == [2, 0, 0])
+        try expectEqual(self.counts(group), [2, 0, 0])
         // Duplicates and refusals don't change the counts.
         let key = Self.key("AKID", Self.envelope(Self.old, 2))
-        #expect(try group.apply(operation: CreateAccessKey(key)) == .accessKeyCreated)
+        try expectEqual(group.apply(operation: CreateAccessKey(key)), .accessKeyCreated)
         let taken = Self.key("AKID", Self.envelope(Self.new, 2))
-        #expect(try group.apply(operation: CreateAccessKey(taken)) == .accessKeyTaken)
-        #expect(
-            try group.send(Self.create(photos, Self.envelope(Self.new, 1))) == .bucketAlreadyOwned)
-        #expect(try self.counts(group) == [2, 0, 0])
-        #expect(try group.send(DeleteBucket(photos)) == .bucketDeleted)
-        #expect(try group.send(DeleteAccessKey(key.id)) == .accessKeyDeleted)
-        #expect(try group.send(DeleteAccessKey(key.id)) == .accessKeyDeleted)
-        #expect(try group.view.masterKeys() == MasterKeys())
+        try expectEqual(group.apply(operation: CreateAccessKey(taken)), .accessKeyTaken)
+        try expectEqual(
+            group.send(Self.create(photos, Self.envelope(Self.new, 1))), .bucketAlreadyOwned)
+        try expectEqual(self.counts(group), [2, 0, 0])
+        try expectEqual(group.send(DeleteBucket(photos)), .bucketDeleted)
+        try expectEqual(group.send(DeleteAccessKey(key.id)), .accessKeyDeleted)
+        try expectEqual(group.send(DeleteAccessKey(key.id)), .accessKeyDeleted)
+        try expectEqual(group.view.masterKeys(), MasterKeys())
     }
 
     @Test func `a group refuses secrets under a former master key`() throws {
         let group = try self.group()
-        #expect(
-            try group.apply(operation: self.choose(Self.new, 1, former: [Self.old]))
-                == .wrappingKeySet(generation: 1))
+        try expectEqual(
+            group.apply(operation: self.choose(Self.new, 1, former: [Self.old])),
+            .wrappingKeySet(generation: 1))
         let late = Self.create(self.otherBucket, Self.envelope(Self.old, 3))
-        #expect(try group.send(late) == .wrongMasterKey)
-        #expect(
-            try group.apply(
-                operation: CreateAccessKey(Self.key("AKIE", Self.envelope(Self.old, 3))))
-                == .wrongMasterKey)
-        #expect(try group.view.bucket(self.otherBucket) == nil)
+        try expectEqual(group.send(late), .wrongMasterKey)
+        try expectEqual(
+            group.apply(
+                operation: CreateAccessKey(Self.key("AKIE", Self.envelope(Self.old, 3)))),
+            .wrongMasterKey)
+        try expectNil(group.view.bucket(self.otherBucket))
         // A newer key from group 0 is accepted even before this group has heard of it.
         let early = Self.create(self.otherBucket, Self.envelope(Self.other, 3))
-        #expect(try group.send(early) == .bucketCreated)
-        #expect(try self.counts(group) == [2, 0, 1])
+        try expectEqual(group.send(early), .bucketCreated)
+        try expectEqual(self.counts(group), [2, 0, 1])
     }
 
     @Test func `a rotation applies once, and a former key never becomes current again`() throws {
@@ -107,9 +108,9 @@ import Wire
         let first = self.choose(Self.new, 1, former: [Self.old])
         let second = self.choose(Self.other, 2, former: [Self.old, Self.new])
         for _ in 0..<2 {
-            #expect(try group.apply(operation: first) == .wrappingKeySet(generation: 1))
+            try expectEqual(group.apply(operation: first), .wrappingKeySet(generation: 1))
         }
-        #expect(try group.apply(operation: second) == .wrappingKeySet(generation: 2))
+        try expectEqual(group.apply(operation: second), .wrappingKeySet(generation: 2))
         for stale in [
             first, self.choose(Self.new, 2, former: [Self.other]),
             self.choose(Self.new, 3, former: [Self.other]),
@@ -117,10 +118,10 @@ import Wire
             // This one was built from a state that predates the current key.
             self.choose(Self.masterKey(4), 3, former: [Self.new]),
         ] {
-            #expect(try group.apply(operation: stale) == .wrappingKeyKept(generation: 2))
+            try expectEqual(group.apply(operation: stale), .wrappingKeyKept(generation: 2))
         }
-        #expect(try group.view.masterKeys().wrapping == Self.other)
-        #expect(try group.view.masterKeys().former == [Self.old, Self.new])
+        try expectEqual(group.view.masterKeys().wrapping, Self.other)
+        try expectEqual(group.view.masterKeys().former, [Self.old, Self.new])
     }
 
     @Test func `a secret is rewrapped only if it hasn't changed since it was read`() throws {
@@ -135,8 +136,8 @@ import Wire
         }
         let before = unwrap(try group.view.bucket(photos))
         let id = accessKeyID("AKID")
-        #expect(
-            try group.apply(
+        try expectEqual(
+            group.apply(
                 operation: RewrapSecrets([
                     rewrap(.bucket(photos), 9, by: Self.new),
                     rewrap(.bucket(photos), 1, by: Self.other),
@@ -144,20 +145,19 @@ import Wire
                     rewrap(.urlKey("1"), 1, by: Self.new),
                     rewrap(.firstAccessKey(id), 2, by: Self.new),
                     rewrap(.accessKey(id), 1, by: Self.new),
-                ])) == .secretsRewrapped(count: 0))
-        #expect(try group.view.bucket(photos) == before)
+                ])), .secretsRewrapped(count: 0))
+        try expectEqual(group.view.bucket(photos), before)
         let sound = RewrapSecrets([
             rewrap(.bucket(photos), 1, by: Self.new), rewrap(.accessKey(id), 2, by: Self.new),
             rewrap(.bucket(photos), 1, by: Self.new),
         ])
-        #expect(try group.apply(operation: sound) == .secretsRewrapped(count: 2))
-        #expect(try group.apply(operation: sound) == .secretsRewrapped(count: 0))
+        try expectEqual(group.apply(operation: sound), .secretsRewrapped(count: 2))
+        try expectEqual(group.apply(operation: sound), .secretsRewrapped(count: 0))
         let after = unwrap(try group.view.bucket(photos))
-        #expect(after.wrappedKey == Self.envelope(Self.new, 101))
-        #expect(after.withoutKey == before.withoutKey)
-        #expect(
-            try group.view.accessKey(id) == Self.key("AKID", Self.envelope(Self.new, 102)))
-        #expect(try self.counts(group) == [0, 2, 0])
+        expectEqual(after.wrappedKey, Self.envelope(Self.new, 101))
+        expectEqual(after.withoutKey, before.withoutKey)
+        try expectEqual(group.view.accessKey(id), Self.key("AKID", Self.envelope(Self.new, 102)))
+        try expectEqual(self.counts(group), [0, 2, 0])
     }
 
     @Test func `group 0 retires a key only when it was replaced and wraps nothing there`() throws {
@@ -176,43 +176,40 @@ import Wire
         #expect(keys.wrapping == Self.old && keys.secretCount(under: Self.old) == 2)
         let version = bootstrap.groupTable.version
         let retire = RetireMasterKey(key: Self.old, tableVersion: version)
-        #expect(try group.apply(operation: retire) == .masterKeyNeeded)
+        try expectEqual(group.apply(operation: retire), .masterKeyNeeded)
 
-        #expect(
-            try group.apply(operation: keys.rotation(to: Self.new))
-                == .wrappingKeySet(generation: 1))
-        #expect(try group.apply(operation: retire) == .masterKeyNeeded)
-        #expect(try group.apply(operation: FinishBootstrap()) == .bootstrapFinished)
-        #expect(
-            try group.apply(operation: retire) == .masterKeyNeeded, "the URL signing key is left")
-        #expect(
-            try group.apply(
+        try expectEqual(
+            group.apply(operation: keys.rotation(to: Self.new)), .wrappingKeySet(generation: 1))
+        try expectEqual(group.apply(operation: retire), .masterKeyNeeded)
+        try expectEqual(group.apply(operation: FinishBootstrap()), .bootstrapFinished)
+        try expectEqual(
+            group.apply(operation: retire), .masterKeyNeeded, "the URL signing key is left")
+        try expectEqual(
+            group.apply(
                 operation: RewrapSecrets([
                     RewrappedSecret(
                         place: .urlKey("1"), old: link.wrappedPrivateKey,
                         new: Self.envelope(Self.new, 7))
-                ])) == .secretsRewrapped(count: 1))
+                ])), .secretsRewrapped(count: 1))
         let older = RetireMasterKey(key: Self.old, tableVersion: version - 1)
-        #expect(try group.apply(operation: older) == .masterKeyNeeded)
+        try expectEqual(group.apply(operation: older), .masterKeyNeeded)
         for _ in 0..<2 {
-            #expect(try group.apply(operation: retire) == .masterKeyRetired)
+            try expectEqual(group.apply(operation: retire), .masterKeyRetired)
         }
         keys = try group.view.masterKeys()
         #expect(keys.former == [] && keys.retired == [Self.old])
-        #expect(
-            try group.apply(operation: keys.rotation(to: Self.old))
-                == .wrappingKeyKept(generation: 1))
-        #expect(try group.apply(operation: AddURLKey(first.asURLKey)) == .wrongMasterKey)
-        #expect(try CatalogGroup().apply(operation: retire) == .refused(.wrongGroup))
+        try expectEqual(
+            group.apply(operation: keys.rotation(to: Self.old)), .wrappingKeyKept(generation: 1))
+        try expectEqual(group.apply(operation: AddURLKey(first.asURLKey)), .wrongMasterKey)
+        try expectEqual(CatalogGroup().apply(operation: retire), .refused(.wrongGroup))
     }
 
     @Test(arguments: [1, 2, 3, 100])
     func `a scan finds every secret under older keys, with any page size`(rows: Int) throws {
         let group = try self.group()
         try group.apply(operation: self.choose(Self.new, 1, former: [Self.old]))
-        #expect(
-            try group.send(Self.create(self.otherBucket, Self.envelope(Self.new, 3)))
-                == .bucketCreated)
+        try expectEqual(
+            group.send(Self.create(self.otherBucket, Self.envelope(Self.new, 3))), .bucketCreated)
         var found: [StoredSecret] = []
         var start: [UInt8]?
         var looks = 0
@@ -223,8 +220,9 @@ import Wire
             looks += 1
         } while start != nil
         #expect(looks == (rows >= 3 ? 1 : (3 + rows - 1) / rows))
-        #expect(
-            found == [
+        expectEqual(
+            found,
+            [
                 StoredSecret(place: .bucket(photos), envelope: Self.envelope(Self.old, 1)),
                 StoredSecret(
                     place: .accessKey(accessKeyID("AKID")), envelope: Self.envelope(Self.old, 2)),
@@ -274,11 +272,11 @@ import Wire
                 counted[unwrap(WrappedSecret.masterKey(of: secret.envelope)), default: 0] += 1
             }
             let keys = try group.view.masterKeys()
-            #expect(
-                keys.secrets
-                    == counted.sorted { $0.key < $1.key }.map {
-                        MasterKeys.SecretCount(key: $0.key, count: $0.value)
-                    })
+            expectEqual(
+                keys.secrets,
+                counted.sorted { $0.key < $1.key }.map {
+                    MasterKeys.SecretCount(key: $0.key, count: $0.value)
+                })
         }
     }
 }

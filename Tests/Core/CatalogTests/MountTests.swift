@@ -1,5 +1,6 @@
 import Catalog
 import Primitives
+import TestSupport
 import Testing
 import Wire
 
@@ -12,13 +13,13 @@ import Wire
 
     @Test func `one of two concurrent changes to a user's mounts is refused`() throws {
         let world = try DriveWorld()
-        #expect(try self.table(world) == self.none)
+        try expectEqual(self.table(world), self.none)
         let set = SetMounts([DriveSamples.mount], of: ada, replacing: self.none)
-        #expect(try world.send(set) == .mountsSet)
-        #expect(try world.send(set) == .mountsChanged)
+        try expectEqual(world.send(set), .mountsSet)
+        try expectEqual(world.send(set), .mountsChanged)
         let table = try self.table(world)
         #expect(table.mounts == [DriveSamples.mount] && table.hidden.isEmpty)
-        #expect(try world.send(SetMounts([], of: ada, replacing: table)) == .mountsSet)
+        try expectEqual(world.send(SetMounts([], of: ada, replacing: table)), .mountsSet)
         #expect(try self.table(world).mounts.isEmpty)
     }
 
@@ -31,7 +32,7 @@ import Wire
             _ = try world.group.send(AnyCommand(SetMounts(mounts, of: ada, replacing: self.none)))
             return try self.table(world).mounts.count
         }
-        #expect(try write(CatalogLimits.mountsPerUser) == 0)
+        try expectEqual(write(CatalogLimits.mountsPerUser), 0)
         #expect(try write(CatalogLimits.mountBytesPerUser / mount.encoded.count) > 200)
     }
 
@@ -56,9 +57,9 @@ import Wire
         // The mount's name in a different case.
         try world.change(world.makeFolder(path("PLANS")))
         let table = try self.table(world)
-        #expect(table.hidden == [DriveSamples.mount.item])
+        expectEqual(table.hidden, [DriveSamples.mount.item])
         let again = SetMounts(table.mounts, of: ada, replacing: table)
-        #expect(try world.send(again) == .mountsChanged)
+        try expectEqual(world.send(again), .mountsChanged)
     }
 
     @Test func `a folder keeps its properties when it moves and when something in it changes`()
@@ -72,14 +73,14 @@ import Wire
         #expect(root.change > before.change && root.sums == before.sums)
         try world.change(world.put(path("a/b")))
         try world.change(world.move(path("a"), to: path("c")))
-        #expect(try world.item(path("c"))?.properties == [1, 2])
+        try expectEqual(world.item(path("c"))?.properties, [1, 2])
         let late = SetProperties(
             [3], of: path("c"), in: world.drive, by: ada, precondition: .revision(before.revision))
-        #expect(try world.send(late) == .driveRefused(.changed))
+        try expectEqual(world.send(late), .driveRefused(.changed))
         let file = SetProperties([3], of: path("c/b"), in: world.drive, by: ada)
-        #expect(try world.send(file) == .driveRefused(.wrongKind))
+        try expectEqual(world.send(file), .driveRefused(.wrongKind))
         try world.change(SetProperties([], of: path("c"), in: world.drive, by: ada))
-        #expect(try world.item(path("c"))?.properties == [])
+        try expectEqual(world.item(path("c"))?.properties, [])
     }
     @Test func `setting a file's metadata changes its revision without creating a version`() throws
     {
@@ -94,19 +95,19 @@ import Wire
         try world.change(describe)
         let after = unwrap(try world.item(path("a/b")))
         #expect(after.revision > before.revision)
-        #expect(after.file?.head.version == file.head.version)
-        #expect(after.file?.head.manifest == file.head.manifest)
-        #expect(after.file?.head.attributes == attributes)
-        #expect(after.file?.details.modifiedNanoseconds == 5)
+        expectEqual(after.file?.head.version, file.head.version)
+        expectEqual(after.file?.head.manifest, file.head.manifest)
+        expectEqual(after.file?.head.attributes, attributes)
+        expectEqual(after.file?.details.modifiedNanoseconds, 5)
         let versions = FileVersionsQuery(of: path("a/b"), in: world.drive, for: ada)
-        #expect(try versions.answer(from: world.group.view).found?.isEmpty == true)
+        try expectEqual(versions.answer(from: world.group.view).found?.isEmpty, true)
         // The revision is now out of date.
-        #expect(try world.send(describe) == .driveRefused(.changed))
+        try expectEqual(world.send(describe), .driveRefused(.changed))
         let folder = SetFileMetadata(
             path("a"), in: world.drive, by: ada, attributes: attributes, modifiedNanoseconds: nil)
-        #expect(try world.send(folder) == .driveRefused(.wrongKind))
+        try expectEqual(world.send(folder), .driveRefused(.wrongKind))
         // The folder's sums still count the file exactly once.
         try world.change(world.delete(path("a/b")))
-        #expect(try world.item(path("a"))?.bytes == 0)
+        try expectEqual(world.item(path("a"))?.bytes, 0)
     }
 }

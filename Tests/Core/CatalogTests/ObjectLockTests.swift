@@ -1,6 +1,7 @@
 import Catalog
 import CatalogSupport
 import Primitives
+import TestSupport
 import Testing
 
 @Suite struct ObjectLockTests {
@@ -20,9 +21,9 @@ import Testing
             bucket: photos, key: key("a"), version: VersionName(of: version),
             bypassesGovernance: bypasses)
         let isDeleted = try bucket.group.send(command) != .bucketRefused(.versionLocked)
-        #expect(
-            try (bucket.group.view.version(command.version, of: key("a"), in: photos) == nil)
-                == isDeleted)
+        try expectEqual(
+            (bucket.group.view.version(command.version, of: key("a"), in: photos) == nil), isDeleted
+        )
         return isDeleted
     }
 
@@ -59,21 +60,21 @@ import Testing
             .retention(nil, bypassesGovernance: true),
             Self.retention(.compliance, days: 11, bucket),
         ]
-        #expect(
-            try changes.map { try bucket.change("a", version, $0) } == [false, false, false, true])
+        try expectEqual(
+            changes.map { try bucket.change("a", version, $0) }, [false, false, false, true])
     }
 
     @Test func `a locked version outlasts its bucket's settings and a full quota`() throws {
         let bucket = try Self.bucket()
         let (group, version) = (bucket.group, try bucket.store("a"))
-        #expect(
-            try group.send(ConfigureBucket(photos, .versioning(isEnabled: false)))
-                == .bucketRefused(.lockNeedsVersioning))
+        try expectEqual(
+            group.send(ConfigureBucket(photos, .versioning(isEnabled: false))),
+            .bucketRefused(.lockNeedsVersioning))
         try bucket.configure(.objectLock(ObjectLockConfiguration()))
         try group.send(SetBucketLimit(3, of: photos, ownedBy: alice, maxItems: 1))
-        #expect(try group.send(put("a")) == .quotaExceeded)
+        try expectEqual(group.send(put("a")), .quotaExceeded)
         try group.send(delete("a"))
-        #expect(try group.send(DeleteBucket(photos)) == .bucketNotEmpty)
+        try expectEqual(group.send(DeleteBucket(photos)), .bucketNotEmpty)
         #expect(try !Self.deletes(version, in: bucket))
     }
 
@@ -84,12 +85,12 @@ import Testing
         try bucket.store("a")
         let held = try bucket.store("b", ObjectControls(hasLegalHold: true))
         try bucket.pass(days: 9)
-        #expect(try bucket.versions() == ["-a", "a", "-b", "b"])
+        try expectEqual(bucket.versions(), ["-a", "a", "-b", "b"])
         try bucket.pass(days: 2)
-        #expect(try bucket.versions() == ["-b", "b"])
+        try expectEqual(bucket.versions(), ["-b", "b"])
         try bucket.change("b", held, .legalHold(false))
         try bucket.pass(days: 0)
-        #expect(try bucket.versions() == [])
+        try expectEqual(bucket.versions(), [])
     }
 
     @Test func `a clock that jumps ahead unlocks nothing, not even by an extension`() throws {
@@ -110,8 +111,8 @@ import Testing
         try bucket.group.send(copy("a", version, to: "b"))
         let now = bucket.group.time
         let retention = ObjectRetention(.compliance, since: now, until: now + AgingBucket.day * 10)
-        #expect(
-            try bucket.group.view.head(key("b"), in: photos)?.attributes.controls
-                == ObjectControls(retention: retention))
+        try expectEqual(
+            bucket.group.view.head(key("b"), in: photos)?.attributes.controls,
+            ObjectControls(retention: retention))
     }
 }

@@ -3,6 +3,7 @@ import CatalogSupport
 import OrderedStorage
 import Placement
 import Primitives
+import TestSupport
 import Testing
 import Wire
 
@@ -45,8 +46,8 @@ import Wire
             let before = try group.view.head(key("a"), in: photos)
             let result = try group.send(operation)
             if let refusal = row.refusal {
-                #expect(result == refusal)
-                #expect(try group.view.head(key("a"), in: photos) == before)
+                expectEqual(result, refusal)
+                try expectEqual(group.view.head(key("a"), in: photos), before)
             } else {
                 #expect(
                     result != CommandResult(CopyObject.Outcome.noSuchKey)
@@ -68,7 +69,7 @@ import Wire
             results.dropFirst().allSatisfy {
                 $0 == CommandResult(CopyObject.Outcome.preconditionFailed)
             })
-        #expect(try group.view.head(key("lock"), in: photos)?.etag == tag("t0"))
+        try expectEqual(group.view.head(key("lock"), in: photos)?.etag, tag("t0"))
     }
 
     @Test func `an object is stored with all of its attributes`() throws {
@@ -86,37 +87,37 @@ import Wire
                 placedBy: LayoutVersion(1), sealedFor: photosVersion))
         let result = try group.send(put)
         let version = VersionID(index: group.index, ordinal: 0)
-        #expect(result == CommandResult(PutObject.Outcome.stored(version, at: group.time)))
+        expectEqual(result, CommandResult(PutObject.Outcome.stored(version, at: group.time)))
         let head = ObjectHead(
             version: version, manifest: ManifestID(version),
             isInline: true, sealedFor: photosVersion, size: 3, modified: group.time,
             etag: put.etag,
             sha256: put.sha256,
             checksums: put.checksums, attributes: put.attributes)
-        #expect(
-            try group.view.answer(AnyQuery(ObjectQuery(key("a"), in: photos, withManifest: true)))
-                == .found(
-                    AnyAnswer(
-                        FoundObject(
-                            head, .inline(name: ChunkName(high: 1, low: 2), sealed: [9, 9])),
-                        to: ObjectQuery.self)))
+        try expectEqual(
+            group.view.answer(AnyQuery(ObjectQuery(key("a"), in: photos, withManifest: true))),
+            .found(
+                AnyAnswer(
+                    FoundObject(
+                        head, .inline(name: ChunkName(high: 1, low: 2), sealed: [9, 9])),
+                    to: ObjectQuery.self)))
     }
 
     @Test func `overwriting an object releases its chunks but keeps their rows`() throws {
         let group = try CatalogGroup.withBucket()
         try group.send(put("a", chunks: [chunk(1), chunk(2, holders: [NodeID(4)])]))
-        #expect(
-            try group.view.chunk(chunk(2).name, in: photos.slot)
-                == ChunkRow(
-                    lifecycle: .referenced(1), sealedLength: 116, holders: [NodeID(4)]))
+        try expectEqual(
+            group.view.chunk(chunk(2).name, in: photos.slot),
+            ChunkRow(
+                lifecycle: .referenced(1), sealedLength: 116, holders: [NodeID(4)]))
         let old = unwrap(try group.view.head(key("a"), in: photos)).manifest
         try group.send(put("a"))
-        #expect(try group.view.manifest(old, in: photos) == nil)
-        #expect(
-            try group.view.chunk(chunk(1).name, in: photos.slot)
-                == ChunkRow(
-                    lifecycle: .unreferenced(.init(index: group.index, time: group.time)),
-                    sealedLength: 116, holders: []))
+        try expectNil(group.view.manifest(old, in: photos))
+        try expectEqual(
+            group.view.chunk(chunk(1).name, in: photos.slot),
+            ChunkRow(
+                lifecycle: .unreferenced(.init(index: group.index, time: group.time)),
+                sealedLength: 116, holders: []))
     }
 
     @Test func `a shared manifest is kept until its last object is deleted`() throws {
@@ -125,26 +126,26 @@ import Wire
         let source = unwrap(try group.view.head(key("a"), in: photos))
         let manifest = source.manifest
         for name in ["b", "c", "a"] { try group.send(copy("a", source.version, to: name)) }
-        #expect(try group.view.references(to: manifest, in: photos) == 3)
+        try expectEqual(group.view.references(to: manifest, in: photos), 3)
         // Copying an object onto itself creates a new version with the same data.
-        #expect(try group.send(copy("a", source.version, to: "d")) == .sourceChanged)
+        try expectEqual(group.send(copy("a", source.version, to: "d")), .sourceChanged)
         try group.send(delete("a"))
         try group.send(delete("b"))
-        #expect(try group.view.references(to: manifest, in: photos) == 1)
-        #expect(try group.view.chunk(chunk(1).name, in: photos.slot)?.lifecycle == .referenced(1))
+        try expectEqual(group.view.references(to: manifest, in: photos), 1)
+        try expectEqual(group.view.chunk(chunk(1).name, in: photos.slot)?.lifecycle, .referenced(1))
         try group.send(put("c"))
-        #expect(try group.view.manifest(manifest, in: photos) == nil)
-        #expect(try group.view.chunk(chunk(1).name, in: photos.slot)?.references == 0)
+        try expectNil(group.view.manifest(manifest, in: photos))
+        try expectEqual(group.view.chunk(chunk(1).name, in: photos.slot)?.references, 0)
     }
 
     @Test func `deleting a missing object succeeds`() throws {
         let group = try CatalogGroup.withBucket()
-        #expect(try group.send(delete("a")) == .objectDeleted(existed: false))
+        try expectEqual(group.send(delete("a")), .objectDeleted(existed: false))
         try group.send(put("a"))
-        #expect(try group.send(delete("a")) == .objectDeleted(existed: true))
-        #expect(
-            try group.view.answer(AnyQuery(ObjectQuery(key("a"), in: photos, withManifest: false)))
-                == .absent)
+        try expectEqual(group.send(delete("a")), .objectDeleted(existed: true))
+        try expectEqual(
+            group.view.answer(AnyQuery(ObjectQuery(key("a"), in: photos, withManifest: false))),
+            .absent)
     }
 
     @Test func `versions increase within an entry and across entries`() throws {
@@ -168,9 +169,9 @@ import Wire
         try group.send(put("a"))
         group.jump(.seconds(-1))
         try group.send(put("b"))
-        #expect(
-            try group.view.head(key("b"), in: photos)?.modified
-                == (try group.view.head(key("a"), in: photos)?.modified))
+        try expectEqual(
+            group.view.head(key("b"), in: photos)?.modified,
+            (try group.view.head(key("a"), in: photos)?.modified))
     }
 
     @Test func `invalidations are in order and exclude refused commands`() throws {
@@ -181,8 +182,9 @@ import Wire
             group.command(delete("b")), group.command(delete("c")),
             group.command(create(bucketName("docs"))),
         ])
-        #expect(
-            applied.invalidations == [
+        expectEqual(
+            applied.invalidations,
+            [
                 .object(photos, key("b")), .object(photos, key("b")),
                 .bucket(bucketName("docs")),
             ])
@@ -194,8 +196,9 @@ import Wire
         let commands = [[], [1, 0, 200], good[...], good.dropLast()].map(
             CatalogCommand.init(reading:))
         let results = try group.apply(commands).results
-        #expect(
-            results == [
+        expectEqual(
+            results,
+            [
                 .refused(.malformed), .refused(.malformed),
                 CommandResult(
                     PutObject.Outcome.stored(
@@ -206,7 +209,7 @@ import Wire
 
     @Test func `an empty entry only advances the applied position`() throws {
         let group = try CatalogGroup.withBucket()
-        #expect(try group.apply(payload: []).batch.changes.count == 1)
-        #expect(try group.view.applied()?.index == group.index)
+        try expectEqual(group.apply(payload: []).batch.changes.count, 1)
+        try expectEqual(group.view.applied()?.index, group.index)
     }
 }

@@ -1,5 +1,6 @@
 import Catalog
 import Primitives
+import TestSupport
 import Testing
 
 @Suite struct OutboxTests {
@@ -24,7 +25,7 @@ import Testing
         try world.send(ChangeUser(world.owner, changes))
         try world.send(QueueMail(.token(.confirmation), for: world.owner, to: [Self.address]))
         let mail = try world.group.view.queuedMail(limit: 100).first { $0.user == world.owner }
-        #expect(try world.send(IssueMailToken(Self.hash, for: unwrap(mail))) == .tokenIssued)
+        try expectEqual(world.send(IssueMailToken(Self.hash, for: unwrap(mail))), .tokenIssued)
     }
 
     private let world: DriveWorld
@@ -76,7 +77,7 @@ import Testing
         let before = try self.world.query(UserQuery(ada)).found
         try self.mailReset()
         try self.mailReset(UsersTests.token(8))
-        #expect(try self.world.query(UserQuery(ada)).found == before)
+        try expectEqual(self.world.query(UserQuery(ada)).found, before)
         #expect(try self.reset())
         #expect(try !self.reset(to: 2))
         #expect(try !self.reset(with: UsersTests.token(8), to: 2))
@@ -134,7 +135,7 @@ import Testing
             self.world.group.pass(.seconds(350))
             try self.send(ReviewIdentity(of: ada, maxAgeSeconds: 400, isProviderUp: true))
             let user = try #require(try self.world.query(UserQuery(ada)).found)
-            #expect(contents.filter { user.allows($0, to: Self.address) } == expected)
+            expectEqual(contents.filter { user.allows($0, to: Self.address) }, expected)
         }
     }
 
@@ -156,7 +157,7 @@ import Testing
     }
 
     @Test func `a user gets three reset mails an hour`() throws {
-        #expect(try (0..<4).map { _ in try self.mailReset() } == [true, true, true, false])
+        try expectEqual((0..<4).map { _ in try self.mailReset() }, [true, true, true, false])
         self.world.group.pass(.seconds(3_601))
         #expect(try self.mailReset())
     }
@@ -167,16 +168,16 @@ import Testing
     }
 
     @Test func `links count by recipient, and a full queue of them blocks no reset`() throws {
-        #expect(try self.sendLinks(0..<20) == .mailQueued)
-        #expect(try self.sendLinks(20..<40) == .mailQueued)
-        #expect(try self.sendLinks(40..<51) == .mailRefused)
-        #expect(try self.queued().count == 40)
-        #expect(try self.sendLinks(40..<50) == .mailQueued)
+        try expectEqual(self.sendLinks(0..<20), .mailQueued)
+        try expectEqual(self.sendLinks(20..<40), .mailQueued)
+        try expectEqual(self.sendLinks(40..<51), .mailRefused)
+        try expectEqual(self.queued().count, 40)
+        try expectEqual(self.sendLinks(40..<50), .mailQueued)
         #expect(try self.mailReset())
         self.world.group.pass(.seconds(86_401))
-        #expect(try self.sendLinks(50..<51) == .mailRefused)
+        try expectEqual(self.sendLinks(50..<51), .mailRefused)
         for mail in try self.queued() { try self.send(RemoveMail(mail)) }
-        #expect(try self.sendLinks(50..<51) == .mailQueued)
+        try expectEqual(self.sendLinks(50..<51), .mailQueued)
     }
 
     @Test func `a token allows only its own purpose, user and address`() throws {
@@ -193,8 +194,8 @@ import Testing
             ClaimEmail(other, for: ada, replacing: nil),
             ClaimEmail(Self.address, for: bob, replacing: nil),
         ]
-        #expect(
-            commands.indices.filter { commands[$0].isAllowed(to: .confirmation(token)) } == [0, 1])
+        expectEqual(
+            commands.indices.filter { commands[$0].isAllowed(to: .confirmation(token)) }, [0, 1])
     }
 
     @Test func `a full outbox drops reminders first, beginning with the user who has the most`() {
@@ -208,7 +209,7 @@ import Testing
                 id: UInt64(index), user: mail.0, recipient: Self.address, epoch: 0,
                 queued: Timestamp(milliseconds: Int64(index)), content: mail.1)
         }
-        #expect(MailOutbox.excess(of: queued, over: 1).map(\.id) == [3, 4, 2, 1])
+        expectEqual(MailOutbox.excess(of: queued, over: 1).map(\.id), [3, 4, 2, 1])
         #expect(MailOutbox.excess(of: queued, over: 5).isEmpty)
     }
 }

@@ -1,5 +1,6 @@
 import Catalog
 import Primitives
+import TestSupport
 import Testing
 
 @Suite struct PermissionTests {
@@ -90,30 +91,31 @@ import Testing
 
     @Test func `GetObject allows nothing else, not even listing or old versions`() throws {
         let permissions = try Self.permissions(Self.statement())
-        #expect(
-            S3Action.allCases.filter { permissions.decide(Self.request($0)) != .denied } == [
+        expectEqual(
+            S3Action.allCases.filter { permissions.decide(Self.request($0)) != .denied },
+            [
                 .getObject
             ])
-        #expect(permissions.decide(Self.request { $0.version = .null }) == .denied)
+        expectEqual(permissions.decide(Self.request { $0.version = .null }), .denied)
     }
 
     @Test func `a Deny wins, also against the owner, who can still delete the policy`() throws {
         let permissions = try Self.permissions(
             Self.statement(), Self.statement("Deny", action: Self.everything))
-        #expect(permissions.decide(Self.request(by: alice)) == .denied)
-        #expect(permissions.decide(Self.request(.deleteBucketPolicy, nil, by: alice)) == .allowed)
+        expectEqual(permissions.decide(Self.request(by: alice)), .denied)
+        expectEqual(permissions.decide(Self.request(.deleteBucketPolicy, nil, by: alice)), .allowed)
     }
 
     @Test func `the version null doesn't get around a Deny`() throws {
         let request = Self.request(by: alice) { $0.version = .null }
-        #expect(try Self.permissions(Self.statement("Deny")).decide(request) == .denied)
+        try expectEqual(Self.permissions(Self.statement("Deny")).decide(request), .denied)
     }
 
     @Test func `conditions without wildcards count against the budget too`() throws {
         let tests = (0..<500).map { #""s3:RequestObjectTag/\#($0)":true"# }.joined(separator: ",")
         let permissions = try Self.permissions(Self.statement(if: #""Null":{\#(tests)}"#))
-        #expect(permissions.decide(Self.request()) == .allowedPublicly)
-        #expect(permissions.decide(Self.request { $0.maxSteps = 20_000 }) == .denied)
+        expectEqual(permissions.decide(Self.request()), .allowedPublicly)
+        expectEqual(permissions.decide(Self.request { $0.maxSteps = 20_000 }), .denied)
     }
 
     @Test func `the Not forms exempt what they list`() throws {
@@ -127,14 +129,14 @@ import Testing
             Self.request(.putObject), Self.request(.putObject, by: bob),
             Self.request(.putObject, "in/é"), Self.request(),
         ]
-        #expect(requests.map { permissions.decide($0) != .denied } == [false, true, true, true])
+        expectEqual(requests.map { permissions.decide($0) != .denied }, [false, true, true, true])
     }
 
     @Test func `a policy for everyone doesn't give the bucket away`() throws {
         let permissions = try Self.permissions(Self.statement(action: Self.everything))
-        #expect(permissions.decide(Self.request(.putBucketPolicy, nil, by: bob)) == .denied)
+        expectEqual(permissions.decide(Self.request(.putBucketPolicy, nil, by: bob)), .denied)
         for action in [S3Action.deleteBucket, .putObjectRetention, .bypassGovernanceRetention] {
-            #expect(permissions.decide(Self.request(action)) == .denied)
+            expectEqual(permissions.decide(Self.request(action)), .denied)
         }
     }
 
@@ -146,10 +148,10 @@ import Testing
         throws
     {
         let request = Self.request { $0.client = nil }
-        #expect(try Self.permissions(Self.statement(if: condition)).decide(request) == .denied)
-        #expect(
-            try Self.permissions(Self.statement(), Self.statement("Deny", if: condition)).decide(
-                request) == .denied)
+        try expectEqual(Self.permissions(Self.statement(if: condition)).decide(request), .denied)
+        try expectEqual(
+            Self.permissions(Self.statement(), Self.statement("Deny", if: condition)).decide(
+                request), .denied)
     }
 
     @Test func `a Deny that is too expensive to match applies`() throws {
@@ -160,13 +162,13 @@ import Testing
                 address: "", isSecure: true, referer: String(repeating: "a", count: 60_000),
                 userAgent: nil)
         }
-        #expect(try Self.permissions(deny).decide(request) == .denied)
+        try expectEqual(Self.permissions(deny).decide(request), .denied)
     }
 
     @Test(arguments: [("10.0.0.0/8", false), ("0.0.0.0/1", true), ("::/0", true)])
     func `only a narrow network makes a policy private`(network: String, isPublic: Bool) throws {
         let statement = Self.statement(if: #""IpAddress":{"aws:SourceIp":"\#(network)"}"#)
-        #expect(try Self.permissions(statement).isPublic == isPublic)
+        try expectEqual(Self.permissions(statement).isPublic, isPublic)
     }
 
     @Test func `public-read allows GET on an object and listing on a bucket, unless it is blocked`()
@@ -177,14 +179,16 @@ import Testing
             Self.request(),
         ]
         var settings = BucketSettings(isListable: true)
-        #expect(
-            try requests.map(Self.permissions(settings: settings).decide) == [
+        try expectEqual(
+            requests.map(Self.permissions(settings: settings).decide),
+            [
                 .allowedPublicly, .allowedPublicly, .denied,
             ])
         settings.publicAccessBlock = PublicAccessBlock(
             blocksACLs: false, ignoresACLs: true, blocksPolicy: false, restrictsPolicy: true)
-        #expect(
-            try requests.map(Self.permissions(Self.statement(), settings: settings).decide) == [
+        try expectEqual(
+            requests.map(Self.permissions(Self.statement(), settings: settings).decide),
+            [
                 .denied, .denied, .denied,
             ])
     }
@@ -217,6 +221,6 @@ import Testing
             .putBucketPolicy, .putObjectAcl, .manageSignedURLs, .putLifecycleConfiguration,
             .putBucketNotification, .bypassGovernanceRetention, .putObjectLegalHold,
         ]
-        #expect(wider.filter { allows($0) } == [])
+        expectEqual(wider.filter { allows($0) }, [])
     }
 }

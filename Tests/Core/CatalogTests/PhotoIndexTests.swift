@@ -1,6 +1,7 @@
 import Catalog
 import CatalogSupport
 import Primitives
+import TestSupport
 import Testing
 
 extension Searcher {
@@ -47,7 +48,7 @@ extension Searcher {
             CalendarTime(year: 2015, month: 1, day: 31, hour: $0[0], minute: $0[1], second: $0[2])
         }
         let found = MediaDate.first(in: ArraySlice(text.utf8), isUTC: false)
-        #expect(found?.milliseconds == expected?.timestamp.milliseconds)
+        expectEqual(found?.milliseconds, expected?.timestamp.milliseconds)
     }
 
     @Test(arguments: Self.sidecars)
@@ -61,19 +62,19 @@ extension Searcher {
                 _ = try searcher.times()
                 if file == sidecar { try searcher.decode(file, MediaDate(.instant, 5)) }
             }
-            #expect(try searcher.times().map { $0 == 5 } == [matches])
+            try expectEqual(searcher.times().map { $0 == 5 }, [matches])
             try searcher.decode(photo, MediaDate(.wallClock, 9))
-            #expect(try searcher.times() == [9])
+            try expectEqual(searcher.times(), [9])
         }
     }
 
     @Test func `dates are read in bounded steps, and only once`() throws {
         let files = (0..<60).map { "\($0).jpg" }
         let searcher = try Searcher(files, rowsPerQuery: 40)
-        #expect(try searcher.page(searcher.timeline).months == [197001: 60])
+        try expectEqual(searcher.page(searcher.timeline).months, [197001: 60])
         for file in files { try searcher.decode(file, MediaDate(.wallClock, -1)) }
-        #expect(try searcher.step(searcher.timeline)?.status == .indexing)
-        #expect(try searcher.page(searcher.timeline).months == [196912: 60])
-        #expect(try searcher.step(searcher.timeline)?.status == .ready)
+        try expectEqual(searcher.step(searcher.timeline)?.status, .indexing)
+        try expectEqual(searcher.page(searcher.timeline).months, [196912: 60])
+        try expectEqual(searcher.step(searcher.timeline)?.status, .ready)
     }
 }

@@ -1,5 +1,6 @@
 import Catalog
 import Primitives
+import TestSupport
 import Testing
 
 @Suite struct RecordJobTests {
@@ -8,6 +9,6 @@ import Testing
         let world = try DriveWorld()
         let ahead = world.group.time + .seconds(3_600)
         try world.send(RecordJob(DriveSamples.job(of: ada, 1).recorded(at: ahead), known: ahead))
-        #expect(try world.query(JobsQuery(of: ada)).found?.map(\.updated) == [world.group.time])
+        try expectEqual(world.query(JobsQuery(of: ada)).found?.map(\.updated), [world.group.time])
     }
 }

@@ -2,6 +2,7 @@ import Catalog
 import CatalogSupport
 import Foundation
 import Primitives
+import TestSupport
 import Testing
 import Wire
 
@@ -55,7 +56,7 @@ import Wire
             try (rewritten + Self.lines(with: missing, after: groups))
                 .write(to: Self.file, atomically: true, encoding: .utf8)
         } else {
-            #expect(missing == [], "commands that the log lacks, by their tags")
+            expectEqual(missing, [], "commands that the log lacks, by their tags")
         }
     }
 

@@ -1,5 +1,6 @@
 import Catalog
 import Primitives
+import TestSupport
 import Testing
 
 @Suite struct ReferenceCountingTests {
@@ -20,14 +21,14 @@ import Testing
         let correction = CorrectReferences(
             asOf: group.index,
             chunks: [.init(key: chunkKey(counter), delta: delta, sealedLength: 116)])
-        #expect(try group.apply(operation: correction) == .chunks([.done]))
+        try expectEqual(group.apply(operation: correction), .chunks([.done]))
     }
 
     @Test func `correct counts produce matching sums`() throws {
         let sums = try Self.group().recount(ReferenceSums())
-        #expect(sums.differing == [])
-        #expect(sums.chunks == 80)
-        #expect(sums.references == 3 * 39)
+        expectEqual(sums.differing, [])
+        expectEqual(sums.chunks, 80)
+        expectEqual(sums.references, 3 * 39)
     }
 
     @Test(
@@ -47,11 +48,11 @@ import Testing
         for part in parts {
             corrections += try group.recount(ReferenceTally(part, limit: 100)).corrections
         }
-        #expect(
-            Set(corrections.map { "\($0.key) \($0.delta)" })
-                == Set(miscounts.map { "\(chunkKey($0.counter)) \(-$0.delta)" }))
+        expectEqual(
+            Set(corrections.map { "\($0.key) \($0.delta)" }),
+            Set(miscounts.map { "\(chunkKey($0.counter)) \(-$0.delta)" }))
         try group.apply(operation: CorrectReferences(asOf: group.index, chunks: corrections))
-        #expect(try group.recount(ReferenceSums()).differing == [])
+        try expectEqual(group.recount(ReferenceSums()).differing, [])
     }
 
     @Test func `a part with too many chunks is counted in narrower parts`() throws {
@@ -59,10 +60,10 @@ import Testing
         let whole = ReferencePart(bits: 1, value: 0)
         let tally = try group.recount(ReferenceTally(whole, limit: 5))
         #expect(tally.isOverfull)
-        #expect(tally.corrections == [])
-        #expect(whole.narrowed == ReferencePart(bits: 5, value: 0))
-        #expect(ReferencePart(bits: 5, value: 3).narrowed == ReferencePart(bits: 9, value: 48))
-        #expect(ReferencePart(bits: 17, value: 0).narrowed == nil)
+        expectEqual(tally.corrections, [])
+        expectEqual(whole.narrowed, ReferencePart(bits: 5, value: 0))
+        expectEqual(ReferencePart(bits: 5, value: 3).narrowed, ReferencePart(bits: 9, value: 48))
+        expectNil(ReferencePart(bits: 17, value: 0).narrowed)
         // The narrowed parts together cover exactly the original part.
         var narrow: [ChunkKey] = []
         for counter in 1...40 as ClosedRange<UInt64> {
@@ -73,7 +74,7 @@ import Testing
             narrow += try group.recount(ReferenceTally(part, limit: 100)).corrections.map(\.key)
         }
         let wide = try group.recount(ReferenceTally(whole, limit: 1_000)).corrections.map(\.key)
-        #expect(narrow.sorted() == wide)
+        expectEqual(narrow.sorted(), wide)
         #expect(!wide.isEmpty && wide.count < 40)
     }
 
@@ -86,6 +87,6 @@ import Testing
         try group.send(delete("3"))
         try group.send(put("later", chunks: [chunk(1)]))
         try group.apply(operation: CorrectReferences(asOf: asOf, chunks: tally.corrections))
-        #expect(try group.recount(ReferenceSums()).differing == [])
+        try expectEqual(group.recount(ReferenceSums()).differing, [])
     }
 }

@@ -2,6 +2,7 @@ import Catalog
 import OrderedStorage
 import Placement
 import Primitives
+import TestSupport
 import Testing
 
 /// Runs one group and its stores through layout changes, stale leaders and edges, delayed and
@@ -87,7 +88,7 @@ import Testing
         var chunks: [PlacedChunk] = []
         var uncounted: Set<NodeID> = []
         let page = try world.group.view.chunkRows(after: nil, limit: 1_000)
-        #expect(page.next == nil)
+        expectNil(page.next)
         for (key, row) in page.items where isThorough || world.number(0...1) == 0 {
             chunks.append(PlacedChunk(key: key, homes: world.homes(of: key, by: known)))
             uncounted.formUnion(row.nodes.filter { world.disks[$0] == nil })
@@ -203,7 +204,7 @@ import Testing
                 }
             }
         }
-        #expect(try world.group.view.repairLedger().count == count)
+        try expectEqual(world.group.view.repairLedger().count, count)
     }
 
     @Test(arguments: 1...12 as ClosedRange<UInt64>)
@@ -258,12 +259,12 @@ import Testing
             let homes = world.homes(of: key, by: world.layout)
             let row = unwrap(try world.row(key))
             #expect(row.holders == homes && row.repair == nil, "\(row)")
-            #expect(world.nodes.filter { world.disks[$0]?.contains(key) ?? false } == homes)
+            expectEqual(world.nodes.filter { world.disks[$0]?.contains(key) ?? false }, homes)
         }
-        #expect(try world.group.view.repairLedger().count == RepairCount())
+        try expectEqual(world.group.view.repairLedger().count, RepairCount())
         for queue in [ChunkQueue.unplaced, .underReplicated] {
-            #expect(
-                try world.group.view.oldest(in: queue, through: world.group.time, limit: 1) == [])
+            try expectEqual(
+                world.group.view.oldest(in: queue, through: world.group.time, limit: 1), [])
         }
     }
 }

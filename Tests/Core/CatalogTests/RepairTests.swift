@@ -2,6 +2,7 @@ import Catalog
 import OrderedStorage
 import Placement
 import Primitives
+import TestSupport
 import Testing
 
 /// Tests how a chunk's copies converge on the layout. A number n means `NodeID(n)`.
@@ -59,7 +60,7 @@ import Testing
         else {
             brokenInvariant("the query returned no page of deletions")
         }
-        #expect(try page.hasPendingCopies == !self.pending(node, group).copies.isEmpty)
+        try expectEqual(page.hasPendingCopies, !self.pending(node, group).copies.isEmpty)
         return page.chunks.items == [chunkKey(1)]
     }
 
@@ -96,30 +97,30 @@ import Testing
 
     @Test func `a home copies from the stand-in, whose copy is then deleted`() throws {
         let group = try Self.group(holders: [1, 2, 5], placedBy: .none)
-        #expect(try self.unplaced(group) == [chunkKey(1)])
+        try expectEqual(self.unplaced(group), [chunkKey(1)])
         try self.place([1, 2, 3], in: group)
-        #expect(try self.unplaced(group) == [])
+        try expectEqual(self.unplaced(group), [])
         let page = try self.pending(3, group)
-        #expect(page.copies.map(\.key) == [chunkKey(1)])
-        #expect(Set(page.copies[0].sources) == [NodeID(1), NodeID(2), NodeID(5)])
+        expectEqual(page.copies.map(\.key), [chunkKey(1)])
+        expectEqual(Set(page.copies[0].sources), [NodeID(1), NodeID(2), NodeID(5)])
         #expect(try !self.isToDelete(5, group))
-        #expect(try group.view.repairLedger().count.copiesPending == 1)
-        #expect(try group.view.repairLedger().count.bytesPending == 116)
+        try expectEqual(group.view.repairLedger().count.copiesPending, 1)
+        try expectEqual(group.view.repairLedger().count.bytesPending, 116)
 
         try self.confirm(3, in: group)
         // Only the leader knows that the stand-in isn't a home.
-        #expect(try self.unplaced(group) == [chunkKey(1)])
+        try expectEqual(self.unplaced(group), [chunkKey(1)])
         #expect(try !self.isToDelete(5, group))
         try self.place([1, 2, 3], in: group)
         #expect(try self.isToDelete(5, group))
         try self.confirmDeletion(5, in: group)
-        #expect(
-            try self.row(group)
-                == ChunkRow(
-                    lifecycle: .referenced(1), sealedLength: 116,
-                    holders: [1, 2, 3].map { NodeID($0) }))
+        try expectEqual(
+            self.row(group),
+            ChunkRow(
+                lifecycle: .referenced(1), sealedLength: 116,
+                holders: [1, 2, 3].map { NodeID($0) }))
         let ledger = try group.view.repairLedger()
-        #expect(ledger.count == RepairCount())
+        expectEqual(ledger.count, RepairCount())
         #expect(ledger.copiesMade == 1 && ledger.bytesMade == 116)
     }
 
@@ -151,26 +152,26 @@ import Testing
         #expect(try !self.row(group).holders.contains(NodeID(4)))
         let before = group.index
         try self.confirmDeletion(4, in: group)
-        #expect(try self.pending(4, group).copies.map(\.key) == [chunkKey(1)])
+        try expectEqual(self.pending(4, group).copies.map(\.key), [chunkKey(1)])
         // A confirmation from before the deletion arrives late.
-        #expect(
-            try self.confirm(4, in: group, asOf: before)
-                == CommandResult(ChunkOutcome.chunks([.outdated])))
+        try expectEqual(
+            self.confirm(4, in: group, asOf: before),
+            CommandResult(ChunkOutcome.chunks([.outdated])))
         try self.confirm(4, in: group)
-        #expect(try self.row(group).holders == [1, 2, 3, 4].map { NodeID($0) })
+        try expectEqual(self.row(group).holders, [1, 2, 3, 4].map { NodeID($0) })
     }
 
     @Test func `placement by a stale layout is refused`() throws {
         let group = try Self.group(holders: [1, 2, 3])
         let follow = FollowLayout(layout: LayoutVersion(2))
-        #expect(try group.apply(operation: follow) == .layoutSet(LayoutVersion(2)))
+        try expectEqual(group.apply(operation: follow), .layoutSet(LayoutVersion(2)))
         let outdated = CommandResult(PlaceChunks.Outcome.layoutChanged(current: LayoutVersion(2)))
-        #expect(try self.place([4, 5, 6], in: group, by: 1) == outdated)
-        #expect(try group.apply(operation: FollowLayout(layout: LayoutVersion(1))) == outdated)
+        try expectEqual(self.place([4, 5, 6], in: group, by: 1), outdated)
+        try expectEqual(group.apply(operation: FollowLayout(layout: LayoutVersion(1))), outdated)
         // An edge with a stale layout commits with the old version.
         try group.send(put("b", chunks: [chunk(2)], placedBy: LayoutVersion(1)))
         try group.send(put("c", chunks: [chunk(3)], placedBy: LayoutVersion(2)))
-        #expect(try self.unplaced(group) == [chunkKey(2)])
+        try expectEqual(self.unplaced(group), [chunkKey(2)])
     }
 
     @Test func `a scan counts only if it began after the change that required it`() throws {
@@ -194,41 +195,41 @@ import Testing
         try group.send(put("b", chunks: [chunk(2, holders: [NodeID(1), NodeID(2), NodeID(3)])]))
         try group.send(ReportBadCopy(chunk: chunkKey(2), node: NodeID(3)))
         for node in [7, 3, 3, 2] as [UInt32] { try self.report(node, in: group) }
-        #expect(try self.row(group).holders == [NodeID(1)])
-        #expect(try self.pending(3, group).copies.map(\.key) == [chunkKey(1), chunkKey(2)])
+        try expectEqual(self.row(group).holders, [NodeID(1)])
+        try expectEqual(self.pending(3, group).copies.map(\.key), [chunkKey(1), chunkKey(2)])
         #expect(try self.pending(7, group).copies.isEmpty)
         let count = try group.view.repairLedger().count
         #expect(count.copiesPending == 3 && count.chunksWithOneCopy == 1)
-        #expect(count.chunksWithoutCopy == 0)
+        expectEqual(count.chunksWithoutCopy, 0)
         try self.report(1, in: group)
-        #expect(try group.view.repairLedger().count.chunksWithoutCopy == 1)
+        try expectEqual(group.view.repairLedger().count.chunksWithoutCopy, 1)
         // A copy that verifies becomes the source for the others.
         try self.confirm(2, in: group)
-        #expect(try self.row(group).holders == [NodeID(2)])
-        #expect(try self.pending(1, group).copies.first?.sources.first == NodeID(2))
+        try expectEqual(self.row(group).holders, [NodeID(2)])
+        try expectEqual(self.pending(1, group).copies.first?.sources.first, NodeID(2))
     }
 
     @Test func `copies on lost nodes don't count, which makes the repair urgent`() throws {
         let group = try Self.group(holders: [1, 2, 3])
         try self.place([3, 4, 5], in: group, without: [1, 2])
-        #expect(try self.row(group).holders == [NodeID(3)])
-        #expect(try group.view.repairLedger().count.chunksWithOneCopy == 1)
+        try expectEqual(self.row(group).holders, [NodeID(3)])
+        try expectEqual(group.view.repairLedger().count.chunksWithOneCopy, 1)
         try self.confirm(4, in: group)
         try self.confirm(5, in: group)
         try self.place([3, 4, 5], in: group, without: [1, 2])
-        #expect(try self.row(group).repair == nil)
+        try expectNil(self.row(group).repair)
     }
 
     @Test(arguments: [false, true])
     func `a returning holder needn't reread its copy, unless it was reported`(isBad: Bool) throws {
         let group = try Self.group(holders: [1, 2, 3])
         try self.place([2, 3, 4], in: group, without: [1])
-        #expect(try self.pending(4, group).copies[0].heldUntil == nil)
+        try expectNil(self.pending(4, group).copies[0].heldUntil)
         if isBad { try self.report(1, in: group) }
         try self.place([1, 2, 3], in: group)
-        #expect(try (self.pending(1, group).copies[0].heldUntil == nil) == isBad)
+        try expectEqual((self.pending(1, group).copies[0].heldUntil == nil), isBad)
         try self.confirm(1, in: group)
-        #expect(try self.row(group).formerHolders == [])
+        try expectEqual(self.row(group).formerHolders, [])
     }
 
     @Test func `a report overtakes a returning holder's confirmation`() throws {
@@ -238,33 +239,34 @@ import Testing
         let asOf = try self.pending(1, group).asOf
         try self.report(1, in: group)
         let confirm = ConfirmCopies(node: NodeID(1), asOf: asOf, chunks: [chunkKey(1)])
-        #expect(try group.apply(operation: confirm) == .chunks([.outdated]))
+        try expectEqual(group.apply(operation: confirm), .chunks([.outdated]))
     }
 
     @Test func `a silent node's holdings include the chunks that no other node has`() throws {
         let group = try Self.group(holders: [1, 2, 3])
         let query = AnyQuery(HoldingsQuery(node: NodeID(3), after: nil, limit: 9))
         try self.place([4, 5, 6], in: group, without: [1, 2, 3])
-        #expect(try group.view.answer(query).found(by: HoldingsQuery.self)?.items == [chunkKey(1)])
+        try expectEqual(
+            group.view.answer(query).found(by: HoldingsQuery.self)?.items, [chunkKey(1)])
     }
 
     @Test func `one report names many lost copies`() throws {
         let group = try Self.group(holders: [1, 2, 3])
         let report = ReportBadCopy(chunks: [1, 2, 1].map { chunkKey($0) }, node: NodeID(1))
-        #expect(try group.apply(operation: report) == .chunks([.done, .absent, .done]))
-        #expect(try self.row(group).repair?.pendingCopies == [NodeID(1)])
+        try expectEqual(group.apply(operation: report), .chunks([.done, .absent, .done]))
+        try expectEqual(self.row(group).repair?.pendingCopies, [NodeID(1)])
     }
 
     @Test func `a store that reports a chunk's only copy is asked to verify it`() throws {
         let group = try Self.group(holders: [1, 2, 3])
         try self.place([4, 5, 6], in: group, without: [1, 2, 3])
-        #expect(try group.view.repairLedger().count.chunksWithoutCopy == 1)
+        try expectEqual(group.view.repairLedger().count.chunksWithoutCopy, 1)
         let claim = MarkChunksForDeletion(holder: NodeID(2), chunks: [chunkKey(1)])
-        #expect(try group.apply(operation: claim) == .chunks([.done]))
-        #expect(try self.pending(2, group).copies.map(\.key) == [chunkKey(1)])
+        try expectEqual(group.apply(operation: claim), .chunks([.done]))
+        try expectEqual(self.pending(2, group).copies.map(\.key), [chunkKey(1)])
         #expect(try !self.isToDelete(2, group))
         try self.confirm(2, in: group)
-        #expect(try self.pending(4, group).copies[0].sources.first == NodeID(2))
+        try expectEqual(self.pending(4, group).copies[0].sources.first, NodeID(2))
     }
 
     @Test func `a store's holdings are listed in pages`() throws {
@@ -282,23 +284,23 @@ import Testing
         }
         let first = try holdings(of: 2)
         let second = try holdings(of: 2, after: first.next)
-        #expect(first.items + second.items == [chunkKey(1), chunkKey(2)])
-        #expect(try holdings(of: 2, after: second.next) == Page())
+        expectEqual(first.items + second.items, [chunkKey(1), chunkKey(2)])
+        try expectEqual(holdings(of: 2, after: second.next), Page())
         // An empty page isn't necessarily the last.
         #expect(try holdings(of: 1, after: first.next).isEmpty)
         try self.report(2, in: group)
         #expect(try holdings(of: 2).isEmpty)
-        #expect(try holdings(of: 2).next == first.next)
+        try expectEqual(holdings(of: 2).next, first.next)
     }
 
     @Test func `a marked chunk has no pending copies until it is restored`() throws {
         let group = try Self.group(holders: [1, 2])
         try self.place([1, 2, 3], in: group)
         try group.send(delete("a"))
-        #expect(try self.pending(3, group).copies.count == 1)
+        try expectEqual(self.pending(3, group).copies.count, 1)
         try group.apply(operation: MarkChunksForDeletion(chunks: [chunkKey(1)]))
         #expect(try self.pending(3, group).copies.isEmpty)
-        #expect(try group.view.repairLedger().count == RepairCount())
+        try expectEqual(group.view.repairLedger().count, RepairCount())
         try self.confirm(3, in: group)
         #expect(try !self.row(group).holders.contains(NodeID(3)))
         try group.apply(
@@ -307,12 +309,12 @@ import Testing
                 chunks: [.init(key: chunkKey(1), delta: 1, sealedLength: 116)]))
         // No earlier holder is trusted until it has verified its copy.
         for node in 1...3 as ClosedRange<UInt32> {
-            #expect(try self.pending(node, group).copies.count == 1)
+            try expectEqual(self.pending(node, group).copies.count, 1)
         }
-        #expect(try group.view.repairLedger().count.chunksWithoutCopy == 1)
+        try expectEqual(group.view.repairLedger().count.chunksWithoutCopy, 1)
         try self.confirm(1, in: group)
-        #expect(try self.row(group).holders == [NodeID(1)])
-        #expect(try group.view.repairLedger().count.copiesPending == 2)
+        try expectEqual(self.row(group).holders, [NodeID(1)])
+        try expectEqual(group.view.repairLedger().count.copiesPending, 2)
     }
 
     /// That includes every node that may have a complete or partial copy.
@@ -324,7 +326,7 @@ import Testing
         try group.apply(
             operation: AuthorizeDeletions(
                 grace: .zero, chunks: [PlacedChunk(key: chunkKey(1), homes: [NodeID(4)])]))
-        #expect(try self.row(group).lifecycle == .authorized([1, 2, 3, 4, 5].map { NodeID($0) }))
+        try expectEqual(self.row(group).lifecycle, .authorized([1, 2, 3, 4, 5].map { NodeID($0) }))
         for node in 1...5 as ClosedRange<UInt32> { #expect(try self.isToDelete(node, group)) }
     }
 }

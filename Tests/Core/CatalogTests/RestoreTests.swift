@@ -3,6 +3,7 @@ import CatalogSupport
 import OrderedStorage
 import Placement
 import Primitives
+import TestSupport
 import Testing
 import Wire
 
@@ -30,8 +31,9 @@ import Wire
             _ = try group.propose(RecordRestore(source: source, isFinished: false))
             epochs.append(try RestoreQuery().answer(from: group.view).found?.epoch.rawValue)
         }
-        #expect(epochs == [2, 2, 3])
-        #expect(try group.propose(RecordRestore(source: "monday", isFinished: true)) == .slotsBusy)
+        expectEqual(epochs, [2, 2, 3])
+        try expectEqual(
+            group.propose(RecordRestore(source: "monday", isFinished: true)), .slotsBusy)
     }
 
     @Test(arguments: [3, 4] as [UInt32])
@@ -56,20 +58,20 @@ import Wire
         let group = try self.system()
         let move = MoveSlots(slots: .all, to: GroupID(1))
         _ = try group.propose(RecordRestore(source: "monday", isFinished: false))
-        #expect(try group.propose(move) == .moveInProgress(Epoch(2)))
+        try expectEqual(group.propose(move), .moveInProgress(Epoch(2)))
         _ = try group.propose(RecordRestore(source: "monday", isFinished: true))
         _ = try group.propose(move)
-        #expect(
-            try group.propose(RecordRestore(source: "tuesday", isFinished: false)) == .slotsBusy)
+        try expectEqual(
+            group.propose(RecordRestore(source: "tuesday", isFinished: false)), .slotsBusy)
     }
 
     @Test func `a bucket, a user or the administrator's first folder keeps slots in use`() throws {
-        #expect(try CatalogGroup.withBucket().propose(Self.vacate) == .inUse)
+        try expectEqual(CatalogGroup.withBucket().propose(Self.vacate), .inUse)
         let admin = try DriveWorld(owner: .firstAdministrator)
         try admin.change(admin.makeFolder(path("plans")))
         for world in [admin, try DriveWorld()] {
             let slots = SlotRange(first: world.owner.slot, last: world.owner.slot)
-            #expect(try world.group.propose(VacateSlots(slots: slots, epoch: Epoch(5))) == .inUse)
+            try expectEqual(world.group.propose(VacateSlots(slots: slots, epoch: Epoch(5))), .inUse)
             #expect(try world.item(ItemPath()) != nil)
         }
     }
@@ -77,13 +79,13 @@ import Wire
     @Test func `vacated slots have no owner, and a late duplicate leaves restored ones`() throws {
         let (group, slot) = (try DriveWorld(owner: .firstAdministrator).group, user("admin").slot)
         let (slots, epoch) = (SlotRange(first: slot, last: slot), Epoch(5))
-        #expect(try group.propose(VacateSlots(slots: slots, epoch: epoch)) == .vacant)
-        #expect(try group.view.ownedSlots() == SlotTally())
+        try expectEqual(group.propose(VacateSlots(slots: slots, epoch: epoch)), .vacant)
+        try expectEqual(group.view.ownedSlots(), SlotTally())
         _ = try group.propose(ClearImport(slots: slots, epoch: epoch))
-        #expect(try group.propose(AdoptSlots(slots: slots, epoch: epoch)) == .slotsAdopted(epoch))
-        #expect(try group.propose(VacateSlots(slots: slots, epoch: epoch)) == .restored)
-        #expect(try group.propose(VacateSlots(slots: slots, epoch: Epoch(4))) == .slotsBusy)
-        #expect(try group.view.ownedSlots() == SlotTally(slots))
+        try expectEqual(group.propose(AdoptSlots(slots: slots, epoch: epoch)), .slotsAdopted(epoch))
+        try expectEqual(group.propose(VacateSlots(slots: slots, epoch: epoch)), .restored)
+        try expectEqual(group.propose(VacateSlots(slots: slots, epoch: Epoch(4))), .slotsBusy)
+        try expectEqual(group.view.ownedSlots(), SlotTally(slots))
     }
 }
 
@@ -120,7 +122,7 @@ import Wire
             _ = try target.propose(ClearImport(slots: slots, epoch: epoch))
             let outcome = try target.propose(
                 ImportRows(slots: slots, epoch: epoch, batch: 0, rows: batch))
-            #expect(outcome == .rowsImported(batches: 1))
+            expectEqual(outcome, .rowsImported(batches: 1))
             _ = try target.propose(
                 AdoptSlots(
                     slots: slots, epoch: epoch, versionFloor: plan.versionFloor, clock: survey.clock
@@ -137,7 +139,7 @@ import Wire
         let new = try self.restored(old)
         try new.send(put("after"))
         let queue = try #require(try EventQueue.all(after: nil, limit: 1, in: new.view).first)
-        #expect(try EventQueue.nextBatch(of: queue.id, in: new.view).map(\.key) == [key("after")])
+        try expectEqual(EventQueue.nextBatch(of: queue.id, in: new.view).map(\.key), [key("after")])
     }
 
     @Test func `the trash is as old after a restore as it was in the backup`() throws {
@@ -147,9 +149,9 @@ import Wire
         try old.jump(days: 100)
         let world = try DriveWorld(try self.restored(old.group, after: .seconds(500 * 86_400)))
         try world.run(days: 19)
-        #expect(try world.trashCount() == 1)
+        try expectEqual(world.trashCount(), 1)
         try world.run(days: 1)
-        #expect(try world.trashCount() == 0)
+        try expectEqual(world.trashCount(), 0)
     }
 
     private static func imported(_ row: RestoredRow) -> ImportedRow {
@@ -185,10 +187,10 @@ import Wire
     @Test func `a drive gets a new restore generation, and higher change numbers`() throws {
         let old = try self.worldWithFolder()
         let new = try DriveWorld(try self.restored(old.group))
-        #expect(try new.item(path("plans")) == old.item(path("plans")))
+        try expectEqual(new.item(path("plans")), old.item(path("plans")))
         let bucket = unwrap(try new.group.view.bucket(ada.drive))
         #expect(bucket.created == Self.started && bucket.wrappedKey == [9])
-        #expect(try new.item(ItemPath())?.created == Self.started)
+        try expectEqual(new.item(ItemPath())?.created, Self.started)
 
         let lost = try old.change(old.makeFolder(path("later"))).item
         let next = try new.change(new.makeFolder(path("later"))).item
@@ -203,11 +205,11 @@ import Wire
         try old.send(delete("deleted"))
         try old.sweep()
         let new = try self.restored(old)
-        #expect(try new.view.chunk(chunk(1).name, in: photos.slot)?.holders == [])
-        #expect(try new.view.chunk(chunk(2).name, in: photos.slot) == nil)
+        try expectEqual(new.view.chunk(chunk(1).name, in: photos.slot)?.holders, [])
+        try expectNil(new.view.chunk(chunk(2).name, in: photos.slot))
         let head = unwrap(try new.view.head(key("kept"), in: photos))
-        #expect(try new.chunks(of: head.manifest, in: photos) == [chunk(1)])
-        #expect(try new.recount(ReferenceSums()).differing == [])
+        try expectEqual(new.chunks(of: head.manifest, in: photos), [chunk(1)])
+        try expectEqual(new.recount(ReferenceSums()).differing, [])
     }
 
     @Test(arguments: [false, true], [false, true])
@@ -221,15 +223,15 @@ import Wire
         if isListed { _ = try teams.propose(SetTeamMember(ada, as: .manager, in: self.crew)) }
         let view = try self.restored(users, teams).view
         let roles: [DriveRole] = isInRow && isListed ? [.editor] : []
-        #expect(try view.users.user(ada)?.teams.map(\.role) == roles)
-        #expect(try view.users.team(self.crew)?.members.map(\.role) == roles)
+        try expectEqual(view.users.user(ada)?.teams.map(\.role), roles)
+        try expectEqual(view.users.team(self.crew)?.members.map(\.role), roles)
     }
 
     @Test func `a grant that its recipient's group lacks is delivered again`() throws {
         let (owner, recipient) = (try self.worldWithFolder(), try DriveWorld(owner: self.bob))
         _ = try self.share(.editor, in: owner)
         let new = try self.restored(owner.group, recipient.group)
-        #expect(try self.shares(of: self.bob, in: new) == [.editor])
+        try expectEqual(self.shares(of: self.bob, in: new), [.editor])
     }
 
     @Test(arguments: [false, true])
@@ -251,15 +253,15 @@ import Wire
         let new = try DriveWorld(try self.restored(old.group))
         let query = ItemQuery(ItemPath(from: folder), in: ada.drive, for: self.bob)
         #expect(try old.query(query).found != nil)
-        #expect(try new.query(query).found == nil)
+        try expectNil(new.query(query).found)
     }
 
     @Test func `a dropped grant no longer counts against the quota`() throws {
         let old = try self.worldWithFolder()
         _ = try self.share(.editor, in: old)
         let kept = try self.restored(old.group, DriveWorld(owner: self.bob).group)
-        #expect(try kept.drive(ada.drive)?.auxiliaryItems == 1)
-        #expect(try self.restored(old.group).drive(ada.drive)?.auxiliaryItems == 0)
+        try expectEqual(kept.drive(ada.drive)?.auxiliaryItems, 1)
+        try expectEqual(self.restored(old.group).drive(ada.drive)?.auxiliaryItems, 0)
     }
 
     @Test func `a running move fails, so that it does not delete its source`() throws {
@@ -271,13 +273,13 @@ import Wire
         )
         try old.send(RecordJob(job, known: job.updated))
         let jobs = try DriveWorld(try self.restored(old.group)).query(JobsQuery(of: ada)).found
-        #expect(jobs?.map { $0.state == .running } == [false])
+        expectEqual(jobs?.map { $0.state == .running }, [false])
     }
 
     @Test func `a bucket that the backup lacks does not use up its owner's quota`() throws {
         let old = try DriveWorld(quotaBytes: 100)
-        #expect(
-            try old.group.propose(ChargeBucket(photos, sizeBytes: 99, to: ada)) == .bucketCharged)
+        try expectEqual(
+            old.group.propose(ChargeBucket(photos, sizeBytes: 99, to: ada)), .bucketCharged)
         let new = try DriveWorld(try self.restored(old.group))
         try new.change(new.put(path("file"), size: 50))
     }

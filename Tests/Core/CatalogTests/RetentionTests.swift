@@ -1,5 +1,6 @@
 import Catalog
 import Primitives
+import TestSupport
 import Testing
 
 /// Promise P9 with a retention that changes.
@@ -41,13 +42,13 @@ import Testing
         try self.keep(days: days)
         try self.delete("after")
         try self.save("a")
-        #expect(try self.trash(after: first - 1) == ["before", "after"])
-        #expect(try self.versionCount() == 2)
-        #expect(try self.trash(after: 1) == [days < 30 ? "before" : "after"])
-        #expect(try self.trash(after: rest - 1).count == 1)
-        #expect(try self.versionCount() == 1)
-        #expect(try self.trash(after: 1) == [])
-        #expect(try self.versionCount() == 0)
+        try expectEqual(self.trash(after: first - 1), ["before", "after"])
+        try expectEqual(self.versionCount(), 2)
+        try expectEqual(self.trash(after: 1), [days < 30 ? "before" : "after"])
+        try expectEqual(self.trash(after: rest - 1).count, 1)
+        try expectEqual(self.versionCount(), 1)
+        try expectEqual(self.trash(after: 1), [])
+        try expectEqual(self.versionCount(), 0)
     }
 
     @Test func `deleting after a shorter setting doesn't take earlier history along`() throws {
@@ -59,18 +60,18 @@ import Testing
         try self.delete("folder", "a", "plain")
         #expect(try self.trash(after: 19).isSuperset(of: ["folder", "a"]))
         #expect(try !self.trash(after: 0).contains("plain"))
-        #expect(try self.trash(after: 1) == [])
+        try expectEqual(self.trash(after: 1), [])
         try self.save("later/file")
         try self.delete("later")
-        #expect(try self.trash(after: 1) == [])
+        try expectEqual(self.trash(after: 1), [])
     }
 
     @Test func `a short retention counts uptime too`() throws {
         try self.keep(days: 1)
         try self.world.trashFile()
         try self.world.jump(days: 400)
-        #expect(try self.trash(after: 0) == ["deleted"])
-        #expect(try self.trash(after: 1) == [])
+        try expectEqual(self.trash(after: 0), ["deleted"])
+        try expectEqual(self.trash(after: 1), [])
     }
 
     @Test func `a rewind can't go back beyond a change that has expired`() throws {
@@ -84,16 +85,16 @@ import Testing
         try self.world.run(days: 1)
         try self.save("a", "a")
         try self.world.run(days: 45)
-        #expect(try earliest() == created)
+        try expectEqual(earliest(), created)
         try self.keep(days: 1)
         try self.save("a")
         let saved = self.world.group.time
         try self.world.run(days: 1)
-        #expect(try earliest() == saved)
+        try expectEqual(earliest(), saved)
     }
 
     @Test func `only a leader may set the retention`() {
-        #expect(SetRetention.rules.proposer == .leader)
+        expectEqual(SetRetention.rules.proposer, .leader)
     }
 }
 
@@ -112,6 +113,6 @@ import Testing
         let (rules, age) = (
             LinkRules(maxLifetimeDays: 7), age.map { Duration.seconds($0 * 86_400) }
         )
-        #expect((try? rules.lifetime(for: wanted, age: age)) == stored)
+        expectEqual((try? rules.lifetime(for: wanted, age: age)), stored)
     }
 }

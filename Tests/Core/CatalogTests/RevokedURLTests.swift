@@ -1,6 +1,7 @@
 import Catalog
 import OrderedStorage
 import Primitives
+import TestSupport
 import Testing
 
 @Suite struct RevokedURLTests {
@@ -24,29 +25,29 @@ import Testing
     {
         let group = try CatalogGroup.withBucket()
         let fresh = try Self.revocations(group)
-        #expect(fresh == URLRevocationState(epoch: photosVersion))
-        #expect(try group.send(Self.revoke(7)) == .urlRevoked)
+        expectEqual(fresh, URLRevocationState(epoch: photosVersion))
+        try expectEqual(group.send(Self.revoke(7)), .urlRevoked)
         let changed = VersionID(index: group.index, ordinal: 0)
-        #expect(
-            try Self.revocations(group)
-                == URLRevocationState(epoch: fresh.epoch, revision: changed, revokedCount: 1))
-        #expect(try group.send(Self.revoke(5)) == .urlRevoked)
-        #expect(
-            try group.view.answer(AnyQuery(RevokedURLsQuery(of: photos)))
-                == .found(
-                    AnyAnswer(
-                        RevokedURLs(
-                            revocations: try Self.revocations(group),
-                            revoked: [Self.url(5), Self.url(7)]),
-                        to: RevokedURLsQuery.self)))
+        try expectEqual(
+            Self.revocations(group),
+            URLRevocationState(epoch: fresh.epoch, revision: changed, revokedCount: 1))
+        try expectEqual(group.send(Self.revoke(5)), .urlRevoked)
+        try expectEqual(
+            group.view.answer(AnyQuery(RevokedURLsQuery(of: photos))),
+            .found(
+                AnyAnswer(
+                    RevokedURLs(
+                        revocations: try Self.revocations(group),
+                        revoked: [Self.url(5), Self.url(7)]),
+                    to: RevokedURLsQuery.self)))
     }
 
     @Test func `revoking a signed URL is idempotent`() throws {
         let group = try CatalogGroup.withBucket()
         try group.send(Self.revoke(7))
         let before = try Self.revocations(group)
-        #expect(try group.apply(operation: Self.revoke(7)) == .urlRevoked)
-        #expect(try Self.revocations(group) == before)
+        try expectEqual(group.apply(operation: Self.revoke(7)), .urlRevoked)
+        try expectEqual(Self.revocations(group), before)
     }
 
     @Test func `raising the epoch revokes all signed URLs and clears the list`() throws {
@@ -54,8 +55,8 @@ import Testing
         try group.send(Self.revoke(7))
         let result = try group.send(RaiseURLEpoch(of: photos))
         let epoch = VersionID(index: group.index, ordinal: 0)
-        #expect(result == CommandResult(RaiseURLEpoch.Outcome.urlEpochRaised(epoch)))
-        #expect(try Self.revocations(group) == URLRevocationState(epoch: epoch))
+        expectEqual(result, CommandResult(RaiseURLEpoch.Outcome.urlEpochRaised(epoch)))
+        try expectEqual(Self.revocations(group), URLRevocationState(epoch: epoch))
         #expect(try group.view.revokedURLs(of: photos, limit: 10).isEmpty)
     }
 
@@ -64,12 +65,12 @@ import Testing
         try group.send(RaiseURLEpoch(of: photos))
         let old = try Self.revocations(group)
         try group.send(Self.revoke(7))
-        #expect(try group.send(DeleteBucket(photos)) == .bucketDeleted)
-        #expect(try group.view.answer(AnyQuery(RevokedURLsQuery(of: photos))) == .noSuchBucket)
+        try expectEqual(group.send(DeleteBucket(photos)), .bucketDeleted)
+        try expectEqual(group.view.answer(AnyQuery(RevokedURLsQuery(of: photos))), .noSuchBucket)
         #expect(try group.view.revokedURLs(of: photos, limit: 10).isEmpty)
         try group.send(create(photos))
         #expect(try Self.revocations(group).epoch > old.epoch)
-        #expect(try Self.revocations(group).revokedCount == 0)
+        try expectEqual(Self.revocations(group).revokedCount, 0)
     }
 
     @Test func `expired signed URLs are dropped from the list, and others are kept`() throws {
@@ -81,15 +82,15 @@ import Testing
         group.pass(.seconds(10) + CatalogLimits.revokedURLMargin)
         try group.open(client)
         try group.send(Self.revoke(10, expiresAfter: 100_000))
-        #expect(try Self.revocations(group).revokedCount == 7, "an edge's clock may lag")
+        try expectEqual(Self.revocations(group).revokedCount, 7, "an edge's clock may lag")
         group.pass(.seconds(1))
         try group.send(Self.revoke(11, expiresAfter: 100_000))
         let left = try group.view.revokedURLs(of: photos, limit: 10)
-        #expect(left.map(\.number) == [9, 10, 11])
-        #expect(try Self.revocations(group).revokedCount == 3)
+        expectEqual(left.map(\.number), [9, 10, 11])
+        try expectEqual(Self.revocations(group).revokedCount, 3)
         let before = try Self.revocations(group)
-        #expect(try group.send(Self.revoke(12, expiresAfter: 5)) == .urlRevoked)
-        #expect(try Self.revocations(group) == before, "the URL has already expired")
+        try expectEqual(group.send(Self.revoke(12, expiresAfter: 5)), .urlRevoked)
+        try expectEqual(Self.revocations(group), before, "the URL has already expired")
     }
 
     @Test func `a clock that is ahead neither drops nor ignores a revocation`() throws {
@@ -97,7 +98,7 @@ import Testing
         try group.send(Self.revoke(1))
         group.jump(.seconds(400 * 86_400))
         try group.send(Self.revoke(2))
-        #expect(try group.view.revokedURLs(of: photos, limit: 10).map(\.number) == [1, 2])
+        try expectEqual(group.view.revokedURLs(of: photos, limit: 10).map(\.number), [1, 2])
     }
 
     @Test func `a full list refuses more, until the epoch is raised`() throws {
@@ -105,19 +106,19 @@ import Testing
         let limit = UInt64(CatalogLimits.revokedURLsPerBucket)
         try group.apply((0..<limit).map { group.command(Self.revoke($0)) })
         #expect(try Self.revocations(group).revokedCount == limit)
-        #expect(try group.send(Self.revoke(limit)) == .limitReached)
-        #expect(try group.send(Self.revoke(0)) == .urlRevoked)
+        try expectEqual(group.send(Self.revoke(limit)), .limitReached)
+        try expectEqual(group.send(Self.revoke(0)), .urlRevoked)
         try group.send(RaiseURLEpoch(of: photos))
-        #expect(try group.send(Self.revoke(limit)) == .urlRevoked)
+        try expectEqual(group.send(Self.revoke(limit)), .urlRevoked)
     }
 
     @Test func `a missing bucket has no signed URLs`() throws {
         let group = try CatalogGroup.withBucket()
         let other = bucketName("other")
         try group.own([other.slot])
-        #expect(try group.send(Self.revoke(1, in: other)) == .noSuchBucket)
-        #expect(try group.send(RaiseURLEpoch(of: other)) == .noSuchBucket)
-        #expect(try group.view.answer(AnyQuery(RevokedURLsQuery(of: other))) == .noSuchBucket)
+        try expectEqual(group.send(Self.revoke(1, in: other)), .noSuchBucket)
+        try expectEqual(group.send(RaiseURLEpoch(of: other)), .noSuchBucket)
+        try expectEqual(group.view.answer(AnyQuery(RevokedURLsQuery(of: other))), .noSuchBucket)
     }
 
     @Test func `revocation is accepted when disks are full`() {

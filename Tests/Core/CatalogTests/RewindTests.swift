@@ -1,6 +1,7 @@
 import Catalog
 import OrderedStorage
 import Primitives
+import TestSupport
 import Testing
 
 extension DriveWorld {
@@ -133,9 +134,9 @@ extension RewindPlan {
         try world.save("new/a", 5, 6)
         try world.change(world.delete(path("new/b")))
         try world.rewind(to: good)
-        #expect(try world.snapshot() == ["new": -1, "new/a": 3, "new/b": 4])
+        try expectEqual(world.snapshot(), ["new": -1, "new/a": 3, "new/b": 4])
         try world.rewind(to: first)
-        #expect(try world.snapshot() == original)
+        try expectEqual(world.snapshot(), original)
     }
 
     @Test(arguments: 0..<UInt64(40))
@@ -162,12 +163,12 @@ extension RewindPlan {
             let lost = plan.changes.filter { $0.kind == .purged }.map { "#\($0.item)" }
             #expect(plan.changes.allSatisfy { $0.kind == .purged || $0.kind >= .restore })
             let tree = try world.snapshot(withIDs: true)
-            #expect(tree == expected.filter { !lost.contains(where: $0.key.hasSuffix) })
+            expectEqual(tree, expected.filter { !lost.contains(where: $0.key.hasSuffix) })
             #expect(RewindPlan(try world.history(at: time)).rounds.isEmpty)
             states.append((world.moment(), tree))
             guard round % 2 == 0 else { continue }
             try world.rewind(to: undoTime, seed: round)
-            #expect(try world.snapshot(withIDs: true) == before)
+            try expectEqual(world.snapshot(withIDs: true), before)
         }
     }
 
@@ -179,9 +180,9 @@ extension RewindPlan {
         try world.move("docs/b", to: "docs/b.locked")
         try world.change(world.delete(path("old")))
         try world.save("new/e", 3)
-        #expect(
-            try world.rewind(to: time).lines
-                == ["restore old", "move docs/b", "revert docs/a", "remove new"])
+        try expectEqual(
+            world.rewind(to: time).lines,
+            ["restore old", "move docs/b", "revert docs/a", "remove new"])
     }
 
     @Test func `what crossed the folder's boundary or was purged is reported and left alone`()
@@ -195,14 +196,15 @@ extension RewindPlan {
         try world.change(PurgeItem(gone, in: world.drive, by: ada))
         try world.save("in/new/junk", 2)
         try world.move("out/came", to: "in/new/came")
-        #expect(
-            try world.rewind("in", to: time).lines
-                == [
-                    "purged in/gone", "movedOut in/left", "movedIn in/new/came",
-                    "remove in/new/junk",
-                ].map { $0.replacing("in/", with: "") })
-        #expect(
-            try world.snapshot() == [
+        try expectEqual(
+            world.rewind("in", to: time).lines,
+            [
+                "purged in/gone", "movedOut in/left", "movedIn in/new/came",
+                "remove in/new/junk",
+            ].map { $0.replacing("in/", with: "") })
+        try expectEqual(
+            world.snapshot(),
+            [
                 "in": -1, "in/same": 1, "in/new": -1, "in/new/came": 1, "out": -1, "out/left": 1,
             ])
     }
@@ -215,8 +217,8 @@ extension RewindPlan {
         try world.move("old/a", to: "new/a")
         let old = try world.change(world.delete(path("old"))).item.number
         try world.change(PurgeItem(old, in: world.drive, by: ada))
-        #expect(try world.rewind(to: time).lines == ["purged old", "movedIn new/a"])
-        #expect(try world.snapshot() == ["new": -1, "new/a": 1])
+        try expectEqual(world.rewind(to: time).lines, ["purged old", "movedIn new/a"])
+        try expectEqual(world.snapshot(), ["new": -1, "new/a": 1])
     }
 
     @Test func `an item from elsewhere gives up a name that is needed`() throws {
@@ -228,7 +230,7 @@ extension RewindPlan {
         try world.move("a", to: "in/a")
         let stranger = unwrap(try world.item(path("in/a"))).number
         try world.rewind("in", to: time)
-        #expect(try world.snapshot() == ["in": -1, "in/a": 1, "in/Conflict \(stranger) - a": 2])
+        try expectEqual(world.snapshot(), ["in": -1, "in/a": 1, "in/Conflict \(stranger) - a": 2])
     }
 
     @Test func `an evicted version is replaced by the closest earlier one`() throws {
@@ -244,9 +246,9 @@ extension RewindPlan {
         _ = world.moment()
         try world.save("a", 30, 30, 30, 30)
         let plan = try world.rewind(to: time)
-        #expect(plan.lines == ["versionMissing b", "olderVersion a"])
+        expectEqual(plan.lines, ["versionMissing b", "olderVersion a"])
         #expect(plan.mayEvictHistory)
-        #expect(try world.snapshot() == ["a": 10, "b": 13])
+        try expectEqual(world.snapshot(), ["a": 10, "b": 13])
     }
 
     @Test func `a rewind evicts no version that it needs`() throws {
@@ -256,7 +258,7 @@ extension RewindPlan {
         let time = world.moment()
         for name in names { try world.save(name, 25) }
         try world.rewind(to: time)
-        #expect(try world.snapshot() == ["a": 20, "b": 20, "c": 20, "d": 20])
+        try expectEqual(world.snapshot(), ["a": 20, "b": 20, "c": 20, "d": 20])
     }
 
     @Test func `history from before a folder came into view stays hidden`() throws {
@@ -271,8 +273,8 @@ extension RewindPlan {
         _ = world.moment()
         try world.move("private", to: "shared/private")
         let hidden = try world.history(of: "shared", at: time, for: user("bob"))
-        #expect(RewindPlan(hidden).lines == ["movedIn private"])
-        #expect(hidden.count == 1)
+        expectEqual(RewindPlan(hidden).lines, ["movedIn private"])
+        expectEqual(hidden.count, 1)
     }
 
     @Test func `the activity has every visible overwrite, across pages and in bounded memory`()
@@ -302,9 +304,9 @@ extension RewindPlan {
             } while !next.isEmpty
             return activity.bursts.map(\.count)
         }
-        #expect(try counts(for: ada) == [2, 1_100, 1])
-        #expect(try counts(for: user("bob")).reduce(0, +) == 3)
-        #expect(try counts(for: ada, maxIntervals: 1) == [1_103])
+        try expectEqual(counts(for: ada), [2, 1_100, 1])
+        try expectEqual(counts(for: user("bob")).reduce(0, +), 3)
+        try expectEqual(counts(for: ada, maxIntervals: 1), [1_103])
     }
 
     @Test func `a history of several pages is complete`() throws {
@@ -314,6 +316,6 @@ extension RewindPlan {
         for index in 0..<CatalogLimits.listPage + 5 { try world.save("a/b/\(index)", 1) }
         try world.move("a/b/keep", to: "z")
         try world.rewind(to: time)
-        #expect(try world.snapshot() == before)
+        try expectEqual(world.snapshot(), before)
     }
 }

@@ -1,5 +1,6 @@
 import Catalog
 import Primitives
+import TestSupport
 import Testing
 import Wire
 
@@ -37,28 +38,31 @@ import Wire
             if let slot = limited.slot, try world.group.view.ownership(of: slot) == nil {
                 try world.group.own([slot])
             }
-            #expect(try world.group.send(limited) == refusal, "\(limited)")
+            try expectEqual(world.group.send(limited), refusal, "\(limited)")
         }
         return allowed
     }
 
     @Test func `a scope limits every command that has a subject`() throws {
-        #expect(try Self.commands(allowedTo: .viewer) == ["FenceWriter"])
-        #expect(
-            try Self.commands(allowedTo: .uploader) == [
+        try expectEqual(Self.commands(allowedTo: .viewer), ["FenceWriter"])
+        try expectEqual(
+            Self.commands(allowedTo: .uploader),
+            [
                 "PutFile", "PutFiles", "OpenFileUpload", "CompleteFileUpload",
             ])
         let managers = try Self.commands(allowedTo: .manager)
-        #expect(
-            try managers.subtracting(Self.commands(allowedTo: .editor)) == [
+        try expectEqual(
+            managers.subtracting(Self.commands(allowedTo: .editor)),
+            [
                 "SetGrant", "CreateShareLink", "ChangeShareLink", "DeleteShareLink", "PurgeItem",
                 "EmptyTrash", "DeleteFileVersions",
             ])
         let all = try CatalogFormatTests.operations().map(\.command).filter {
             Self.subject(in: $0) != nil
         }.map { "\(type(of: $0))" }
-        #expect(
-            Set(all).subtracting(managers) == [
+        expectEqual(
+            Set(all).subtracting(managers),
+            [
                 "AnswerShare", "SetMounts", "ChangeFavorites", "CreateWebhook", "AdvanceWebhook",
                 "RevokeShareLink",
             ])
@@ -72,10 +76,11 @@ import Wire
         try world.change(CreateShareLink(token, to: path("out"), in: world.drive, by: ada))
         var session = Subject(ada)
         session.scope = AccessScope(.manager, on: DriveItem(inside, in: world.drive))
-        #expect(try world.send(DeleteShareLink(token, in: world.drive, by: session)) == .noSuchLink)
+        try expectEqual(
+            world.send(DeleteShareLink(token, in: world.drive, by: session)), .noSuchLink)
         try world.change(world.delete(path("out")))
         let deleted = DriveItem(outside, in: world.drive)
-        #expect(try world.send(RevokeNestedShareLinks(below: deleted, by: session)) == .forbidden)
+        try expectEqual(world.send(RevokeNestedShareLinks(below: deleted, by: session)), .forbidden)
         session.scope = AccessScope(.editor, on: DriveItem(.root, in: world.drive))
         #expect(try world.send(RevokeNestedShareLinks(below: deleted, by: session)) != .forbidden)
     }
@@ -95,7 +100,7 @@ import Wire
         for (seconds, isSame) in [(599, false), (600, true)] {
             let own = try allowed(isAdministrator: true, age: .seconds(seconds))
             let others = try allowed(isAdministrator: false, age: .seconds(seconds))
-            #expect((own == others) == isSame)
+            expectEqual((own == others), isSame)
         }
     }
 }

@@ -1,6 +1,7 @@
 import Catalog
 import CatalogSupport
 import Primitives
+import TestSupport
 import Testing
 
 /// Searches a drive as a meta node does: with an index that it keeps between queries.
@@ -61,23 +62,22 @@ final class Searcher {
 
     @Test func `whole names come first, then beginnings of words, and then newer files`() throws {
         let searcher = try Searcher(["tax.pdf", "old taxes", "new_taxes", "syntax"])
-        #expect(
-            try searcher.names(SearchOptions("tax"))
-                == ["tax.pdf", "new_taxes", "old taxes", "syntax"])
+        try expectEqual(
+            searcher.names(SearchOptions("tax")), ["tax.pdf", "new_taxes", "old taxes", "syntax"])
     }
 
     @Test func `words match along the path, after names, and follow renames and moves`() throws {
         let searcher = try Searcher(["taxes 2024.pdf", "Taxes/2024/Return", "Taxes/2023/Old"])
         let world = searcher.world
         for text in ["taxes 2024", "2024 TAX", "Taxes/2024"] {
-            #expect(
-                try searcher.names(SearchOptions(text)) == ["taxes 2024.pdf", "2024", "Return"])
+            try expectEqual(
+                searcher.names(SearchOptions(text)), ["taxes 2024.pdf", "2024", "Return"])
         }
         try world.change(world.move(path("Taxes"), to: path("Duty")))
-        #expect(try searcher.names(SearchOptions("taxes return")) == [])
-        #expect(try searcher.names(SearchOptions("duty return")) == ["Return"])
+        try expectEqual(searcher.names(SearchOptions("taxes return")), [])
+        try expectEqual(searcher.names(SearchOptions("duty return")), ["Return"])
         try world.change(world.move(path("Duty/2024"), to: path("2024")))
-        #expect(try searcher.names(SearchOptions("duty return")) == [])
+        try expectEqual(searcher.names(SearchOptions("duty return")), [])
     }
 
     @Test(arguments: [("secret", 0), ("secret plan", 0), ("open plan", 1), ("plan", 2)])
@@ -94,7 +94,7 @@ final class Searcher {
             var query = SearchQuery(
                 SearchOptions(text), below: [.root] + tops, in: world.drive, for: subject)
             query.includesTops = true
-            #expect(try searcher.page(query).total == total)
+            try expectEqual(searcher.page(query).total, total)
         }
     }
 
@@ -102,26 +102,26 @@ final class Searcher {
         let searcher = try Searcher(["a.JPG", "b.pdf", "c.mov"])
         var options = SearchOptions()
         options.types = [.image, .video]
-        #expect(try searcher.names(options) == ["c.mov", "a.JPG"])
+        try expectEqual(searcher.names(options), ["c.mov", "a.JPG"])
         options.types = []
         options.from = try searcher.world.item(path("b.pdf"))?.modified
         options.until = try searcher.world.item(path("c.mov"))?.modified
-        #expect(try searcher.names(options) == ["b.pdf"])
+        try expectEqual(searcher.names(options), ["b.pdf"])
     }
 
     @Test func `a photo moves to its date taken once it has a thumbnail`() throws {
         let searcher = try Searcher(["a.jpg", "b.jpg"])
         var options = SearchOptions()
         options.order = .taken
-        #expect(try searcher.names(options) == ["b.jpg", "a.jpg"])
+        try expectEqual(searcher.names(options), ["b.jpg", "a.jpg"])
         let manifest = unwrap(try searcher.world.item(path("b.jpg"))?.file).head.manifest
         try searcher.world.send(
             StoreThumbnail(
                 nil, details: MediaDetails(taken: MediaDate(.wallClock, 5)), of: manifest,
                 in: searcher.world.drive))
-        #expect(try searcher.names(options) == ["a.jpg", "b.jpg"])
+        try expectEqual(searcher.names(options), ["a.jpg", "b.jpg"])
         try searcher.add("b.jpg")
-        #expect(try searcher.names(options) == ["b.jpg", "a.jpg"])
+        try expectEqual(searcher.names(options), ["b.jpg", "a.jpg"])
     }
 
     @Test func `counts and pages cover only what the user can read`() throws {
@@ -143,28 +143,28 @@ final class Searcher {
             found += page.results.map { "\($0.located.item.name) \($0.located.role)" }
             query.after = page.results.last?.position
         }
-        #expect(found == ["5 editor", "3 viewer", "2 viewer", "1 viewer", "open viewer"])
+        expectEqual(found, ["5 editor", "3 viewer", "2 viewer", "1 viewer", "open viewer"])
         let stranger = SearchQuery(SearchOptions(), below: tops, in: world.drive, for: user("eve"))
-        #expect(try searcher.step(stranger) == nil)
+        try expectNil(searcher.step(stranger))
     }
 
     @Test func `a query does bounded work, and later ones read only the changes`() throws {
         let searcher = try Searcher((0..<100).map { "a/\($0)" }, rowsPerQuery: 40)
-        #expect(try searcher.step(searcher.query())?.status == .indexing)
-        #expect(try searcher.page(searcher.query()).total == 101)
+        try expectEqual(searcher.step(searcher.query())?.status, .indexing)
+        try expectEqual(searcher.page(searcher.query()).total, 101)
         try searcher.add("a/new")
-        #expect(try searcher.step(searcher.query())?.total == 102)
+        try expectEqual(searcher.step(searcher.query())?.total, 102)
     }
 
     @Test func `indexes stay within the node's memory limit`() throws {
         let searcher = try Searcher((0..<20).map { "\($0)" }, capacityBytes: 4_000)
-        #expect(try searcher.page(searcher.query()).total == 20)
+        try expectEqual(searcher.page(searcher.query()).total, 20)
         let other = try DriveWorld(searcher.world.group, owner: user("bob"))
         let query = SearchQuery(SearchOptions(), below: [.root], in: other.drive, for: other.owner)
-        #expect(try searcher.page(query).status == .ready)
+        try expectEqual(searcher.page(query).status, .ready)
         #expect(searcher.cache.sizeBytes < 2_000, "the first index was evicted")
         for number in 20..<50 { try searcher.add("\(number)") }
-        #expect(try searcher.page(searcher.query()).status == .tooLarge)
+        try expectEqual(searcher.page(searcher.query()).status, .tooLarge)
     }
 
     @Test func `a large index is evicted before a small one that is a little older`() throws {
@@ -175,9 +175,9 @@ final class Searcher {
         }
         _ = try searcher.page(others[0])
         let small = searcher.cache.sizeBytes
-        #expect(try searcher.page(searcher.query()).total == 30)
+        try expectEqual(searcher.page(searcher.query()).total, 30)
         _ = try searcher.page(others[1])
-        #expect(searcher.cache.sizeBytes == 2 * small)
+        expectEqual(searcher.cache.sizeBytes, 2 * small)
     }
 
     @Test(arguments: 1...6 as ClosedRange<UInt64>)
@@ -196,8 +196,9 @@ final class Searcher {
                 ($0.updated, $0.number) > ($1.updated, $1.number)
             }
             let page = try searcher.page(searcher.query(options))
-            #expect(page.total == items.count)
-            #expect(page.results.map(\.located.item) == Array(items.prefix(CatalogLimits.listPage)))
+            expectEqual(page.total, items.count)
+            expectEqual(
+                page.results.map(\.located.item), Array(items.prefix(CatalogLimits.listPage)))
         }
     }
 
@@ -205,13 +206,13 @@ final class Searcher {
         let searcher = try Searcher(["a/old", "a/b/gone", "c/kept"])
         let world = searcher.world
         func names() throws -> [String] { try searcher.names(SearchOptions()).sorted() }
-        #expect(try names() == ["a", "b", "c", "gone", "kept", "old"])
+        try expectEqual(names(), ["a", "b", "c", "gone", "kept", "old"])
         try world.change(world.move(path("a/old"), to: path("a/b/new")))
         try world.change(world.delete(path("a/b/gone")))
         let folder = try world.change(world.delete(path("a"))).item.number
-        #expect(try names() == ["c", "kept"])
+        try expectEqual(names(), ["c", "kept"])
         try world.change(world.move(ItemPath(from: folder), to: path("c/a")))
-        #expect(try names() == ["a", "b", "c", "kept", "new"])
-        #expect(try searcher.names(SearchOptions("old")) == [])
+        try expectEqual(names(), ["a", "b", "c", "kept", "new"])
+        try expectEqual(searcher.names(SearchOptions("old")), [])
     }
 }

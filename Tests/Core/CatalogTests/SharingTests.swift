@@ -1,5 +1,6 @@
 import Catalog
 import Primitives
+import TestSupport
 import Testing
 
 @Suite struct SharingTests {
@@ -23,21 +24,20 @@ import Testing
         try world.change(world.put(path("secret/plans/a"), createsParents: true))
         try world.change(world.put(path("secret/b")))
         let plans = unwrap(try world.item(path("secret/plans"))).number
-        #expect(try self.find(path("secret/plans/a"), world) == .absent)
+        try expectEqual(self.find(path("secret/plans/a"), world), .absent)
         try world.change(self.grant(.viewer, on: path("secret/plans"), world))
 
         let found = unwrap(try self.find(path("secret/plans/a"), world).found)
-        #expect(found.role == .viewer)
+        expectEqual(found.role, .viewer)
         // The names of the ancestors stay hidden.
         #expect(found.located.top == plans && found.located.folders.isEmpty)
         for hidden in ["", "secret", "secret/b", "secret/none"] {
-            #expect(try self.find(path(hidden), world) == .absent, "\(hidden)")
+            try expectEqual(self.find(path(hidden), world), .absent, "\(hidden)")
         }
-        #expect(
-            try world.send(world.put(path("secret/plans/c"), by: self.bob))
-                == .driveRefused(.forbidden))
-        #expect(
-            try world.send(world.put(path("secret/c"), by: self.bob)) == .driveRefused(.noSuchItem))
+        try expectEqual(
+            world.send(world.put(path("secret/plans/c"), by: self.bob)), .driveRefused(.forbidden))
+        try expectEqual(
+            world.send(world.put(path("secret/c"), by: self.bob)), .driveRefused(.noSuchItem))
 
         try world.change(self.grant(.editor, on: path("secret/plans"), world))
         try world.change(world.put(path("secret/plans/c"), by: self.bob))
@@ -45,13 +45,13 @@ import Testing
         try world.change(delete)
         // Deleting the shared folder itself requires a role on its parent.
         let deleteFolder = DeleteItem(path("secret/plans"), in: world.drive, by: self.bob)
-        #expect(try world.send(deleteFolder) == .driveRefused(.forbidden))
+        try expectEqual(world.send(deleteFolder), .driveRefused(.forbidden))
         let takeAway = MoveItem(
             path("secret/plans/c"), to: path("secret/c"), in: world.drive, by: self.bob)
-        #expect(try world.send(takeAway) == .driveRefused(.noSuchItem))
+        try expectEqual(world.send(takeAway), .driveRefused(.noSuchItem))
 
         try world.change(self.grant(nil, on: path("secret/plans"), world))
-        #expect(try self.find(path("secret/plans/c"), world) == .absent)
+        try expectEqual(self.find(path("secret/plans/c"), world), .absent)
     }
 
     @Test func `history from before a user got access is hidden from them`()
@@ -67,20 +67,20 @@ import Testing
         try world.change(self.grant(.editor, on: path("a"), world))
         world.group.pass(.seconds(1))
         let trash = TrashQuery(of: world.drive, for: self.bob)
-        #expect(try world.query(trash).found?.items == [])
-        #expect(try self.find(ItemPath(from: first.number), world) == .absent)
+        try expectEqual(world.query(trash).found?.items, [])
+        try expectEqual(self.find(ItemPath(from: first.number), world), .absent)
         let version = unwrap(letter.file).head.version
-        #expect(try self.find(path("a/letter"), world, version: version) == .absent)
+        try expectEqual(self.find(path("a/letter"), world, version: version), .absent)
         let changes = ItemChangesQuery(
             below: path("a"), since: since, in: world.drive, for: self.bob)
-        #expect(try world.query(changes).found?.isComplete == false)
+        try expectEqual(world.query(changes).found?.isComplete, false)
         let restore = MoveItem(
             ItemPath(from: first.number), to: path("a/old"), in: world.drive, by: self.bob)
-        #expect(try world.send(restore) == .driveRefused(.noSuchItem))
+        try expectEqual(world.send(restore), .driveRefused(.noSuchItem))
 
         try world.change(world.put(path("a/new")))
         try world.change(world.delete(path("a/new")))
-        #expect(try world.query(trash).found?.items.map(\.item.name) == [name("new")])
+        try expectEqual(world.query(trash).found?.items.map(\.item.name), [name("new")])
     }
 
     @Test func `only managers can share, and any recipient can leave`() throws {
@@ -88,21 +88,20 @@ import Testing
         let eve = user("eve")
         try world.change(world.put(path("a/b"), createsParents: true))
         try world.change(self.grant(.editor, on: path("a"), world))
-        #expect(
-            try world.send(self.grant(.viewer, on: path("a"), world, by: self.bob, to: eve))
-                == .driveRefused(.forbidden))
-        #expect(
-            try world.send(self.grant(.viewer, on: path("a"), world, to: ada))
-                == .driveRefused(.isOwner))
+        try expectEqual(
+            world.send(self.grant(.viewer, on: path("a"), world, by: self.bob, to: eve)),
+            .driveRefused(.forbidden))
+        try expectEqual(
+            world.send(self.grant(.viewer, on: path("a"), world, to: ada)), .driveRefused(.isOwner))
         try world.change(self.grant(.manager, on: path("a"), world))
         try world.change(self.grant(.viewer, on: path("a/b"), world, by: self.bob, to: eve))
         let grants = unwrap(
             try world.query(GrantsQuery(on: path("a/b"), in: world.drive, for: self.bob)).found)
-        #expect(grants.map(\.recipient) == [self.bob, eve])
-        #expect(
-            try world.query(GrantsQuery(on: path("a/b"), in: world.drive, for: eve)) == .absent)
+        expectEqual(grants.map(\.recipient), [self.bob, eve])
+        try expectEqual(
+            world.query(GrantsQuery(on: path("a/b"), in: world.drive, for: eve)), .absent)
         try world.change(self.grant(nil, on: path("a/b"), world, by: eve, to: eve))
-        #expect(try world.query(ItemQuery(path("a/b"), in: world.drive, for: eve)) == .absent)
+        try expectEqual(world.query(ItemQuery(path("a/b"), in: world.drive, for: eve)), .absent)
     }
 
     @Test func `a notice reaches the recipient once, and a late one changes nothing`() throws {
@@ -117,20 +116,20 @@ import Testing
         func shares() throws -> [Share] {
             unwrap(try other.query(SharesQuery(with: self.bob)).found?.items)
         }
-        #expect(try other.send(RecordShare(first)) == .shareRecorded)
-        #expect(try shares().map(\.revoked) == [nil])
-        #expect(try other.send(RecordShare(last)) == .shareRecorded)
-        #expect(try other.send(RecordShare(first)) == .shareRecorded)
+        try expectEqual(other.send(RecordShare(first)), .shareRecorded)
+        try expectEqual(shares().map(\.revoked), [nil])
+        try expectEqual(other.send(RecordShare(last)), .shareRecorded)
+        try expectEqual(other.send(RecordShare(first)), .shareRecorded)
         #expect(try shares().allSatisfy { $0.revoked != nil } && shares().count == 1)
-        #expect(try world.send(ConfirmNotice(first)) == .noticeConfirmed)
-        #expect(try world.group.view.shareNotices(limit: 9) == [last])
-        #expect(try world.send(ConfirmNotice(last)) == .noticeConfirmed)
-        #expect(try world.group.view.shareNotices(limit: 9) == [])
+        try expectEqual(world.send(ConfirmNotice(first)), .noticeConfirmed)
+        try expectEqual(world.group.view.shareNotices(limit: 9), [last])
+        try expectEqual(world.send(ConfirmNotice(last)), .noticeConfirmed)
+        try expectEqual(world.group.view.shareNotices(limit: 9), [])
         // Sync clients have 90 days to learn that they must remove their copies.
         other.group.pass(CatalogLimits.itemTombstoneLifetime)
         try other.group.open(client)
         try other.expireRows()
-        #expect(try shares() == [])
+        try expectEqual(shares(), [])
     }
 
     @Test func `an expired grant stops working before its row is removed, then is revoked`() throws
@@ -148,13 +147,14 @@ import Testing
                 by: self.bob, seconds: 600))
         world.group.pass(.seconds(61))
         try world.change(world.put(path("b")))
-        #expect(try self.find(path("a"), world) == .absent)
-        #expect(try world.send(world.put(path("a"))) == .driveRefused(.locked))
+        try expectEqual(self.find(path("a"), world), .absent)
+        try expectEqual(world.send(world.put(path("a"))), .driveRefused(.locked))
 
         try world.expireRows()
         try world.change(world.put(path("a")))
-        #expect(try world.query(GrantsQuery(on: nil, in: world.drive, for: ada)).found?.items == [])
-        #expect(try world.group.view.shareNotices(limit: 9).map(\.role) == [nil])
+        try expectEqual(
+            world.query(GrantsQuery(on: nil, in: world.drive, for: ada)).found?.items, [])
+        try expectEqual(world.group.view.shareNotices(limit: 9).map(\.role), [nil])
     }
 
     @Test func `the notice of an expiry supersedes that of the grant`() throws {
@@ -179,7 +179,7 @@ import Testing
         try world.change(DeleteItem(path("top/secret"), in: world.drive, by: ada))
         world.group.pass(.seconds(1))
         try world.change(self.grant(.viewer, on: path("top"), world))
-        #expect(try self.find(ItemPath(from: file.number), world).found?.located.folders == [])
+        try expectEqual(self.find(ItemPath(from: file.number), world).found?.located.folders, [])
     }
 
     @Test func `managers can't extend their own access`() throws {
@@ -195,7 +195,7 @@ import Testing
             try world.change(own)
         }
         let grants = unwrap(try world.query(GrantsQuery(on: nil, in: world.drive, for: ada)).found)
-        #expect(grants.map(\.grant.expires) == [end, end])
+        expectEqual(grants.map(\.grant.expires), [end, end])
     }
 
     @Test func `a link works until it expires or is revoked`() throws {
@@ -218,14 +218,14 @@ import Testing
         #expect(try !opens(1) && opens(2))
         try world.expireRows()
         let links = ShareLinksQuery(to: path("a"), in: world.drive, for: ada)
-        #expect(try world.query(links).found?.map(\.token) == [UsersTests.token(2)])
+        try expectEqual(world.query(links).found?.map(\.token), [UsersTests.token(2)])
         let all = AllShareLinksQuery(in: world.drive, for: ada)
-        #expect(try world.query(all).found?.map(\.token) == [UsersTests.token(2)])
-        #expect(try world.query(AllShareLinksQuery(in: world.drive, for: self.bob)) == .absent)
+        try expectEqual(world.query(all).found?.map(\.token), [UsersTests.token(2)])
+        try expectEqual(world.query(AllShareLinksQuery(in: world.drive, for: self.bob)), .absent)
         let token = UsersTests.token(2)
-        #expect(
-            try world.send(DeleteShareLink(token, in: world.drive, by: self.bob)) == .noSuchLink)
-        #expect(try world.send(DeleteShareLink(token, in: world.drive, by: ada)) == .linkDeleted)
+        try expectEqual(
+            world.send(DeleteShareLink(token, in: world.drive, by: self.bob)), .noSuchLink)
+        try expectEqual(world.send(DeleteShareLink(token, in: world.drive, by: ada)), .linkDeleted)
         #expect(try !opens(2))
     }
 
@@ -254,16 +254,16 @@ import Testing
         // The previous expiry no longer applies.
         world.group.pass(.seconds(60))
         try world.expireRows()
-        #expect(try link() == after)
+        try expectEqual(link(), after)
         changes = ShareLinkChanges()
         changes.password = NewSetting.none
         changes.lifetimeSeconds = .value(60)
         try world.change(ChangeShareLink(token, in: world.drive, by: ada, changes))
-        #expect(try link()?.password == nil)
+        try expectNil(link()?.password)
         world.group.pass(.seconds(60))
         try world.expireRows()
-        #expect(try link() == nil)
-        #expect(try world.send(change) == .driveRefused(.noSuchItem))
+        try expectNil(link())
+        try expectEqual(world.send(change), .driveRefused(.noSuchItem))
     }
 
     @Test func `only managers change a link, and only folders collect files`() throws {
@@ -277,11 +277,12 @@ import Testing
         func change(by user: UserName) throws -> DriveOutcome {
             try world.send(ChangeShareLink(token, in: world.drive, by: user, changes))
         }
-        #expect(try change(by: self.bob) == .driveRefused(.forbidden))
-        #expect(try change(by: ada) == .driveRefused(.wrongKind))
+        try expectEqual(change(by: self.bob), .driveRefused(.forbidden))
+        try expectEqual(change(by: ada), .driveRefused(.wrongKind))
         changes.role = .editor
-        #expect(try change(by: self.bob) == .driveRefused(.forbidden))
+        try expectEqual(change(by: self.bob), .driveRefused(.forbidden))
         _ = try change(by: ada)
-        #expect(try world.query(ShareLinkQuery(token, in: ada.slot)).found?.options.role == .editor)
+        try expectEqual(
+            world.query(ShareLinkQuery(token, in: ada.slot)).found?.options.role, .editor)
     }
 }

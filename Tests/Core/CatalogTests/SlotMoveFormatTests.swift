@@ -1,6 +1,7 @@
 import Catalog
 import OrderedStorage
 import Primitives
+import TestSupport
 import Testing
 import Wire
 
@@ -30,8 +31,9 @@ import Wire
         stage: .dropping)
 
     @Test func `each slot move command is restricted to its proper proposer`() {
-        #expect(
-            Self.operations.map(\.proposer) == [
+        expectEqual(
+            Self.operations.map(\.proposer),
+            [
                 .metaNode, .leader, .leader, .metaNode, .metaNode, .leader, .operator, .metaNode,
                 .metaNode, .metaNode,
             ])
@@ -120,7 +122,7 @@ import Wire
             let row = ImportedRow(name: name, value: value)
             #expect(row.encoded.count <= row.sizeBytes)
             #expect(row.sizeBytes <= CatalogLimits.importedRowBytes)
-            #expect(try ImportedRow(decoding: row.encoded) == row)
+            try expectEqual(ImportedRow(decoding: row.encoded), row)
         }
     }
 
@@ -129,7 +131,7 @@ import Wire
             version: 3, groups: [GroupDescriptor(id: GroupID(1), voters: [NodeID(1)])],
             slots: [SlotAssignment(slots: Self.range, group: GroupID(1))], epoch: Epoch(9),
             moves: [Self.move])
-        #expect(try GroupTable(decoding: table.encoded) == table)
+        try expectEqual(GroupTable(decoding: table.encoded), table)
     }
 }
 

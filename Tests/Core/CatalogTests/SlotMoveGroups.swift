@@ -3,6 +3,7 @@ import CatalogSupport
 import OrderedStorage
 import Placement
 import Primitives
+import TestSupport
 import Testing
 import Wire
 
@@ -61,7 +62,7 @@ struct SlotMoveGroups {
             let expected = self.model.apply(
                 command.operation, as: VersionID(index: group.index, ordinal: 0, base: base),
                 at: applied.position.time)
-            #expect(applied.results == [expected], "\(command.operation)")
+            expectEqual(applied.results, [expected], "\(command.operation)")
             written += applied.batch.slotRows(of: slots)
         }
         return written
@@ -77,9 +78,9 @@ struct SlotMoveGroups {
     func prepare(_ slots: SlotRange) throws {
         let clear = ClearImport(slots: slots, epoch: Epoch(self.attempt.rawValue + 1))
         while try self.target.apply(operation: clear) != .rowsErased(isDone: true) {}
-        #expect(
-            try self.source.apply(operation: RetainSlots(slots: slots, epoch: self.attempt))
-                == .slotsRetained(self.attempt))
+        try expectEqual(
+            self.source.apply(operation: RetainSlots(slots: slots, epoch: self.attempt)),
+            .slotsRetained(self.attempt))
     }
 
     /// Copies rows under concurrent writes and transfers ownership. Returns the number of batches.
@@ -115,12 +116,11 @@ struct SlotMoveGroups {
             try self.send(rows, of: slots, batch)
             batch += 1
         }
-        #expect(
-            try self.target.apply(
+        try expectEqual(
+            self.target.apply(
                 operation: AdoptSlots(
                     slots: slots, epoch: Epoch(self.attempt.rawValue + 1),
-                    versionFloor: floor))
-                == .slotsAdopted(Epoch(self.attempt.rawValue + 1)))
+                    versionFloor: floor)), .slotsAdopted(Epoch(self.attempt.rawValue + 1)))
         return batch
     }
 
@@ -130,16 +130,16 @@ struct SlotMoveGroups {
                 slots: slots, epoch: Epoch(self.attempt.rawValue + 1), batch: batch,
                 rows: rows))
         let decoded = try CatalogCommand(decoding: command.encoded)
-        #expect(
-            try self.target.apply([decoded]).results == [
+        try expectEqual(
+            self.target.apply([decoded]).results,
+            [
                 CommandResult(ImportRows.Outcome.rowsImported(batches: batch + 1))
             ])
         // A delayed duplicate changes nothing.
         let repeated = try self.target.apply([decoded])
-        #expect(
-            repeated.results == [CommandResult(ImportRows.Outcome.rowsImported(batches: batch + 1))]
-        )
-        #expect(repeated.batch.changes.count == 1)
+        expectEqual(
+            repeated.results, [CommandResult(ImportRows.Outcome.rowsImported(batches: batch + 1))])
+        expectEqual(repeated.batch.changes.count, 1)
     }
 
     func drop(_ slots: SlotRange) throws {
@@ -164,7 +164,7 @@ struct SlotMoveGroups {
                 layout: layout, uncounted: [], chunks: [PlacedChunk(key: kept, homes: homes)]),
             MarkChunksForDeletion(holder: homes[0], chunks: [lost]),
             AuthorizeDeletions(grace: .zero, chunks: [PlacedChunk(key: lost, homes: homes)]),
-        ] { #expect(try self.source.verdicts(of: operation) == [.done]) }
+        ] { try expectEqual(self.source.verdicts(of: operation), [.done]) }
         for name in Self.names {
             let set = SetBucketTags(bucket: name, value: [1])
             try self.source.send(set)

@@ -2,6 +2,7 @@ import Catalog
 import CatalogSupport
 import OrderedStorage
 import Primitives
+import TestSupport
 import Testing
 import Wire
 
@@ -20,27 +21,25 @@ import Wire
         #expect(batches > 10)
         let content = try SlotMoveGroups.content(of: groups.source)
         #expect(content.count > 20)
-        #expect(try SlotMoveGroups.content(of: groups.target) == content)
-        #expect(
-            try groups.source.view.masterKeys().secrets
-                == groups.target.view.masterKeys().secrets)
+        try expectEqual(SlotMoveGroups.content(of: groups.target), content)
+        try expectEqual(
+            groups.source.view.masterKeys().secrets, groups.target.view.masterKeys().secrets)
         let repairs = try groups.target.view.repairLedger()
         #expect(repairs.count == (try groups.source.view.repairLedger().count))
         #expect(repairs.count.chunksUnplaced > 0 && repairs.scanNeededFrom != nil)
         let sums = try groups.target.recount(ReferenceSums())
         #expect(sums.differing == [] && sums.chunks > 0)
         // The recount ignores rows in slots that the group no longer owns.
-        #expect(try groups.source.recount(ReferenceSums()).chunks == 0)
+        try expectEqual(groups.source.recount(ReferenceSums()).chunks, 0)
         // A `DropRows` from an earlier move drops nothing.
         let late = DropRows(slots: SlotMoveGroups.slots, epoch: groups.attempt)
-        #expect(
-            try groups.source.apply(operation: late)
-                == .staleEpoch(Epoch(groups.attempt.rawValue + 1)))
+        try expectEqual(
+            groups.source.apply(operation: late), .staleEpoch(Epoch(groups.attempt.rawValue + 1)))
         try groups.drop(SlotMoveGroups.slots)
-        #expect(try SlotMoveGroups.content(of: groups.source) == [])
-        #expect(try groups.source.view.masterKeys().secrets == [])
-        #expect(try groups.source.view.repairLedger().count == RepairCount())
-        #expect(try groups.source.view.ownedSlots() == SlotTally())
+        try expectEqual(SlotMoveGroups.content(of: groups.source), [])
+        try expectEqual(groups.source.view.masterKeys().secrets, [])
+        try expectEqual(groups.source.view.repairLedger().count, RepairCount())
+        try expectEqual(groups.source.view.ownedSlots(), SlotTally())
         // Write to the new owner, then move the slots back.
         _ = try groups.work(100, at: groups.target, watching: SlotMoveGroups.slots)
         swap(&groups.source, &groups.target)
@@ -49,7 +48,7 @@ import Wire
         _ = try groups.copy(SlotMoveGroups.slots, limitBytes: 2_000, work: 2)
         try groups.drop(SlotMoveGroups.slots)
         _ = try groups.work(100, at: groups.target, watching: SlotMoveGroups.slots)
-        #expect(try groups.target.recount(ReferenceSums()).differing == [])
+        try expectEqual(groups.target.recount(ReferenceSums()).differing, [])
     }
 
     /// A kind of row that slot moves miss would stay in the old group and be lost.
@@ -63,15 +62,15 @@ import Wire
             try groups.leaveWork(chunk: 1_000 + round * 2)
             try groups.prepare(SlotMoveGroups.slots)
             _ = try groups.copy(SlotMoveGroups.slots, limitBytes: 4_000, work: 0)
-            #expect(
-                try SlotMoveGroups.content(of: groups.source)
-                    == SlotMoveGroups.content(of: groups.target))
+            try expectEqual(
+                SlotMoveGroups.content(of: groups.source), SlotMoveGroups.content(of: groups.target)
+            )
             moved.formUnion(try SlotMoveGroups.kinds(of: groups.target))
             try groups.drop(SlotMoveGroups.slots)
             swap(&groups.source, &groups.target)
             groups.attempt = Epoch(groups.attempt.rawValue + 4)
         }
-        #expect(moved == kinds, "some kinds of rows never moved, or are unknown")
+        expectEqual(moved, kinds, "some kinds of rows never moved, or are unknown")
     }
 
     @Test func `an abandoned attempt is rolled back and can't complete later`()
@@ -93,21 +92,20 @@ import Wire
         // A new leader restarts the move, beginning with the new group.
         groups.attempt = Epoch(4)
         try groups.prepare(slots)
-        #expect(try groups.target.apply(operation: adopt) == .staleEpoch(Epoch(5)))
-        #expect(try groups.source.apply(operation: release) == .staleEpoch(Epoch(4)))
-        #expect(
-            try groups.target.apply(
-                operation: ImportRows(slots: slots, epoch: lost, batch: 1, rows: []))
-                == .staleEpoch(Epoch(5)))
-        #expect(
-            try groups.source.view.ownership(of: photos.slot)?.epoch == Epoch(4))
-        #expect(try groups.target.view.ownership(of: photos.slot) == nil)
+        try expectEqual(groups.target.apply(operation: adopt), .staleEpoch(Epoch(5)))
+        try expectEqual(groups.source.apply(operation: release), .staleEpoch(Epoch(4)))
+        try expectEqual(
+            groups.target.apply(
+                operation: ImportRows(slots: slots, epoch: lost, batch: 1, rows: [])),
+            .staleEpoch(Epoch(5)))
+        try expectEqual(groups.source.view.ownership(of: photos.slot)?.epoch, Epoch(4))
+        try expectNil(groups.target.view.ownership(of: photos.slot))
         _ = try groups.copy(slots, limitBytes: 1 << 20, work: 0)
         // Late commands are refused, because the slots have an owner.
         for late: any Command in [adopt, ClearImport(slots: slots, epoch: Epoch(5))] {
-            #expect(
-                try groups.target.apply(operation: late)
-                    == CommandResult(AdoptSlots.Outcome.staleEpoch(Epoch(5))))
+            try expectEqual(
+                groups.target.apply(operation: late),
+                CommandResult(AdoptSlots.Outcome.staleEpoch(Epoch(5))))
         }
     }
 
@@ -122,28 +120,27 @@ import Wire
             try target.apply(
                 operation: ImportRows(slots: slots, epoch: Epoch(3), batch: batch, rows: rows))
         }
-        #expect(try send(0) == CommandResult(ImportRows.Outcome.slotsNotImported))
-        #expect(
-            try target.apply(operation: AdoptSlots(slots: slots, epoch: Epoch(3)))
-                == .slotsNotImported)
+        try expectEqual(send(0), CommandResult(ImportRows.Outcome.slotsNotImported))
+        try expectEqual(
+            target.apply(operation: AdoptSlots(slots: slots, epoch: Epoch(3))), .slotsNotImported)
         let clear = ClearImport(slots: slots, epoch: Epoch(3))
-        #expect(try target.apply(operation: clear) == .rowsErased(isDone: true))
-        #expect(try send(1) == CommandResult(AdoptSlots.Outcome.slotsNotImported))
+        try expectEqual(target.apply(operation: clear), .rowsErased(isDone: true))
+        try expectEqual(send(1), CommandResult(AdoptSlots.Outcome.slotsNotImported))
         let foreign = ImportedRow(
             name: SlotRowName(section: .heads, key: [0, 0, 1]), value: [1])
         let unreadable = ImportedRow(
             name: SlotRowName(
                 section: .buckets, key: SlotSection.buckets.keys(of: slots).start + [1]),
             value: [9])
-        #expect(try send(0, [foreign]) == .refused(.malformed))
-        #expect(try send(0, [unreadable]) == .refused(.malformed))
-        #expect(try send(0) == CommandResult(ImportRows.Outcome.rowsImported(batches: 1)))
+        try expectEqual(send(0, [foreign]), .refused(.malformed))
+        try expectEqual(send(0, [unreadable]), .refused(.malformed))
+        try expectEqual(send(0), CommandResult(ImportRows.Outcome.rowsImported(batches: 1)))
         // A late `ClearImport` doesn't undo the import.
-        #expect(try target.apply(operation: clear) == .rowsErased(isDone: true))
-        #expect(try send(1) == CommandResult(ImportRows.Outcome.rowsImported(batches: 2)))
+        try expectEqual(target.apply(operation: clear), .rowsErased(isDone: true))
+        try expectEqual(send(1), CommandResult(ImportRows.Outcome.rowsImported(batches: 2)))
         // The imported rows aren't visible yet.
-        #expect(try target.view.answer(AnyQuery(BucketQuery(photos))) == .slotNotOwned(Epoch(0)))
-        #expect(try target.view.ownedSlots() == SlotTally())
+        try expectEqual(target.view.answer(AnyQuery(BucketQuery(photos))), .slotNotOwned(Epoch(0)))
+        try expectEqual(target.view.ownedSlots(), SlotTally())
     }
 
     @Test func `the old group keeps returning its earlier results and refusals`()
@@ -159,16 +156,16 @@ import Wire
         try give(2)
         let repeated = try old.apply([heard])
         #expect(repeated.results == first && repeated.duplicateCommands == 1)
-        #expect(try old.apply([late]).results == [.refused(.slotNotOwned(Epoch(2)))])
+        try expectEqual(old.apply([late]).results, [.refused(.slotNotOwned(Epoch(2)))])
         // A delayed duplicate is still refused after the slots return.
         try old.apply(operation: RetainSlots(slots: slots, epoch: Epoch(3)))
-        #expect(try old.apply([late]).results == [.refused(.slotNotOwned(Epoch(2)))])
-        #expect(try old.view.head(key("b"), in: photos) == nil)
+        try expectEqual(old.apply([late]).results, [.refused(.slotNotOwned(Epoch(2)))])
+        try expectNil(old.view.head(key("b"), in: photos))
         try give(4)
         // Without the command stream the outcome is unknown. It must never be reported as a failed
         // precondition.
         old.pass(CatalogLimits.streamLifetime + .seconds(1))
-        #expect(try old.apply([heard]).results == [.refused(.streamUnknown)])
+        try expectEqual(old.apply([heard]).results, [.refused(.streamUnknown)])
     }
 
     @Test func `a chunk in transit is neither an orphan nor unreferenced anywhere`() throws {
@@ -176,7 +173,7 @@ import Wire
         let old = groups.source
         try old.own([photos.slot])
         let create = create(photos)
-        #expect(try old.send(create) == .bucketCreated)
+        try expectEqual(old.send(create), .bucketCreated)
         let version = try old.version(of: photos)
         #expect(version > VersionID(rawValue: 0))
         let holder = NodeID(1)
@@ -210,16 +207,15 @@ import Wire
                     MarkChunksForDeletion(holder: NodeID(2), chunks: [chunkKey(2)]),
                     ConfirmDeletions(node: holder, chunks: [chunkKey(1)]),
                 ] {
-                    #expect(try group.verdicts(of: operation) == [.slotNotOwned])
+                    try expectEqual(group.verdicts(of: operation), [.slotNotOwned])
                 }
-                #expect(
-                    try group.view.oldest(in: .markedForDeletion, through: neverStale, limit: 9)
-                        == [])
+                try expectEqual(
+                    group.view.oldest(in: .markedForDeletion, through: neverStale, limit: 9), [])
             }
         }
-        #expect(
-            try groups.target.view.oldest(in: .markedForDeletion, through: neverStale, limit: 9)
-                == [chunkKey(1)])
+        try expectEqual(
+            groups.target.view.oldest(in: .markedForDeletion, through: neverStale, limit: 9),
+            [chunkKey(1)])
     }
 }
 
@@ -266,27 +262,25 @@ extension SlotOwnership {
                 attempt: Epoch(3)),
         ]
         for _ in 0..<2 {
-            #expect(
-                try self.requestMove(group, slots, to: 3)
-                    == CommandResult(MoveSlots.Outcome.slotMoves(moves)))
+            try expectEqual(
+                self.requestMove(group, slots, to: 3),
+                CommandResult(MoveSlots.Outcome.slotMoves(moves)))
         }
         let table = unwrap(try group.view.groupTable())
         #expect(table.version == 2 && table.epoch == Epoch(3) && table.moves == moves)
-        #expect(
-            try self.requestMove(group, slots, to: 1)
-                == CommandResult(MoveSlots.Outcome.moveInProgress(Epoch(3))))
-        #expect(
-            try self.requestMove(group, Self.range(21_100, 21_100), to: 3)
-                == CommandResult(MoveSlots.Outcome.moveInProgress(Epoch(2))))
-        #expect(
-            try self.requestMove(group, slots, to: 7)
-                == CommandResult(MoveSlots.Outcome.noSuchGroup))
-        #expect(
-            try self.requestMove(group, slots, to: 0)
-                == CommandResult(MoveSlots.Outcome.noSuchGroup))
-        #expect(
-            try self.requestMove(group, Self.range(0, 9), to: 1)
-                == CommandResult(MoveSlots.Outcome.slotMoves([])))
+        try expectEqual(
+            self.requestMove(group, slots, to: 1),
+            CommandResult(MoveSlots.Outcome.moveInProgress(Epoch(3))))
+        try expectEqual(
+            self.requestMove(group, Self.range(21_100, 21_100), to: 3),
+            CommandResult(MoveSlots.Outcome.moveInProgress(Epoch(2))))
+        try expectEqual(
+            self.requestMove(group, slots, to: 7), CommandResult(MoveSlots.Outcome.noSuchGroup))
+        try expectEqual(
+            self.requestMove(group, slots, to: 0), CommandResult(MoveSlots.Outcome.noSuchGroup))
+        try expectEqual(
+            self.requestMove(group, Self.range(0, 9), to: 1),
+            CommandResult(MoveSlots.Outcome.slotMoves([])))
     }
 
     @Test func `owners are the same only if no move was in progress or has begun since`() throws {
@@ -299,8 +293,8 @@ extension SlotOwnership {
         }
         let after = unwrap(try group.view.groupTable())
         #expect(!during.hasSameOwners(since: before))
-        #expect(
-            [nil, before, during, after].map(after.hasSameOwners) == [false, false, false, true])
+        expectEqual(
+            [nil, before, during, after].map(after.hasSameOwners), [false, false, false, true])
     }
 
     @Test func `each attempt gets two unique epochs, and the table changes last`()
@@ -314,39 +308,39 @@ extension SlotOwnership {
         }
         var move = SlotMove(
             id: Epoch(2), slots: slots, from: GroupID(1), to: GroupID(2), attempt: Epoch(3))
-        #expect(
-            try advance(.begin(after: Epoch(2)))
-                == CommandResult(AdvanceSlotMove.Outcome.slotMoves([move])))
+        try expectEqual(
+            advance(.begin(after: Epoch(2))),
+            CommandResult(AdvanceSlotMove.Outcome.slotMoves([move])))
         // Another leader has started an attempt since.
-        #expect(
-            try advance(.begin(after: Epoch(2)))
-                == CommandResult(AdvanceSlotMove.Outcome.moveInProgress(Epoch(3))))
+        try expectEqual(
+            advance(.begin(after: Epoch(2))),
+            CommandResult(AdvanceSlotMove.Outcome.moveInProgress(Epoch(3))))
         move.attempt = Epoch(5)
-        #expect(
-            try advance(.begin(after: Epoch(3)))
-                == CommandResult(AdvanceSlotMove.Outcome.slotMoves([move])))
-        #expect(try advance(.end) == CommandResult(AdvanceSlotMove.Outcome.slotMoves([move])))
-        #expect(
-            unwrap(try group.view.groupTable()).group(owning: Slot(rawValue: 150)) == GroupID(1))
+        try expectEqual(
+            advance(.begin(after: Epoch(3))),
+            CommandResult(AdvanceSlotMove.Outcome.slotMoves([move])))
+        try expectEqual(advance(.end), CommandResult(AdvanceSlotMove.Outcome.slotMoves([move])))
+        expectEqual(
+            unwrap(try group.view.groupTable()).group(owning: Slot(rawValue: 150)), GroupID(1))
         move.stage = .dropping
         for _ in 0..<2 {
-            #expect(
-                try advance(.assign) == CommandResult(AdvanceSlotMove.Outcome.slotMoves([move])))
+            try expectEqual(
+                advance(.assign), CommandResult(AdvanceSlotMove.Outcome.slotMoves([move])))
         }
         let table = unwrap(try group.view.groupTable())
-        #expect(
-            [99, 100, 200, 201].map { table.group(owning: Slot(rawValue: $0))?.rawValue }
-                == [1, 2, 2, 1])
-        #expect(table.tally == SlotTally(.all))
-        #expect(try advance(.end) == CommandResult(AdvanceSlotMove.Outcome.slotMoves([move])))
-        #expect(try advance(.end) == CommandResult(AdvanceSlotMove.Outcome.noSuchSlotMove))
+        expectEqual(
+            [99, 100, 200, 201].map { table.group(owning: Slot(rawValue: $0))?.rawValue },
+            [1, 2, 2, 1])
+        expectEqual(table.tally, SlotTally(.all))
+        try expectEqual(advance(.end), CommandResult(AdvanceSlotMove.Outcome.slotMoves([move])))
+        try expectEqual(advance(.end), CommandResult(AdvanceSlotMove.Outcome.noSuchSlotMove))
         // Moving the slots back merges the ranges again.
         _ = try self.requestMove(group, slots, to: 1)
         let back = unwrap(try group.view.groupTable()).moves[0]
-        #expect(back.id == Epoch(7))
+        expectEqual(back.id, Epoch(7))
         for step in [AdvanceSlotMove.Step.assign, .end] {
             try group.apply(operation: AdvanceSlotMove(id: back.id, step: step))
         }
-        #expect(unwrap(try group.view.groupTable()).slots.count == 3)
+        expectEqual(unwrap(try group.view.groupTable()).slots.count, 3)
     }
 }

@@ -2,57 +2,56 @@ import Catalog
 import CatalogSupport
 import OrderedStorage
 import Primitives
+import TestSupport
 import Testing
 
 @Suite struct SlotTests {
     @Test func `a group that never owned a slot refuses its commands and queries`() throws {
         let group = CatalogGroup()
         try group.open(client)
-        #expect(try group.send(create(photos)) == .refused(.slotNotOwned(Epoch(0))))
-        #expect(try group.view.answer(AnyQuery(BucketQuery(photos))) == .slotNotOwned(Epoch(0)))
+        try expectEqual(group.send(create(photos)), .refused(.slotNotOwned(Epoch(0))))
+        try expectEqual(group.view.answer(AnyQuery(BucketQuery(photos))), .slotNotOwned(Epoch(0)))
     }
 
     @Test func `adopting slots is idempotent within an epoch`() throws {
         let group = CatalogGroup()
         let adopt = AdoptSlots(slots: photosSlots, epoch: Epoch(1))
-        #expect(try group.apply(operation: adopt) == .slotsAdopted(Epoch(1)))
-        #expect(try group.apply([CatalogCommand(adopt)]).batch.changes.count == 1)
-        #expect(
-            try group.view.ownership(of: photos.slot) == .owned(Epoch(1), versionBase: 0))
-        #expect(try group.view.ownedSlots() == SlotTally(photosSlots))
+        try expectEqual(group.apply(operation: adopt), .slotsAdopted(Epoch(1)))
+        try expectEqual(group.apply([CatalogCommand(adopt)]).batch.changes.count, 1)
+        try expectEqual(group.view.ownership(of: photos.slot), .owned(Epoch(1), versionBase: 0))
+        try expectEqual(group.view.ownedSlots(), SlotTally(photosSlots))
     }
 
     @Test func `slots can't be adopted, retained or released in a stale epoch`() throws {
         let group = CatalogGroup()
         try group.apply(operation: AdoptSlots(slots: photosSlots, epoch: Epoch(1)))
         try group.apply(operation: RetainSlots(slots: photosSlots, epoch: Epoch(3)))
-        #expect(
-            try group.apply(operation: AdoptSlots(slots: photosSlots, epoch: Epoch(2)))
-                == .staleEpoch(Epoch(3)))
-        #expect(
-            try group.apply(operation: ReleaseSlots(slots: photosSlots, epoch: Epoch(2)))
-                == .staleEpoch(Epoch(3)))
-        #expect(
-            try group.apply(operation: RetainSlots(slots: photosSlots, epoch: Epoch(2)))
-                == .staleEpoch(Epoch(3)))
-        #expect(
-            try group.apply(operation: ReleaseSlots(slots: photosSlots, epoch: Epoch(3)))
-                == .staleEpoch(Epoch(3)))
+        try expectEqual(
+            group.apply(operation: AdoptSlots(slots: photosSlots, epoch: Epoch(2))),
+            .staleEpoch(Epoch(3)))
+        try expectEqual(
+            group.apply(operation: ReleaseSlots(slots: photosSlots, epoch: Epoch(2))),
+            .staleEpoch(Epoch(3)))
+        try expectEqual(
+            group.apply(operation: RetainSlots(slots: photosSlots, epoch: Epoch(2))),
+            .staleEpoch(Epoch(3)))
+        try expectEqual(
+            group.apply(operation: ReleaseSlots(slots: photosSlots, epoch: Epoch(3))),
+            .staleEpoch(Epoch(3)))
     }
 
     @Test func `released slots can't be adopted again in the same epoch`() throws {
         let group = CatalogGroup()
         try group.apply(operation: AdoptSlots(slots: photosSlots, epoch: Epoch(1)))
         let release = ReleaseSlots(slots: photosSlots, epoch: Epoch(2))
-        #expect(
-            try group.apply(operation: release)
-                == .slotsReleased(Epoch(2), versionFloor: group.index.rawValue))
-        #expect(
-            try group.apply(operation: AdoptSlots(slots: photosSlots, epoch: Epoch(2)))
-                == .staleEpoch(Epoch(2)))
+        try expectEqual(
+            group.apply(operation: release),
+            .slotsReleased(Epoch(2), versionFloor: group.index.rawValue))
+        try expectEqual(
+            group.apply(operation: AdoptSlots(slots: photosSlots, epoch: Epoch(2))),
+            .staleEpoch(Epoch(2)))
         // A repeated release returns the same floor.
-        #expect(
-            try group.apply(operation: release) == .slotsReleased(Epoch(2), versionFloor: 2))
+        try expectEqual(group.apply(operation: release), .slotsReleased(Epoch(2), versionFloor: 2))
     }
 
     @Test func `versions keep increasing when a slot moves to a group with a shorter log`() throws {
@@ -84,16 +83,16 @@ import Testing
         let adopted = try group.apply([
             CatalogCommand(AdoptSlots(slots: photosSlots, epoch: Epoch(1)))
         ])
-        #expect(adopted.invalidations == [.slots(photosSlots)])
+        expectEqual(adopted.invalidations, [.slots(photosSlots)])
         let release = CatalogCommand(ReleaseSlots(slots: photosSlots, epoch: Epoch(2)))
-        #expect(try group.apply([release]).invalidations == [.slots(photosSlots)])
+        try expectEqual(group.apply([release]).invalidations, [.slots(photosSlots)])
     }
 
     @Test func `slots that were never owned cannot be released`() throws {
         let group = CatalogGroup()
-        #expect(
-            try group.apply(operation: ReleaseSlots(slots: photosSlots, epoch: Epoch(1)))
-                == .refused(.slotNotOwned(Epoch(0))))
+        try expectEqual(
+            group.apply(operation: ReleaseSlots(slots: photosSlots, epoch: Epoch(1))),
+            .refused(.slotNotOwned(Epoch(0))))
     }
 
     @Test func `a new table assigns every slot to exactly one group`() {
@@ -104,11 +103,11 @@ import Testing
             let owner = table.group(owning: Slot(rawValue: UInt16(slot)))
             counts[unwrap(owner), default: 0] += 1
         }
-        #expect(
-            counts
-                == [1: 16_384, 2: 16_384, 3: 16_384, 4: 16_384].reduce(into: [:]) {
-                    $0[GroupID($1.key)] = $1.value
-                })
+        expectEqual(
+            counts,
+            [1: 16_384, 2: 16_384, 3: 16_384, 4: 16_384].reduce(into: [:]) {
+                $0[GroupID($1.key)] = $1.value
+            })
     }
 
     @Test func `a slot outside all ranges has no group`() {
@@ -119,8 +118,8 @@ import Testing
                     slots: SlotRange(first: Slot(rawValue: 10), last: Slot(rawValue: 20)),
                     group: GroupID(1))
             ])
-        #expect(table.group(owning: Slot(rawValue: 9)) == nil)
-        #expect(table.group(owning: Slot(rawValue: 20)) == GroupID(1))
-        #expect(table.group(owning: Slot(rawValue: 21)) == nil)
+        expectNil(table.group(owning: Slot(rawValue: 9)))
+        expectEqual(table.group(owning: Slot(rawValue: 20)), GroupID(1))
+        expectNil(table.group(owning: Slot(rawValue: 21)))
     }
 }

@@ -3,6 +3,7 @@ import CatalogSupport
 import OrderedStorage
 import Placement
 import Primitives
+import TestSupport
 import Testing
 import Wire
 
@@ -37,9 +38,9 @@ import Wire
         try group.apply(operation: bootstrap)
         let (node, ports) = (bootstrap.nodes[0], EdgePorts(http: 80, https: nil))
         let set = SetEdgePorts(ports, of: node.id)
-        #expect(set.proposer == .node(node.id))
-        #expect(try group.apply(operation: set) == .init(SetEdgePorts.Outcome.edgePortsSet))
-        #expect(try group.apply(operation: RegisterNode(node.with(.draining))) == .nodeRegistered)
+        expectEqual(set.proposer, .node(node.id))
+        try expectEqual(group.apply(operation: set), .init(SetEdgePorts.Outcome.edgePortsSet))
+        try expectEqual(group.apply(operation: RegisterNode(node.with(.draining))), .nodeRegistered)
         let stored = try #require(try group.view.node(node.id))
         #expect(stored.edgePorts == ports && stored.descriptor.state == .draining)
     }
@@ -54,7 +55,7 @@ import Wire
         try group.apply(operation: bootstrap)
         let node = bootstrap.nodes[0]
         let set = SetNodeAddress(address, of: node.id)
-        #expect(set.proposer == .node(node.id))
+        expectEqual(set.proposer, .node(node.id))
         try group.apply(operation: set)
         #expect(try group.view.node(node.id)?.address == (isSet ? address : node.address))
     }
@@ -64,83 +65,82 @@ import Wire
         let bootstrap = try Self.bootstrap()
         try group.apply(operation: bootstrap)
         let (nodes, next) = (bootstrap.nodes.map(\.id), ClusterVersion(2))
-        #expect(try group.propose(RaiseClusterVersion(to: next)) == .nodesBehind(nodes))
+        try expectEqual(group.propose(RaiseClusterVersion(to: next)), .nodesBehind(nodes))
         for node in nodes { _ = try group.propose(SetNodeVersion(next, of: node)) }
-        #expect(try group.propose(SetNodeVersion(.first, of: nodes[0])) == .nodeVersionSet)
-        #expect(try group.propose(RaiseClusterVersion(to: next)) == .nodesBehind([nodes[0]]))
+        try expectEqual(group.propose(SetNodeVersion(.first, of: nodes[0])), .nodeVersionSet)
+        try expectEqual(group.propose(RaiseClusterVersion(to: next)), .nodesBehind([nodes[0]]))
         try group.apply(operation: RegisterNode(bootstrap.nodes[0].with(.removed)))
-        #expect(try group.propose(RaiseClusterVersion(to: next)) == .clusterVersion(next))
-        #expect(try group.propose(RaiseClusterVersion(to: .first)) == .clusterVersion(next))
-        #expect(try group.propose(SetNodeVersion(.first, of: nodes[1])) == .nodeVersionRefused)
+        try expectEqual(group.propose(RaiseClusterVersion(to: next)), .clusterVersion(next))
+        try expectEqual(group.propose(RaiseClusterVersion(to: .first)), .clusterVersion(next))
+        try expectEqual(group.propose(SetNodeVersion(.first, of: nodes[1])), .nodeVersionRefused)
     }
 
     @Test func `a cluster is bootstrapped once`() throws {
         let group = CatalogGroup(.system)
         let bootstrap = try Self.bootstrap()
-        #expect(try group.view.answer(AnyQuery(ClusterQuery())) == .absent)
-        #expect(try group.apply(operation: bootstrap) == .bootstrapped)
-        #expect(try group.apply(operation: bootstrap) == .alreadyBootstrapped(bootstrap.cluster))
-        #expect(try group.view.nodes() == bootstrap.nodes)
-        #expect(
-            try group.view.answer(AnyQuery(GroupTableQuery()))
-                == .found(AnyAnswer(bootstrap.groupTable, to: GroupTableQuery.self)))
-        #expect(
-            try group.view.answer(AnyQuery(URLKeysQuery())).withoutSecrets
-                == .found(AnyAnswer([bootstrap.urlKey.withoutPrivateKey], to: URLKeysQuery.self)))
+        try expectEqual(group.view.answer(AnyQuery(ClusterQuery())), .absent)
+        try expectEqual(group.apply(operation: bootstrap), .bootstrapped)
+        try expectEqual(group.apply(operation: bootstrap), .alreadyBootstrapped(bootstrap.cluster))
+        try expectEqual(group.view.nodes(), bootstrap.nodes)
+        try expectEqual(
+            group.view.answer(AnyQuery(GroupTableQuery())),
+            .found(AnyAnswer(bootstrap.groupTable, to: GroupTableQuery.self)))
+        try expectEqual(
+            group.view.answer(AnyQuery(URLKeysQuery())).withoutSecrets,
+            .found(AnyAnswer([bootstrap.urlKey.withoutPrivateKey], to: URLKeysQuery.self)))
     }
 
     @Test func `only tables newer than the known versions are returned`() throws {
         let group = CatalogGroup(.system)
         let bootstrap = try Self.bootstrap()
-        #expect(try group.view.answer(AnyQuery(TablesQuery(known: TableVersions()))) == .absent)
+        try expectEqual(group.view.answer(AnyQuery(TablesQuery(known: TableVersions()))), .absent)
         try group.apply(operation: bootstrap)
         let nodes = ClusterTables.Nodes(version: 1, records: bootstrap.nodes)
-        #expect(
-            try group.view.answer(AnyQuery(TablesQuery(known: TableVersions())))
-                == .found(
-                    AnyAnswer(
-                        ClusterTables(
-                            layout: bootstrap.layout, groupTable: bootstrap.groupTable, nodes: nodes
-                        ), to: TablesQuery.self)))
+        try expectEqual(
+            group.view.answer(AnyQuery(TablesQuery(known: TableVersions()))),
+            .found(
+                AnyAnswer(
+                    ClusterTables(
+                        layout: bootstrap.layout, groupTable: bootstrap.groupTable, nodes: nodes
+                    ), to: TablesQuery.self)))
         var known = TableVersions(
             layout: bootstrap.layout.version, groupTable: bootstrap.groupTable.version, nodes: 1)
-        #expect(
-            try group.view.answer(AnyQuery(TablesQuery(known: known)))
-                == .found(AnyAnswer(ClusterTables(), to: TablesQuery.self)))
-        #expect(
-            CatalogAnswer.found(AnyAnswer(ClusterTables(), to: TablesQuery.self)).encoded.count == 7
-        )
+        try expectEqual(
+            group.view.answer(AnyQuery(TablesQuery(known: known))),
+            .found(AnyAnswer(ClusterTables(), to: TablesQuery.self)))
+        expectEqual(
+            CatalogAnswer.found(AnyAnswer(ClusterTables(), to: TablesQuery.self)).encoded.count, 7)
 
         // Registering an identical record isn't a change.
         try group.apply(operation: RegisterNode(bootstrap.nodes[0]))
-        #expect(
-            try group.view.answer(AnyQuery(TablesQuery(known: known)))
-                == .found(AnyAnswer(ClusterTables(), to: TablesQuery.self)))
+        try expectEqual(
+            group.view.answer(AnyQuery(TablesQuery(known: known))),
+            .found(AnyAnswer(ClusterTables(), to: TablesQuery.self)))
         let drained = bootstrap.nodes[0].with(.draining)
         try group.apply(operation: RegisterNode(drained))
         let changed = ClusterTables.Nodes(
             version: 2, records: [drained] + bootstrap.nodes.dropFirst())
-        #expect(
-            try group.view.answer(AnyQuery(TablesQuery(known: known)))
-                == .found(AnyAnswer(ClusterTables(nodes: changed), to: TablesQuery.self)))
+        try expectEqual(
+            group.view.answer(AnyQuery(TablesQuery(known: known))),
+            .found(AnyAnswer(ClusterTables(nodes: changed), to: TablesQuery.self)))
         // A requester that is ahead of a stale leader isn't sent older tables.
         known.nodes = 3
-        #expect(
-            try group.view.answer(AnyQuery(TablesQuery(known: known)))
-                == .found(AnyAnswer(ClusterTables(), to: TablesQuery.self)))
+        try expectEqual(
+            group.view.answer(AnyQuery(TablesQuery(known: known))),
+            .found(AnyAnswer(ClusterTables(), to: TablesQuery.self)))
     }
 
     @Test func `the first access key is kept until it is delivered`() throws {
         let group = CatalogGroup(.system)
         let bootstrap = try Self.bootstrap()
         try group.apply(operation: bootstrap)
-        #expect(try group.view.cluster()?.firstAccessKey == bootstrap.firstAccessKey)
+        try expectEqual(group.view.cluster()?.firstAccessKey, bootstrap.firstAccessKey)
         for _ in 0..<2 {
-            #expect(try group.apply(operation: FinishBootstrap()) == .bootstrapFinished)
-            #expect(
-                try group.view.cluster()
-                    == Cluster(
-                        id: bootstrap.cluster, created: group.time, firstAccessKey: nil))
+            try expectEqual(group.apply(operation: FinishBootstrap()), .bootstrapFinished)
+            try expectEqual(
+                group.view.cluster(),
+                Cluster(
+                    id: bootstrap.cluster, created: group.time, firstAccessKey: nil))
         }
     }
 
@@ -153,12 +153,12 @@ import Wire
                     descriptor: NodeDescriptor(id: NodeID(id), zone: "z", state: state),
                     address: "h:1", roles: .store))
         }
-        #expect(try group.apply(operation: record(8)) == .nodeRegistered)
-        #expect(try group.apply(operation: record(6)) == .nodeIdentityUsed)
-        #expect(try group.apply(operation: record(8, .removed)) == .nodeRegistered)
-        #expect(try group.view.node(NodeID(8))?.descriptor.state == .removed)
-        #expect(try group.apply(operation: record(8, .removed)) == .nodeRegistered)
-        #expect(try group.apply(operation: record(8)) == .nodeRemoved)
+        try expectEqual(group.apply(operation: record(8)), .nodeRegistered)
+        try expectEqual(group.apply(operation: record(6)), .nodeIdentityUsed)
+        try expectEqual(group.apply(operation: record(8, .removed)), .nodeRegistered)
+        try expectEqual(group.view.node(NodeID(8))?.descriptor.state, .removed)
+        try expectEqual(group.apply(operation: record(8, .removed)), .nodeRegistered)
+        try expectEqual(group.apply(operation: record(8)), .nodeRemoved)
     }
 
     @Test func `only the state of a registered node can change`() throws {
@@ -170,27 +170,27 @@ import Wire
                         descriptor: NodeDescriptor(id: NodeID(1), zone: "z", state: state),
                         address: address, roles: .all)))
         }
-        #expect(try register("a:1") == CommandResult(RegisterNode.Outcome.nodeRegistered))
-        #expect(try register("a:1") == CommandResult(RegisterNode.Outcome.nodeRegistered))
-        #expect(try register("b:1") == CommandResult(RegisterNode.Outcome.nodeIdentityUsed))
-        #expect(
-            try register("a:1", .draining) == CommandResult(RegisterNode.Outcome.nodeRegistered))
-        #expect(try group.view.nodes().map(\.descriptor.state) == [.draining])
+        try expectEqual(register("a:1"), CommandResult(RegisterNode.Outcome.nodeRegistered))
+        try expectEqual(register("a:1"), CommandResult(RegisterNode.Outcome.nodeRegistered))
+        try expectEqual(register("b:1"), CommandResult(RegisterNode.Outcome.nodeIdentityUsed))
+        try expectEqual(
+            register("a:1", .draining), CommandResult(RegisterNode.Outcome.nodeRegistered))
+        try expectEqual(group.view.nodes().map(\.descriptor.state), [.draining])
     }
 
     @Test func `a configuration is stored together with its applied position`() throws {
         let group = CatalogGroup(.system)
-        #expect(try group.view.answer(AnyQuery(ConfigurationQuery())) == .absent)
+        try expectEqual(group.view.answer(AnyQuery(ConfigurationQuery())), .absent)
         try group.apply(operation: FinishBootstrap())
         let before = try #require(try group.view.applied())
         let applied = try group.catalog.applyConfiguration(
             [1, 2, 3], at: before.index.next, term: before.term, reading: group.store)
         try group.store.write(applied.batch, .unlogged)
-        #expect(
-            try group.view.answer(AnyQuery(ConfigurationQuery()))
-                == .found(AnyAnswer([1, 2, 3], to: ConfigurationQuery.self)))
-        #expect(try group.view.applied()?.index == before.index.next)
-        #expect(try group.view.applied()?.time == before.time)
+        try expectEqual(
+            group.view.answer(AnyQuery(ConfigurationQuery())),
+            .found(AnyAnswer([1, 2, 3], to: ConfigurationQuery.self)))
+        try expectEqual(group.view.applied()?.index, before.index.next)
+        try expectEqual(group.view.applied()?.time, before.time)
     }
 
     @Test func `a layout replaces only the expected version`() throws {
@@ -200,26 +200,26 @@ import Wire
         let next = try LayoutBuilder.build(
             version: LayoutVersion(2), nodes: bootstrap.layout.nodes, partitionBits: 6)
         let set = SetLayout(expected: LayoutVersion(1), layout: next)
-        #expect(try group.apply(operation: set) == .layoutSet(LayoutVersion(2)))
-        #expect(try group.apply(operation: set) == .layoutSet(LayoutVersion(2)))
+        try expectEqual(group.apply(operation: set), .layoutSet(LayoutVersion(2)))
+        try expectEqual(group.apply(operation: set), .layoutSet(LayoutVersion(2)))
         let stale = try LayoutBuilder.build(
             version: LayoutVersion(3), nodes: bootstrap.layout.nodes, partitionBits: 6)
-        #expect(
-            try group.apply(operation: SetLayout(expected: LayoutVersion(1), layout: stale))
-                == .layoutChanged(current: LayoutVersion(2)))
+        try expectEqual(
+            group.apply(operation: SetLayout(expected: LayoutVersion(1), layout: stale)),
+            .layoutChanged(current: LayoutVersion(2)))
     }
 
     @Test func `a group table replaces only the expected version`() throws {
         let group = CatalogGroup(.system)
         let table = GroupTable(version: 1, groups: [], slots: [])
         let set = SetGroupTable(expected: 0, table: table)
-        #expect(try group.apply(operation: set) == .groupTableSet(version: 1))
-        #expect(try group.apply(operation: set) == .groupTableSet(version: 1))
-        #expect(
-            try group.apply(
+        try expectEqual(group.apply(operation: set), .groupTableSet(version: 1))
+        try expectEqual(group.apply(operation: set), .groupTableSet(version: 1))
+        try expectEqual(
+            group.apply(
                 operation: SetGroupTable(
-                    expected: 0, table: GroupTable(version: 2, groups: [], slots: [])))
-                == .groupTableChanged(current: 1))
+                    expected: 0, table: GroupTable(version: 2, groups: [], slots: []))),
+            .groupTableChanged(current: 1))
     }
 
     /// A node may be compromised along with its keys.
@@ -243,11 +243,11 @@ import Wire
         for identity in [
             nil, CommandIdentity(stream: client, sequence: 1, firstUnacknowledged: 1),
         ] {
-            #expect(
-                try operations.map {
+            try expectEqual(
+                operations.map {
                     try CatalogCommand.proposer(
                         ofEncoded: CatalogCommand(identity: identity, operation: $0).encoded)
-                } == proposers)
+                }, proposers)
         }
     }
 
@@ -258,13 +258,13 @@ import Wire
                 id: "key-\(number)", algorithm: .rsa, publicKey: [byte], wrappedPrivateKey: [2])
         }
         for number in 0..<CatalogLimits.urlKeys {
-            #expect(try group.apply(operation: AddURLKey(urlKey(number))) == .urlKeyAdded)
+            try expectEqual(group.apply(operation: AddURLKey(urlKey(number))), .urlKeyAdded)
         }
-        #expect(try group.apply(operation: AddURLKey(urlKey(0))) == .urlKeyAdded)
-        #expect(try group.apply(operation: AddURLKey(urlKey(0, public: 9))) == .urlKeyTaken)
-        #expect(try group.apply(operation: AddURLKey(urlKey(1_000))) == .limitReached)
-        #expect(try group.apply(operation: RemoveURLKey(id: "key-0")) == .urlKeyRemoved)
-        #expect(try group.apply(operation: AddURLKey(urlKey(1_000))) == .urlKeyAdded)
+        try expectEqual(group.apply(operation: AddURLKey(urlKey(0))), .urlKeyAdded)
+        try expectEqual(group.apply(operation: AddURLKey(urlKey(0, public: 9))), .urlKeyTaken)
+        try expectEqual(group.apply(operation: AddURLKey(urlKey(1_000))), .limitReached)
+        try expectEqual(group.apply(operation: RemoveURLKey(id: "key-0")), .urlKeyRemoved)
+        try expectEqual(group.apply(operation: AddURLKey(urlKey(1_000))), .urlKeyAdded)
     }
 
     @Test func `an owner's URL signing key covers only its own prefixes`() throws {
@@ -276,15 +276,15 @@ import Wire
         }
         #expect(try #require(URLKeyGrant(owner: alice)).covers(Array("photos/a".utf8)))
         for prefix in ["photos", "a/", "/", "", "Photos/"] {
-            #expect(URLKeyGrant(owner: alice, prefixes: [prefix]) == nil)
+            expectNil(URLKeyGrant(owner: alice, prefixes: [prefix]))
         }
     }
 
     @Test func `only group 0 accepts system commands, and it refuses data commands`() throws {
         let data = try CatalogGroup.withBucket()
-        #expect(try data.apply(operation: FinishBootstrap()) == .refused(.wrongGroup))
+        try expectEqual(data.apply(operation: FinishBootstrap()), .refused(.wrongGroup))
         let system = CatalogGroup(.system)
         try system.open(client)
-        #expect(try system.send(put("a")) == .refused(.wrongGroup))
+        try expectEqual(system.send(put("a")), .refused(.wrongGroup))
     }
 }

@@ -1,5 +1,6 @@
 import Catalog
 import Primitives
+import TestSupport
 import Testing
 
 @Suite struct TeamTests {
@@ -19,12 +20,12 @@ import Testing
         func role(_ subject: Subject) throws -> DriveRole? {
             try world.query(ItemQuery(path("plan"), in: world.drive, for: subject)).found?.role
         }
-        #expect(try role(Subject(self.bob)) == nil)
-        #expect(try role(Subject(ada)) == nil)
-        #expect(try role(self.member(.viewer)) == .viewer)
-        #expect(try role(self.member(.manager)) == .manager)
+        try expectNil(role(Subject(self.bob)))
+        try expectNil(role(Subject(ada)))
+        try expectEqual(role(self.member(.viewer)), .viewer)
+        try expectEqual(role(self.member(.manager)), .manager)
         let delete = DeleteItem(path("plan"), in: world.drive, by: self.member(.viewer))
-        #expect(try world.send(delete) == .driveRefused(.forbidden))
+        try expectEqual(world.send(delete), .driveRefused(.forbidden))
         try world.change(DeleteItem(path("plan"), in: world.drive, by: self.member(.editor)))
     }
 
@@ -34,9 +35,9 @@ import Testing
         try world.change(
             SetGrant(.viewer, to: self.design, on: path("a"), in: world.drive, by: ada))
         let query = ItemQuery(path("a/plan"), in: world.drive, for: self.member(.manager))
-        #expect(try world.query(query).found?.role == .viewer)
-        #expect(
-            try world.query(ItemQuery(path("a/plan"), in: world.drive, for: self.bob)) == .absent)
+        try expectEqual(world.query(query).found?.role, .viewer)
+        try expectEqual(
+            world.query(ItemQuery(path("a/plan"), in: world.drive, for: self.bob)), .absent)
     }
 
     @Test func `a scope restricts even the owner's session`()
@@ -47,23 +48,21 @@ import Testing
         try world.change(world.put(path("c")))
         var reader = Subject(ada)
         reader.scope = AccessScope(.viewer)
-        #expect(
-            try world.query(ItemQuery(path("c"), in: world.drive, for: reader)).found?.role
-                == .viewer
-        )
-        #expect(
-            try world.send(DeleteItem(path("c"), in: world.drive, by: reader))
-                == .driveRefused(.forbidden))
+        try expectEqual(
+            world.query(ItemQuery(path("c"), in: world.drive, for: reader)).found?.role, .viewer)
+        try expectEqual(
+            world.send(DeleteItem(path("c"), in: world.drive, by: reader)),
+            .driveRefused(.forbidden))
 
         var one = Subject(ada)
         one.scope = AccessScope(.editor, on: DriveItem(folder.item.folder, in: world.drive))
-        #expect(try world.query(ItemQuery(path("c"), in: world.drive, for: one)) == .absent)
+        try expectEqual(world.query(ItemQuery(path("c"), in: world.drive, for: one)), .absent)
         let found = unwrap(try world.query(ItemQuery(path("a/b"), in: world.drive, for: one)).found)
         #expect(found.located.top == folder.item.folder && found.role == .editor)
-        #expect(
-            try world.send(
-                MoveItem(path("a/b"), to: path("b"), in: world.drive, by: one))
-                == .driveRefused(.noSuchItem))
+        try expectEqual(
+            world.send(
+                MoveItem(path("a/b"), to: path("b"), in: world.drive, by: one)),
+            .driveRefused(.noSuchItem))
     }
 
     @Test func `an uploader adds files to a folder without learning its contents`() throws {
@@ -73,8 +72,8 @@ import Testing
             SetGrant(.uploader, to: self.bob, on: path("in"), in: world.drive, by: ada))
         let folder = unwrap(try world.item(path("in"))).number
         for hidden in ["in", "in/plan.txt", "in/other", ""] {
-            #expect(
-                try world.query(ItemQuery(path(hidden), in: world.drive, for: self.bob)) == .absent)
+            try expectEqual(
+                world.query(ItemQuery(path(hidden), in: world.drive, for: self.bob)), .absent)
         }
         for name in ["new.txt", "plan.txt", "plan.txt"] {
             let stored = try world.change(
@@ -82,16 +81,16 @@ import Testing
             #expect(stored.role == .uploader && stored.folders.isEmpty)
         }
         // The existing file is unchanged, and each new one has its own name.
-        #expect(try world.item(path("in/plan.txt"))?.bytes == 3)
-        #expect(try world.children(folder).map(\.name.description).count == 4)
+        try expectEqual(world.item(path("in/plan.txt"))?.bytes, 3)
+        try expectEqual(world.children(folder).map(\.name.description).count, 4)
         for refused in ["plan.txt/x", "new/x"] {
-            #expect(
-                try world.send(world.put(path(refused, from: folder), by: self.bob))
-                    == .driveRefused(.noSuchItem))
+            try expectEqual(
+                world.send(world.put(path(refused, from: folder), by: self.bob)),
+                .driveRefused(.noSuchItem))
         }
-        #expect(
-            try world.send(DeleteItem(path("in/new.txt"), in: world.drive, by: self.bob))
-                == .driveRefused(.noSuchItem))
+        try expectEqual(
+            world.send(DeleteItem(path("in/new.txt"), in: world.drive, by: self.bob)),
+            .driveRefused(.noSuchItem))
     }
 
     @Test func `an uploader's folders are reused or created, and a conflicting file is kept`()
@@ -110,17 +109,17 @@ import Testing
             let stored = try world.change(put)
             #expect(stored.role == .uploader && stored.folders.isEmpty)
         }
-        #expect(try world.item(path("in/seen/plan.txt"))?.bytes == 3)
-        #expect(try world.item(path("in/seen"))?.sums?.files == 3)
-        #expect(try world.item(path("in/new/deep/b"))?.bytes == 7)
-        #expect(try world.item(path("in/file"))?.bytes == 3)
+        try expectEqual(world.item(path("in/seen/plan.txt"))?.bytes, 3)
+        try expectEqual(world.item(path("in/seen"))?.sums?.files, 3)
+        try expectEqual(world.item(path("in/new/deep/b"))?.bytes, 7)
+        try expectEqual(world.item(path("in/file"))?.bytes, 3)
         let beside = try world.children(folder).first { $0.name.description.hasPrefix("file (") }
-        #expect(beside?.sums?.files == 2)
+        expectEqual(beside?.sums?.files, 2)
         // A refusal doesn't reveal which folders exist.
         let long = String(repeating: "x/", count: CatalogLimits.itemDepth - 1)
         for name in [long + "x", "seen/" + long] {
             let put = world.put(path(name, from: folder), createsParents: true, by: self.bob)
-            #expect(try world.send(put) == .driveRefused(.noSuchItem))
+            try expectEqual(world.send(put), .driveRefused(.noSuchItem))
         }
     }
 
@@ -135,8 +134,8 @@ import Testing
             let put = world.put(path(name, from: folder), createsParents: true, by: self.bob)
             return try world.change(put).item.number.rawValue - before.item.number.rawValue
         }
-        #expect(try step(to: "seen/a") == step(to: "new/a"))
-        #expect(try step(to: "seen/seen/a") == step(to: "other/new/a"))
+        try expectEqual(step(to: "seen/a"), step(to: "new/a"))
+        try expectEqual(step(to: "seen/seen/a"), step(to: "other/new/a"))
     }
 
     @Test func `an uploader who is also a viewer can still add files`() throws {
@@ -148,9 +147,9 @@ import Testing
         }
         let seen = unwrap(try world.item(path("in/seen"))).number
         for _ in 0..<2 { try world.change(world.put(path("x", from: seen), by: self.bob)) }
-        #expect(try world.children(seen).count == 3)
+        try expectEqual(world.children(seen).count, 3)
         let delete = DeleteItem(path("x", from: seen), in: world.drive, by: self.bob)
-        #expect(try world.send(delete) == .driveRefused(.forbidden))
+        try expectEqual(world.send(delete), .driveRefused(.forbidden))
     }
 
     @Test func `a shared implicit folder outlives its last file`() throws {
@@ -169,7 +168,7 @@ import Testing
                 DeleteItem(path("\(name)/a"), in: world.drive, by: ada, prunesImplicitParents: true)
             )
         }
-        #expect(try world.item(path("plain")) == nil)
+        try expectNil(world.item(path("plain")))
         #expect(try world.item(path("shared")) != nil)
     }
 
@@ -185,13 +184,13 @@ import Testing
             create.options.proof = proof
             return try world.send(create)
         }
-        #expect(try signIn(nil, 1) == .signInRefused)
-        #expect(try signIn(.code(step: 5), 2) == .signedIn)
-        #expect(try signIn(.code(step: 5), 3) == .signInRefused)
-        #expect(try signIn(.code(step: 4), 4) == .signInRefused)
-        #expect(try signIn(.code(step: 6), 5) == .signedIn)
-        #expect(try signIn(.recoveryCode(UsersTests.token(7)), 6) == .signedIn)
-        #expect(try signIn(.recoveryCode(UsersTests.token(7)), 7) == .signInRefused)
+        try expectEqual(signIn(nil, 1), .signInRefused)
+        try expectEqual(signIn(.code(step: 5), 2), .signedIn)
+        try expectEqual(signIn(.code(step: 5), 3), .signInRefused)
+        try expectEqual(signIn(.code(step: 4), 4), .signInRefused)
+        try expectEqual(signIn(.code(step: 6), 5), .signedIn)
+        try expectEqual(signIn(.recoveryCode(UsersTests.token(7)), 6), .signedIn)
+        try expectEqual(signIn(.recoveryCode(UsersTests.token(7)), 7), .signInRefused)
     }
 
     @Test func `a download may start over until it has had the whole file`() throws {
@@ -210,7 +209,7 @@ import Testing
                     step, of: DownloadTicket(1, content: 1), sizeBytes: 100, by: create.token,
                     in: ada.slot)) == .downloadCounted
         }
-        #expect(outcomes == [true, true, true, false])
+        expectEqual(outcomes, [true, true, true, false])
     }
 
     @Test func `an uploader's files of one name are numbered from 2, whatever is taken`() throws {
@@ -226,10 +225,10 @@ import Testing
         }
         for _ in 2...11 { try send("a.txt") }
         let names = try world.children(folder).map(\.name.description)
-        #expect(Set(names) == Set(["a.txt"] + (2...11).map { "a (\($0)).txt" }))
+        expectEqual(Set(names), Set(["a.txt"] + (2...11).map { "a (\($0)).txt" }))
         for power in 4...20 { try send("a (\(1 << power)).txt") }
         try send("a.txt")
-        #expect(try world.children(folder).count == 11 + 17 + 1)
+        try expectEqual(world.children(folder).count, 11 + 17 + 1)
     }
 
     @Test func `a link enforces its download limit`() throws {

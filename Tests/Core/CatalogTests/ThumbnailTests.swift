@@ -1,6 +1,7 @@
 import Catalog
 import OrderedStorage
 import Primitives
+import TestSupport
 import Testing
 
 @Suite struct ThumbnailTests {
@@ -16,7 +17,7 @@ import Testing
             return
         }
         #expect(file.manifest != nil)
-        #expect(try world.send(world.storeThumbnail(of: path("a"))) == .thumbnailStored)
+        try expectEqual(world.send(world.storeThumbnail(of: path("a"))), .thumbnailStored)
         let made = try self.thumbnail(of: "a", in: world)
         guard case .stored(let thumbnail) = made else {
             Issue.record("\(String(describing: made))")
@@ -24,7 +25,7 @@ import Testing
         }
         #expect(thumbnail.head.size == 10 && thumbnail.head.etag == tag("p"))
         try world.change(CopyFile(path("a"), to: path("b"), in: world.drive, by: ada))
-        #expect(try self.thumbnail(of: "b", in: world) == made)
+        try expectEqual(self.thumbnail(of: "b", in: world), made)
 
         // New content has no thumbnail, and the old version keeps its own.
         let before = unwrap(try world.item(path("a"))?.file).head.version
@@ -35,7 +36,7 @@ import Testing
         }
         try world.change(
             CopyFile(path("a"), version: before, to: path("c"), in: world.drive, by: ada))
-        #expect(try self.thumbnail(of: "c", in: world) == made)
+        try expectEqual(self.thumbnail(of: "c", in: world), made)
     }
 
     @Test func `each size has its chunk, and the last chunk serves as the larger sizes`() throws {
@@ -47,15 +48,15 @@ import Testing
             guard case .stored(let found) = try world.query(query).found else { return nil }
             return found.head.size
         }
-        #expect(sizes == [10, 20, 20])
+        expectEqual(sizes, [10, 20, 20])
     }
 
     @Test func `thumbnails whose chunks may have been deleted as orphans are refused`() throws {
         let world = try DriveWorld()
         try world.change(world.put(path("a")))
         let store = try world.storeThumbnail(of: path("a"), sealed: nil)
-        #expect(try world.send(store) == .thumbnailUnusable)
-        #expect(try world.group.view.thumbnails(of: store.manifest, in: world.drive) == nil)
+        try expectEqual(world.send(store), .thumbnailUnusable)
+        try expectNil(world.group.view.thumbnails(of: store.manifest, in: world.drive))
     }
 
     @Test func `the date taken is kept without a thumbnail`() throws {
@@ -64,19 +65,18 @@ import Testing
         let manifest = try world.storeThumbnail(of: path("a")).manifest
         let details = MediaDetails(taken: MediaDate(.wallClock, 7_000))
         try world.send(StoreThumbnail(nil, details: details, of: manifest, in: world.drive))
-        #expect(try world.group.view.thumbnails(of: manifest, in: world.drive)?.details == details)
+        try expectEqual(
+            world.group.view.thumbnails(of: manifest, in: world.drive)?.details, details)
     }
 
     @Test func `the first result is kept, even if it is that there is no thumbnail`() throws {
         let world = try DriveWorld()
         try world.change(world.put(path("a")))
         let store = try world.storeThumbnail(of: path("a"))
-        #expect(
-            try world.send(StoreThumbnail(nil, of: store.manifest, in: world.drive))
-                == .thumbnailStored
-        )
-        #expect(try world.send(store) == .thumbnailStored)
-        #expect(try self.thumbnail(of: "a", in: world) == .unsupported)
+        try expectEqual(
+            world.send(StoreThumbnail(nil, of: store.manifest, in: world.drive)), .thumbnailStored)
+        try expectEqual(world.send(store), .thumbnailStored)
+        try expectEqual(self.thumbnail(of: "a", in: world), .unsupported)
     }
 
     @Test func `a thumbnail is deleted with the last file that has its content`() throws {
@@ -92,10 +92,10 @@ import Testing
             try world.change(PurgeItem(number, in: world.drive, by: ada))
         }
         #expect(try !SlotMoveGroups.kinds(of: world.group).contains([0, 0x6f]))
-        #expect(try world.group.manifestCount(of: world.drive) == 0)
+        try expectEqual(world.group.manifestCount(of: world.drive), 0)
         let name = ChunkName(high: 99, low: 10)
         #expect(try world.group.view.chunk(name, in: world.drive.slot)?.lifecycle != .referenced(1))
-        #expect(try world.send(store) == .fileGone)
+        try expectEqual(world.send(store), .fileGone)
     }
 
     @Test func `a user who can't see a file can't see its thumbnail`() throws {
@@ -103,6 +103,6 @@ import Testing
         try world.change(world.put(path("a")))
         try world.send(world.storeThumbnail(of: path("a")))
         let asked = ThumbnailQuery(of: path("a"), in: world.drive, for: user("bob"))
-        #expect(try world.query(asked).found == nil)
+        try expectNil(world.query(asked).found)
     }
 }

@@ -1,6 +1,7 @@
 import Catalog
 import Placement
 import Primitives
+import TestSupport
 import Testing
 import Wire
 
@@ -97,9 +98,9 @@ import Wire
         for edit in 0...100 as ClosedRange<UInt8> {
             try self.save([edit, 201, 202, 203], sharing: 3, world)
         }
-        #expect(try self.chargedBlocks(world) == 100)
+        try expectEqual(self.chargedBlocks(world), 100)
         let query = FileVersionsQuery(of: path("a"), in: world.drive, for: ada)
-        #expect(try world.query(query).found?.count == 100)
+        try expectEqual(world.query(query).found?.count, 100)
     }
 
     @Test func `a version inherits the charge of a deleted newer one`() throws {
@@ -107,9 +108,9 @@ import Wire
         try self.save([1, 201, 202, 203], sharing: 0, world)
         let second = unwrap(try self.save([2, 201, 202, 203], sharing: 3, world).file).head.version
         try self.save([3, 4, 5, 6], sharing: 0, world)
-        #expect(try self.chargedBlocks(world) == 1 + 4)
+        try expectEqual(self.chargedBlocks(world), 1 + 4)
         try world.send(DeleteFileVersions(second...second, of: path("a"), in: world.drive, by: ada))
-        #expect(try self.chargedBlocks(world) == 4)
+        try expectEqual(self.chargedBlocks(world), 4)
     }
 
     @Test func `a kept chunk outlives its base, which the user must be able to read`() throws {
@@ -123,13 +124,13 @@ import Wire
             let part = Self.part(1, block: 1, of: name, sealedFor: world.sealedFor)
             return try world.send(KeepParts([part], of: name, from: unwrap(open.base), by: user))
         }
-        #expect(try keep(by: self.bob) == .driveRefused(.noSuchItem))
+        try expectEqual(keep(by: self.bob), .driveRefused(.noSuchItem))
         try world.change(self.complete(try self.upload(try keep(by: ada)), hash: 9))
         try world.change(world.delete(path("a")))
         try world.change(PurgeItem(base.number, in: world.drive, by: ada))
         let row = try world.group.view.chunk(Self.chunk(ofBlock: 1).name, in: world.drive.slot)
-        #expect(row?.references == 1)
-        #expect(try world.group.recount(ReferenceSums()).differing == [])
+        expectEqual(row?.references, 1)
+        try expectEqual(world.group.recount(ReferenceSums()).differing, [])
     }
 
     @Test func `known content finishes an upload only for a user who can read it now`() throws {
@@ -150,27 +151,27 @@ import Wire
         #expect(try isFinished("b", by: self.bob))
         let files = try ["secret/a", "in/b", "in/c"].map { try world.item(path($0))?.file }
         #expect(files.allSatisfy { $0 != nil && $0?.head.manifest == files[0]?.head.manifest })
-        #expect(try world.group.drive(world.drive)?.reservedBytes == 0)
+        try expectEqual(world.group.drive(world.drive)?.reservedBytes, 0)
     }
 
     @Test func `an upload with another hash than it declared is aborted`() throws {
         let world = try DriveWorld()
         let upload = try self.upload(try world.send(self.open(path("a"), hash: 1, world)))
         try self.send([2], of: upload, world)
-        #expect(try world.send(self.complete(upload, hash: 2)) == .driveRefused(.contentMismatch))
-        #expect(try world.send(self.complete(upload, hash: 1)) == .driveRefused(.noSuchUpload))
+        try expectEqual(world.send(self.complete(upload, hash: 2)), .driveRefused(.contentMismatch))
+        try expectEqual(world.send(self.complete(upload, hash: 1)), .driveRefused(.noSuchUpload))
     }
 
     @Test func `a version condition fails at the start, and after the file is deleted`() throws {
         let world = try DriveWorld()
         let file = unwrap(try world.change(world.put(path("a"))).item.file)
         let absent = self.open(path("a"), hash: 1, if: .absent, world)
-        #expect(try world.send(absent) == .driveRefused(.changed))
+        try expectEqual(world.send(absent), .driveRefused(.changed))
         let open = self.open(path("a"), hash: 1, if: .version(file.head.version), world)
         let upload = try self.upload(try world.send(open))
         try self.send([1], of: upload, world)
         try world.change(world.delete(path("a")))
-        #expect(try world.send(self.complete(upload, hash: 1)) == .driveRefused(.changed))
+        try expectEqual(world.send(self.complete(upload, hash: 1)), .driveRefused(.changed))
     }
 
     @Test func `an upload that must create its file doesn't follow one that had its name`() throws {
@@ -181,7 +182,7 @@ import Wire
         let open = OpenFileUpload(plan, to: path("a"), in: world.drive, by: ada)
         let upload = try self.upload(try world.send(open))
         try self.send([1], of: upload, world)
-        #expect(try world.send(self.complete(upload, hash: 1)) == .driveRefused(.changed))
+        try expectEqual(world.send(self.complete(upload, hash: 1)), .driveRefused(.changed))
         try world.change(world.move(path("a"), to: path("b")))
         let created = try world.change(self.complete(upload, hash: 1)).item
         #expect(created.name == other.name && created.number != other.number)
@@ -195,8 +196,8 @@ import Wire
         let other = try world.change(world.put(path("a"))).item
         let again = self.open(
             path("a"), hash: 1, if: .version(unwrap(other.file).head.version), world)
-        #expect(try self.upload(try world.send(again)).id == first.id)
-        #expect(try world.change(self.complete(first, hash: 1)).item.number == other.number)
+        try expectEqual(self.upload(try world.send(again)).id, first.id)
+        try expectEqual(world.change(self.complete(first, hash: 1)).item.number, other.number)
     }
 
     @Test func `a full drive's files can be replaced, but not many times at once`() throws {
@@ -206,7 +207,7 @@ import Wire
         let first = try self.upload(try world.send(self.open(path("a"), hash: 3, world)))
         _ = try self.upload(try world.send(self.open(path("b"), hash: 4, world)))
         let third = self.open(path("a"), hash: 5, world)
-        #expect(try world.send(third) == .driveRefused(.quotaExceeded))
+        try expectEqual(world.send(third), .driveRefused(.quotaExceeded))
         try self.send([3], of: first, world)
         try world.change(self.complete(first, hash: 3))
         _ = try self.upload(try world.send(third))
@@ -241,11 +242,11 @@ import Wire
             query.precondition = precondition
             return unwrap(try world.query(query).found).refusal
         }
-        #expect(try refusal("in/a") == nil)
-        #expect(try refusal("in/a", if: .absent) == .changed)
-        #expect(try ["in", "in/a/b"].map { try refusal($0) } == [.wrongKind, .wrongKind])
+        try expectNil(refusal("in/a"))
+        try expectEqual(refusal("in/a", if: .absent), .changed)
+        try expectEqual(["in", "in/a/b"].map { try refusal($0) }, [.wrongKind, .wrongKind])
         for place in ["in/a", "in/b"] {
-            #expect(try refusal(place, if: .absent, by: self.bob) == .quotaExceeded)
+            try expectEqual(refusal(place, if: .absent, by: self.bob), .quotaExceeded)
         }
     }
 }

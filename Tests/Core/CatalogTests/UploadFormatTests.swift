@@ -1,6 +1,7 @@
 import Catalog
 import Placement
 import Primitives
+import TestSupport
 import Testing
 import Wire
 
@@ -11,13 +12,13 @@ import Wire
             .parts(UploadTests.table([(1, 5)])),
         ]
         for root in roots {
-            #expect(try ManifestRow(decoding: root.encoded) == .root(root))
+            try expectEqual(ManifestRow(decoding: root.encoded), .root(root))
         }
         for part in UploadTests.parts {
-            #expect(try ManifestRow(decoding: part.encoded) == .part(part))
+            try expectEqual(ManifestRow(decoding: part.encoded), .part(part))
         }
-        #expect(ManifestRow.root(roots[0]).chunks == [chunk(1)])
-        #expect(ManifestRow.part(UploadTests.parts[0]).chunks == [chunk(1)])
+        expectEqual(ManifestRow.root(roots[0]).chunks, [chunk(1)])
+        expectEqual(ManifestRow.part(UploadTests.parts[0]).chunks, [chunk(1)])
         #expect(ManifestRow.part(UploadTests.parts[1]).chunks.isEmpty)
     }
 
@@ -36,10 +37,10 @@ import Wire
                 bytes[place] =
                     Bool.random(using: &random) ? .random(in: 0...3, using: &random) : .max
             }
-            if let row = try? ManifestRow(decoding: bytes) { #expect(row.encoded == bytes) }
-            if let row = try? Upload(decoding: bytes) { #expect(row.encoded == bytes) }
-            if let row = try? CompletedUpload(decoding: bytes) { #expect(row.encoded == bytes) }
-            if let set = try? PartSet(decoding: bytes) { #expect(set.encoded == bytes) }
+            if let row = try? ManifestRow(decoding: bytes) { expectEqual(row.encoded, bytes) }
+            if let row = try? Upload(decoding: bytes) { expectEqual(row.encoded, bytes) }
+            if let row = try? CompletedUpload(decoding: bytes) { expectEqual(row.encoded, bytes) }
+            if let set = try? PartSet(decoding: bytes) { expectEqual(set.encoded, bytes) }
         }
     }
 
@@ -53,12 +54,12 @@ import Wire
             start += size
         }
         let table = UploadTests.table(parts)
-        #expect(table.sizeBytes == 15)
-        #expect(table.partCount == 5)
+        expectEqual(table.sizeBytes, 15)
+        expectEqual(table.partCount, 5)
         let found = table.part(at: position)
-        #expect((found?.number).map { Int($0.rawValue) } == expected?.0)
-        #expect(found?.start == expected?.1)
-        if let found { #expect(table.part(found.number) == found) }
+        expectEqual((found?.number).map { Int($0.rawValue) }, expected?.0)
+        expectEqual(found?.start, expected?.1)
+        if let found { expectEqual(table.part(found.number), found) }
     }
 
     @Test func `a part table rejects unordered parts and oversized objects`() {
@@ -69,11 +70,11 @@ import Wire
             table.append(unwrap(PartNumber(1)), sizeBytes: 5),
             table.append(.max, sizeBytes: CatalogLimits.objectBytes),
         ]
-        #expect(refused == [false, false, false])
-        #expect(table == before)
-        #expect(PartNumber(0) == nil)
-        #expect(PartNumber(10_001) == nil)
-        #expect(PartNumber.max.next == nil)
+        expectEqual(refused, [false, false, false])
+        expectEqual(table, before)
+        expectNil(PartNumber(0))
+        expectNil(PartNumber(10_001))
+        expectNil(PartNumber.max.next)
     }
 
     @Test(arguments: [

@@ -1,5 +1,6 @@
 import Catalog
 import Primitives
+import TestSupport
 import Testing
 
 @Suite struct UploadReceiptTests {
@@ -31,19 +32,19 @@ import Testing
     @Test func `only the uploader gets a receipt, which hides that the name was taken`() throws {
         let file = try #require(try self.receipt(for: self.bob)).file
         #expect(file.item.name.description == "a" && file.item.bytes == 7 && file.folders.isEmpty)
-        #expect(try self.receipt(for: self.eve) == nil)
-        #expect(try self.receipt(for: ada) == nil)
+        try expectNil(self.receipt(for: self.eve))
+        try expectNil(self.receipt(for: ada))
     }
 
     @Test func `a receipt expires`() throws {
         self.world.group.pass(UploadReceipt.lifetime)
         try self.world.expireRows()
-        #expect(try self.receipt(for: self.bob) == nil)
+        try expectNil(self.receipt(for: self.bob))
     }
 
     @Test func `a receipt is hidden once the grant is revoked`() throws {
         try self.world.change(
             SetGrant(nil, to: self.bob, on: path("inbox"), in: self.world.drive, by: ada))
-        #expect(try self.receipt(for: self.bob) == nil)
+        try expectNil(self.receipt(for: self.bob))
     }
 }

@@ -3,6 +3,7 @@ import CatalogSupport
 import OrderedStorage
 import Placement
 import Primitives
+import TestSupport
 import Testing
 import Wire
 
@@ -97,17 +98,17 @@ import Wire
         let name = try self.open(group)
         try group.send(Self.putPart(name, 2, [chunk(3)]))
         try group.send(Self.putPart(name, 1, [chunk(1), chunk(2)]))
-        #expect(try group.view.head(key("big"), in: photos) == nil)
+        try expectNil(group.view.head(key("big"), in: photos))
 
         let result = try group.send(self.complete(name, revision: 2, [(1, 200), (2, 100)]))
         let version = VersionID(index: group.index, ordinal: 0)
-        #expect(result == CommandResult(CompleteUpload.Outcome.stored(version, at: group.time)))
+        expectEqual(result, CommandResult(CompleteUpload.Outcome.stored(version, at: group.time)))
         let head = unwrap(try group.view.head(key("big"), in: photos))
-        #expect(head.size == 300)
-        #expect(head.attributes.contentType == "video/mp4")
-        #expect(head.etag == tag("whole"))
-        #expect(
-            try group.chunks(of: head.manifest, in: photos) == [chunk(1), chunk(2), chunk(3)])
+        expectEqual(head.size, 300)
+        expectEqual(head.attributes.contentType, "video/mp4")
+        expectEqual(head.etag, tag("whole"))
+        try expectEqual(
+            group.chunks(of: head.manifest, in: photos), [chunk(1), chunk(2), chunk(3)])
         #expect(try group.view.uploads(ListUploads(bucket: photos)).entries.isEmpty)
     }
 
@@ -126,15 +127,16 @@ import Wire
                     self.complete(
                         name, revision: UInt64(partCount), (1...partCount).map { ($0, 100) }))
             ])
-            #expect(
-                applied.results == [
+            expectEqual(
+                applied.results,
+                [
                     CommandResult(
                         CompleteUpload.Outcome.stored(
                             VersionID(index: group.index, ordinal: 0), at: group.time))
                 ])
             return applied.batch.changes.count
         }
-        #expect(try changes(partCount: 1_000) == changes(partCount: 1))
+        try expectEqual(changes(partCount: 1_000), changes(partCount: 1))
     }
 
     @Test func `uploading a part again replaces it and releases the old chunks`()
@@ -143,11 +145,10 @@ import Wire
         let group = try CatalogGroup.withBucket()
         let name = try self.open(group)
         try group.send(Self.putPart(name, 1, [chunk(1), chunk(2)]))
-        #expect(
-            try group.send(Self.putPart(name, 1, [chunk(2)]))
-                == .partStored(revision: 2, at: group.time))
-        #expect(try self.references(group, 1) == 0)
-        #expect(try self.references(group, 2) == 1)
+        try expectEqual(
+            group.send(Self.putPart(name, 1, [chunk(2)])), .partStored(revision: 2, at: group.time))
+        try expectEqual(self.references(group, 1), 0)
+        try expectEqual(self.references(group, 2), 1)
     }
 
     @Test func `completing is refused if a part arrived after the edge read the parts`() throws {
@@ -156,8 +157,8 @@ import Wire
         try group.send(Self.putPart(name, 1, [chunk(1)]))
         let late = self.complete(name, revision: 1, [(1, 100)])
         try group.send(Self.putPart(name, 1, [chunk(2)]))
-        #expect(try group.send(late) == .uploadChanged(revision: 2))
-        #expect(try group.view.head(key("big"), in: photos) == nil)
+        try expectEqual(group.send(late), .uploadChanged(revision: 2))
+        try expectNil(group.view.head(key("big"), in: photos))
         #expect(try group.view.upload(name) != nil)
     }
 
@@ -171,17 +172,15 @@ import Wire
             self.complete(name, revision: 40, [(40, 100)], leftOut: Array(1...39)))
         let unreferenced = unwrap(
             try group.view.unreferencedManifests(before: group.time, limit: 5).first)
-        #expect(
-            try group.apply(operation: SweepManifest(unreferenced))
-                == .manifestSwept(isDone: false))
-        #expect(try self.references(group, 16) == 0)
-        #expect(try self.references(group, 17) == 1)
+        try expectEqual(
+            group.apply(operation: SweepManifest(unreferenced)), .manifestSwept(isDone: false))
+        try expectEqual(self.references(group, 16), 0)
+        try expectEqual(self.references(group, 17), 1)
         try group.sweep()
-        #expect(try self.references(group, 39) == 0)
-        #expect(try self.references(group, 40) == 1)
-        #expect(
-            try group.apply(operation: SweepManifest(unreferenced)) == .manifestSwept(isDone: true)
-        )
+        try expectEqual(self.references(group, 39), 0)
+        try expectEqual(self.references(group, 40), 1)
+        try expectEqual(
+            group.apply(operation: SweepManifest(unreferenced)), .manifestSwept(isDone: true))
     }
 
     @Test func `a multipart object is deleted at once, and its parts are swept later`() throws {
@@ -196,10 +195,10 @@ import Wire
         try group.send(delete("big"))
         #expect(try group.view.unreferencedManifests(before: group.time, limit: 5).isEmpty)
         try group.send(put("other"))
-        #expect(try group.view.manifest(head.manifest, in: photos) == nil)
-        #expect(try self.references(group, 40) == 1)
+        try expectNil(group.view.manifest(head.manifest, in: photos))
+        try expectEqual(self.references(group, 40), 1)
         try group.sweep()
-        #expect(try self.references(group, 40) == 0)
+        try expectEqual(self.references(group, 40), 0)
         #expect(
             try group.view.parts(of: head.manifest, in: photos, from: .min, limit: 5).isEmpty)
     }
@@ -214,25 +213,24 @@ import Wire
             Issue.record("not completed")
             return
         }
-        #expect(try group.send(complete) == .uploadAlreadyCompleted(version, at: time))
-        #expect(
-            try group.send(self.complete(name, "other", revision: 1, [(1, 100)]))
-                == .noSuchUpload)
-        #expect(
-            try group.view.answer(AnyQuery(UploadQuery(name)))
-                == .found(
-                    AnyAnswer(
-                        .completed(
-                            CompletedUpload(
-                                key: key("big"), version: version, completed: time, size: 100,
-                                etag: tag("whole"), sha256: nil, checksums: [])),
-                        to: UploadQuery.self)))
-        #expect(try group.send(Self.putPart(name, 2, [chunk(2)])) == .noSuchUpload)
+        try expectEqual(group.send(complete), .uploadAlreadyCompleted(version, at: time))
+        try expectEqual(
+            group.send(self.complete(name, "other", revision: 1, [(1, 100)])), .noSuchUpload)
+        try expectEqual(
+            group.view.answer(AnyQuery(UploadQuery(name))),
+            .found(
+                AnyAnswer(
+                    .completed(
+                        CompletedUpload(
+                            key: key("big"), version: version, completed: time, size: 100,
+                            etag: tag("whole"), sha256: nil, checksums: [])),
+                    to: UploadQuery.self)))
+        try expectEqual(group.send(Self.putPart(name, 2, [chunk(2)])), .noSuchUpload)
         group.pass(CatalogLimits.completedUploadLifetime)
         try group.open(client)
         let due = unwrap(try ExpireRows.due(at: group.reading, in: group.view))
         try group.apply(operation: AnyCommand(due))
-        #expect(try group.send(complete) == .noSuchUpload)
+        try expectEqual(group.send(complete), .noSuchUpload)
     }
 
     @Test func `a failed precondition leaves the upload open`()
@@ -242,9 +240,9 @@ import Wire
         let name = try self.open(group)
         try group.send(put("big"))
         try group.send(Self.putPart(name, 1, [chunk(1)]))
-        #expect(
-            try group.send(self.complete(name, revision: 1, [(1, 100)], if: .absent))
-                == .preconditionFailed)
+        try expectEqual(
+            group.send(self.complete(name, revision: 1, [(1, 100)], if: .absent)),
+            .preconditionFailed)
         try group.send(delete("big"))
         guard
             case .stored = try group.send(
@@ -262,23 +260,24 @@ import Wire
         let inner = try self.open(group, isImplicit: true)
         try group.send(Self.putPart(inner, 1, [chunk(1)]))
         try group.send(Self.putPart(inner, 2, [chunk(2)]))
-        #expect(try group.view.uploads(ListUploads(bucket: photos)).entries.map(\.id) == [name.id])
+        try expectEqual(
+            group.view.uploads(ListUploads(bucket: photos)).entries.map(\.id), [name.id])
         func put(into outer: UploadName, _ id: UploadID, revision: UInt64) -> PutPart {
             PutPart(
                 upload: outer, number: .min, size: 200, etag: tag("p"),
                 source: .upload(id, revision: revision, Self.table([(1, 100), (2, 100)])))
         }
-        #expect(
-            try group.send(put(into: name, inner.id, revision: 1)) == .uploadChanged(revision: 2))
-        #expect(try group.send(put(into: inner, inner.id, revision: 2)) == .refused(.malformed))
-        #expect(try group.send(put(into: name, name.id, revision: 0)) == .noSuchUpload)
+        try expectEqual(
+            group.send(put(into: name, inner.id, revision: 1)), .uploadChanged(revision: 2))
+        try expectEqual(group.send(put(into: inner, inner.id, revision: 2)), .refused(.malformed))
+        try expectEqual(group.send(put(into: name, name.id, revision: 0)), .noSuchUpload)
         try group.send(put(into: name, inner.id, revision: 2))
         try group.send(self.complete(name, revision: 1, [(1, 200)]))
         let head = unwrap(try group.view.head(key("big"), in: photos))
-        #expect(try group.chunks(of: head.manifest, in: photos) == [chunk(1), chunk(2)])
+        try expectEqual(group.chunks(of: head.manifest, in: photos), [chunk(1), chunk(2)])
         try group.send(delete("big"))
         try group.sweep()
-        #expect(try self.references(group, 2) == 0)
+        try expectEqual(self.references(group, 2), 0)
     }
 
     @Test func `an abandoned upload is aborted, and an active one isn't`()
@@ -292,9 +291,9 @@ import Wire
         try group.open(client)
         let bound = group.time + .seconds(-86_400)
         let found = try group.view.abandonedUploads(untouchedSince: bound, limit: 5)
-        #expect(found == [silent, alive])
+        expectEqual(found, [silent, alive])
         try group.send(Self.putPart(alive, 1, [chunk(2)]))
-        #expect(try group.view.abandonedUploads(untouchedSince: bound, limit: 5) == [silent])
+        try expectEqual(group.view.abandonedUploads(untouchedSince: bound, limit: 5), [silent])
         for name in found {
             let abort = AbortUpload(upload: name, untouchedSince: bound)
             #expect(
@@ -304,9 +303,9 @@ import Wire
                         : CommandResult(AbortUpload.Outcome.uploadActive)))
         }
         try group.sweep()
-        #expect(try self.references(group, 1) == 0)
-        #expect(try self.references(group, 2) == 1)
-        #expect(try group.apply(operation: AbortUpload(upload: silent)) == .noSuchUpload)
+        try expectEqual(self.references(group, 1), 0)
+        try expectEqual(self.references(group, 2), 1)
+        try expectEqual(group.apply(operation: AbortUpload(upload: silent)), .noSuchUpload)
     }
 
     @Test func `deleting a bucket aborts its uploads, which its successor doesn't see`()
@@ -315,12 +314,12 @@ import Wire
         let group = try CatalogGroup.withBucket()
         let name = try self.open(group)
         try group.send(Self.putPart(name, 1, [chunk(1)]))
-        #expect(try group.send(DeleteBucket(photos)) == .bucketDeleted)
-        #expect(try group.send(create(photos)) == .bucketCreated)
-        #expect(try group.send(Self.putPart(name, 2, [chunk(2)])) == .noSuchUpload)
+        try expectEqual(group.send(DeleteBucket(photos)), .bucketDeleted)
+        try expectEqual(group.send(create(photos)), .bucketCreated)
+        try expectEqual(group.send(Self.putPart(name, 2, [chunk(2)])), .noSuchUpload)
         #expect(try group.view.uploads(ListUploads(bucket: photos)).entries.isEmpty)
         try group.sweep()
-        #expect(try self.references(group, 1) == 0)
+        try expectEqual(self.references(group, 1), 0)
     }
 
     @Test func `uploads are listed by key and age, with common prefixes and paging`()
@@ -343,19 +342,19 @@ import Wire
                 start = next
             }
         }
-        #expect(try pages(limit: 10, delimiter: "") == [["a", "a", "b", "b/1", "b/2", "c"]])
-        #expect(try pages(limit: 10, delimiter: "/") == [["a", "a", "b", "c", "b/"]])
-        #expect(try pages(limit: 1, delimiter: "/") == [["a"], ["a"], ["b"], ["b/"], ["c"]])
+        try expectEqual(pages(limit: 10, delimiter: ""), [["a", "a", "b", "b/1", "b/2", "c"]])
+        try expectEqual(pages(limit: 10, delimiter: "/"), [["a", "a", "b", "c", "b/"]])
+        try expectEqual(pages(limit: 1, delimiter: "/"), [["a"], ["a"], ["b"], ["b/"], ["c"]])
         let behind = try group.view.uploads(
             ListUploads(bucket: photos, start: .afterKey(Array("a".utf8)), limit: 2))
-        #expect(behind.entries.map(\.key) == [key("b"), key("b/1")])
+        expectEqual(behind.entries.map(\.key), [key("b"), key("b/1")])
         let within = try group.view.uploads(
             ListUploads(bucket: photos, prefix: Array("b/".utf8), limit: 5))
-        #expect(within.entries.map(\.key) == [key("b/1"), key("b/2")])
+        expectEqual(within.entries.map(\.key), [key("b/1"), key("b/2")])
         let marker = try group.view.uploads(
             ListUploads(
                 bucket: photos, prefix: Array("b/".utf8), start: .afterKey(Array("a".utf8))))
-        #expect(marker.entries.map(\.key) == [key("b/1"), key("b/2")])
+        expectEqual(marker.entries.map(\.key), [key("b/1"), key("b/2")])
     }
 
     @Test func `a chunk is found by its fingerprint only while it is referenced`() throws {
@@ -370,24 +369,24 @@ import Wire
                     oldestSealed: neverStale,
                     deduplication: deduplication))
         }
-        #expect(
-            try group.send(put("b", Deduplication(shared: [0])))
-                == .chunkMarkedForDeletion(chunk(1).name))
-        #expect(try group.view.chunk(chunk(1).name, in: photos.slot) == nil)
+        try expectEqual(
+            group.send(put("b", Deduplication(shared: [0]))), .chunkMarkedForDeletion(chunk(1).name)
+        )
+        try expectNil(group.view.chunk(chunk(1).name, in: photos.slot))
         let entry = Deduplication.Entry(position: 0, fingerprint: fingerprint)
         try group.send(put("a", Deduplication(entries: [entry])))
-        #expect(
-            try group.view.answer(
+        try expectEqual(
+            group.view.answer(
                 AnyQuery(
                     DeduplicatedChunksQuery(
-                        [RandomOperations.fingerprints[2], fingerprint], in: photos)))
-                == .found(
-                    AnyAnswer(FoundChunks([nil, held]), to: DeduplicatedChunksQuery.self)))
+                        [RandomOperations.fingerprints[2], fingerprint], in: photos))),
+            .found(
+                AnyAnswer(FoundChunks([nil, held]), to: DeduplicatedChunksQuery.self)))
         try group.send(put("b", Deduplication(shared: [0])))
-        #expect(try self.references(group, 1) == 2)
+        try expectEqual(self.references(group, 1), 2)
         try group.send(delete("a"))
         try group.send(delete("b"))
-        #expect(try group.view.chunk(fingerprint, in: photos.slot) == nil)
+        try expectNil(group.view.chunk(fingerprint, in: photos.slot))
 
         // Nor once its last copy is lost, which counts only while a file needs it.
         try group.send(put("c", Deduplication(shared: [0])))
@@ -395,13 +394,13 @@ import Wire
         for node in held.holders {
             try group.send(ReportBadCopy(chunk: chunkKey(1), node: node))
         }
-        #expect(try group.view.chunk(fingerprint, in: photos.slot) == nil)
-        #expect(
-            try group.send(put("d", Deduplication(shared: [0])))
-                == .chunkMarkedForDeletion(chunk(1).name))
-        #expect(try group.view.repairLedger().count.chunksWithoutCopy == 1)
+        try expectNil(group.view.chunk(fingerprint, in: photos.slot))
+        try expectEqual(
+            group.send(put("d", Deduplication(shared: [0]))), .chunkMarkedForDeletion(chunk(1).name)
+        )
+        try expectEqual(group.view.repairLedger().count.chunksWithoutCopy, 1)
         try group.send(delete("c"))
-        #expect(try group.view.repairLedger().count.chunksWithoutCopy == 0)
+        try expectEqual(group.view.repairLedger().count.chunksWithoutCopy, 0)
     }
 
     @Test func `after a snapshot is restored, an earlier ID names no new upload or manifest`()
@@ -416,10 +415,9 @@ import Wire
             guard case .uploadOpened(let id) = outcome else { throw CancellationError() }
             try group.send(put("a"))
             if let earlier {
-                #expect(earlier.upload.version.position == id.version.position)
-                #expect(
-                    try group.view.upload(UploadName(bucket: photos, id: earlier.upload)) == nil)
-                #expect(try group.view.manifest(earlier.manifest, in: photos) == nil)
+                expectEqual(earlier.upload.version.position, id.version.position)
+                try expectNil(group.view.upload(UploadName(bucket: photos, id: earlier.upload)))
+                try expectNil(group.view.manifest(earlier.manifest, in: photos))
             }
             earlier = (id, unwrap(try group.view.head(key("a"), in: photos)).manifest)
         }

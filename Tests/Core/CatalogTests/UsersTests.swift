@@ -1,5 +1,6 @@
 import Catalog
 import Primitives
+import TestSupport
 import Testing
 
 @Suite struct UsersTests {
@@ -33,15 +34,14 @@ import Testing
         let world = try DriveWorld()
         let create = CreateUser(
             name: ada, isAdministrator: true, password: Self.other, wrappedKey: [1])
-        #expect(try world.send(create) == .nameTaken)
+        try expectEqual(world.send(create), .nameTaken)
         let repeated = CreateUser(
             name: ada, isAdministrator: true, password: Self.password, wrappedKey: [1, 2, 3])
-        #expect(try world.send(repeated) == .userCreated)
+        try expectEqual(world.send(repeated), .userCreated)
         let group = try CatalogGroup.withBucket()
         let taken = CreateUser(
             name: user("photos"), isAdministrator: false, password: nil, wrappedKey: [1])
-        #expect(
-            try group.send(AnyCommand(taken))?.outcome(of: CreateUser.self) == .nameTaken)
+        try expectEqual(group.send(AnyCommand(taken))?.outcome(of: CreateUser.self), .nameTaken)
     }
 
     @Test(arguments: [
@@ -49,31 +49,31 @@ import Testing
         String(repeating: "a", count: 41),
     ])
     func `a user name must be valid in paths and host names`(text: String) {
-        #expect(UserName(text) == nil)
+        expectNil(UserName(text))
     }
 
     @Test func `a session can expire, be revoked, or be suspended with its user`() throws {
         let world = try DriveWorld()
         for number in 1...3 as ClosedRange<UInt8> {
-            #expect(
-                try world.group.apply(
-                    operation: Self.signIn(number, seconds: number == 1 ? 5 : 3_600))
-                    == .init(CreateUserSession.Outcome.signedIn))
+            try expectEqual(
+                world.group.apply(
+                    operation: Self.signIn(number, seconds: number == 1 ? 5 : 3_600)),
+                .init(CreateUserSession.Outcome.signedIn))
         }
         #expect(try self.isSignedIn(1, world))
         world.group.pass(.seconds(5))
         try world.expireRows()
         #expect(try !self.isSignedIn(1, world) && self.isSignedIn(2, world))
-        #expect(try world.send(RevokeUserSession(Self.token(2), of: ada)) == .sessionRevoked)
-        #expect(try world.send(RevokeUserSession(Self.token(2), of: ada)) == .noSuchSession)
+        try expectEqual(world.send(RevokeUserSession(Self.token(2), of: ada)), .sessionRevoked)
+        try expectEqual(world.send(RevokeUserSession(Self.token(2), of: ada)), .noSuchSession)
         #expect(try !self.isSignedIn(2, world) && self.isSignedIn(3, world))
-        #expect(try world.send(Self.disable(true)) == .userChanged)
+        try expectEqual(world.send(Self.disable(true)), .userChanged)
         #expect(try !self.isSignedIn(3, world))
-        #expect(
-            try world.group.apply(operation: Self.signIn(4))
-                == .init(CreateUserSession.Outcome.signInRefused))
+        try expectEqual(
+            world.group.apply(operation: Self.signIn(4)),
+            .init(CreateUserSession.Outcome.signInRefused))
         // Enabling restores the suspended session, and not the revoked one.
-        #expect(try world.send(Self.disable(false)) == .userChanged)
+        try expectEqual(world.send(Self.disable(false)), .userChanged)
         #expect(try !self.isSignedIn(2, world) && self.isSignedIn(3, world))
     }
 
@@ -83,12 +83,12 @@ import Testing
         let touch = TouchUserSession(Self.token(1), of: ada)
         for _ in 1...3 {
             world.group.pass(.seconds(3_000))
-            #expect(try world.send(touch) == .sessionTouched)
+            try expectEqual(world.send(touch), .sessionTouched)
             try world.expireRows()
             #expect(try self.isSignedIn(1, world))
         }
         world.group.pass(.seconds(3_600))
-        #expect(try world.send(touch) == .noSuchSession)
+        try expectEqual(world.send(touch), .noSuchSession)
         #expect(try !self.isSignedIn(1, world))
     }
 
@@ -100,32 +100,32 @@ import Testing
             password: Self.password.sha256)
         again.options.purpose = .reauthentication
         world.group.pass(.seconds(900))
-        #expect(try world.send(again) == .signedIn)
+        try expectEqual(world.send(again), .signedIn)
         let session = try #require(try world.query(UserSessionsQuery(of: ada)).found?.first)
         #expect(session.label == "laptop" && session.expires == session.created + .seconds(3_600))
         #expect(session.isRecentlyAuthenticated(at: session.created + .seconds(1_400)))
-        #expect(try world.send(RevokeUserSession(Self.token(1), of: ada)) == .sessionRevoked)
-        #expect(try world.send(again) == .signInRefused)
+        try expectEqual(world.send(RevokeUserSession(Self.token(1), of: ada)), .sessionRevoked)
+        try expectEqual(world.send(again), .signInRefused)
     }
 
     @Test func `a new password revokes all sessions and invalidates the old password`() throws {
         let world = try DriveWorld()
         try world.group.apply(operation: Self.signIn(1))
-        #expect(try world.send(SetPassword(Self.other, of: ada)) == .passwordSet)
+        try expectEqual(world.send(SetPassword(Self.other, of: ada)), .passwordSet)
         #expect(try !self.isSignedIn(1, world))
-        #expect(
-            try world.group.apply(operation: Self.signIn(2))
-                == .init(CreateUserSession.Outcome.signInRefused))
+        try expectEqual(
+            world.group.apply(operation: Self.signIn(2)),
+            .init(CreateUserSession.Outcome.signInRefused))
     }
 
     @Test func `edges never receive the password verifier`() throws {
         let world = try DriveWorld()
         let user = unwrap(try world.query(UserQuery(ada)).found)
-        #expect(user.password == Self.password)
-        #expect(
-            UserQuery.withoutSecrets(user).password
-                == PasswordRecord(
-                    salt: [1, 2], costBits: 4, sha256: Array(repeating: 0, count: 32)))
+        expectEqual(user.password, Self.password)
+        expectEqual(
+            UserQuery.withoutSecrets(user).password,
+            PasswordRecord(
+                salt: [1, 2], costBits: 4, sha256: Array(repeating: 0, count: 32)))
     }
 
     @Test func `an invitation revokes the old password and can be used once`()
@@ -134,11 +134,11 @@ import Testing
         let world = try DriveWorld()
         try world.group.apply(operation: Self.signIn(1))
         let invite = InviteUser(ada, token: Self.token(5), lifetimeSeconds: 60)
-        #expect(try world.send(invite) == .userInvited)
+        try expectEqual(world.send(invite), .userInvited)
         #expect(try !self.isSignedIn(1, world))
-        #expect(
-            try world.group.apply(operation: Self.signIn(2))
-                == .init(CreateUserSession.Outcome.signInRefused))
+        try expectEqual(
+            world.group.apply(operation: Self.signIn(2)),
+            .init(CreateUserSession.Outcome.signInRefused))
         func accept(_ token: UInt8, _ password: PasswordRecord) throws -> CommandResult? {
             try world.group.apply(
                 operation: AnyCommand(
@@ -148,47 +148,48 @@ import Testing
             CommandResult(AcceptInvitation.Outcome.passwordSet),
             CommandResult(AcceptInvitation.Outcome.invitationExpired)
         )
-        #expect(try accept(6, Self.password) == expired)
-        #expect(try accept(5, Self.password) == set)
+        try expectEqual(accept(6, Self.password), expired)
+        try expectEqual(accept(5, Self.password), set)
         // A retry succeeds, but a different password is refused.
-        #expect(try accept(5, Self.password) == set)
-        #expect(try accept(5, Self.other) == expired)
+        try expectEqual(accept(5, Self.password), set)
+        try expectEqual(accept(5, Self.other), expired)
         try world.group.apply(operation: Self.signIn(3))
         #expect(try self.isSignedIn(3, world))
 
-        #expect(try world.send(invite) == .userInvited)
+        try expectEqual(world.send(invite), .userInvited)
         world.group.pass(.seconds(60))
-        #expect(try accept(5, Self.other) == expired)
+        try expectEqual(accept(5, Self.other), expired)
     }
 
     @Test func `removing a user transfers or deletes their drive`() throws {
         let world = try DriveWorld()
         let file = try world.change(world.put(path("a/b"), createsParents: true)).item
         let bob = user("bob")
-        #expect(try world.send(RemoveUser(ada, newOwner: bob)) == .userRemoved)
-        #expect(try world.item(path("a/b")) == nil)
+        try expectEqual(world.send(RemoveUser(ada, newOwner: bob)), .userRemoved)
+        try expectNil(world.item(path("a/b")))
         let found = try world.query(ItemQuery(path("a/b"), in: world.drive, for: bob)).found
         #expect(found?.item == file && found?.role == .manager)
-        #expect(try world.group.view.shareNotices(limit: 9).map(\.recipient) == [bob])
+        try expectEqual(world.group.view.shareNotices(limit: 9).map(\.recipient), [bob])
         // A second removal leaves the new owner's drive alone.
-        #expect(try world.send(RemoveUser(ada, newOwner: nil)) == .userRemoved)
+        try expectEqual(world.send(RemoveUser(ada, newOwner: nil)), .userRemoved)
         // The new owner is removed too.
         let eve = user("eve")
-        #expect(try world.send(TransferDrive(world.drive, from: bob, to: eve)) == .driveTransferred)
-        #expect(try world.query(ItemQuery(path("a/b"), in: world.drive, for: bob)) == .absent)
+        try expectEqual(
+            world.send(TransferDrive(world.drive, from: bob, to: eve)), .driveTransferred)
+        try expectEqual(world.query(ItemQuery(path("a/b"), in: world.drive, for: bob)), .absent)
         #expect(try world.query(ItemQuery(path("a/b"), in: world.drive, for: eve)).found != nil)
         // The name is never reused.
         let create = CreateUser(
             name: ada, isAdministrator: false, password: Self.password, wrappedKey: [9])
-        #expect(try world.send(create) == .nameTaken)
+        try expectEqual(world.send(create), .nameTaken)
 
         let other = try DriveWorld()
         for number in 0..<300 {
             try other.change(other.put(path("a/\(number)"), createsParents: true))
         }
-        #expect(try other.send(RemoveUser(ada, newOwner: nil)) == .userRemoved)
-        #expect(try other.item(path("")) == nil)
+        try expectEqual(other.send(RemoveUser(ada, newOwner: nil)), .userRemoved)
+        try expectNil(other.item(path("")))
         try other.expireRows()
-        #expect(try other.group.manifestCount(of: other.drive) == 0)
+        try expectEqual(other.group.manifestCount(of: other.drive), 0)
     }
 }

@@ -2,15 +2,15 @@ import Catalog
 import CatalogSupport
 import OrderedStorage
 import Primitives
+import TestSupport
 import Testing
 
 @Suite struct VersionTests {
     /// Returns a group whose bucket has versioning enabled.
     private static func keeping() throws -> CatalogGroup {
         let group = try CatalogGroup.withBucket()
-        #expect(
-            try group.send(ConfigureBucket(photos, .versioning(isEnabled: true)))
-                == .bucketConfigured)
+        try expectEqual(
+            group.send(ConfigureBucket(photos, .versioning(isEnabled: true))), .bucketConfigured)
         return group
     }
 
@@ -41,10 +41,10 @@ import Testing
 
     @Test func `a bucket is unversioned by default`() throws {
         let group = try CatalogGroup.withBucket()
-        #expect(try Self.name(group.send(put("a", tag: "t1"))) == .null)
-        #expect(try Self.name(group.send(put("a", tag: "t2"))) == .null)
-        #expect(try Self.listed(group).map(\.tag) == [tag("t2")])
-        #expect(try group.send(delete("a")) == .objectDeleted(existed: true))
+        try expectEqual(Self.name(group.send(put("a", tag: "t1"))), .null)
+        try expectEqual(Self.name(group.send(put("a", tag: "t2"))), .null)
+        try expectEqual(Self.listed(group).map(\.tag), [tag("t2")])
+        try expectEqual(group.send(delete("a")), .objectDeleted(existed: true))
         #expect(try Self.listed(group).isEmpty)
     }
 
@@ -54,8 +54,8 @@ import Testing
         try group.send(ConfigureBucket(photos, .versioning(isEnabled: true)))
         let second = try Self.name(group.send(put("a", tag: "t2")))
         #expect(second != .null)
-        #expect(try Self.listed(group).map(\.name) == [second, .null])
-        #expect(try group.view.version(.null, of: key("a"), in: photos)?.created == group.time)
+        try expectEqual(Self.listed(group).map(\.name), [second, .null])
+        try expectEqual(group.view.version(.null, of: key("a"), in: photos)?.created, group.time)
     }
 
     @Test func `a suspended bucket keeps one null version and all numbered ones`()
@@ -65,29 +65,29 @@ import Testing
         let first = try Self.name(group.send(put("a", tag: "t1")))
         try group.send(ConfigureBucket(photos, .versioning(isEnabled: false)))
         for name in ["t2", "t3"] { try group.send(put("a", tag: name)) }
-        #expect(try Self.listed(group).map(\.tag) == [tag("t3"), tag("t1")])
+        try expectEqual(Self.listed(group).map(\.tag), [tag("t3"), tag("t1")])
         // The delete marker is the null version now.
         let deleted = try group.send(delete("a"))?.read(as: DeleteObject.Outcome.self)
         guard case .objectHidden(let marker) = deleted else {
             Issue.record("nothing was hidden")
             return
         }
-        #expect(VersionName(of: marker) == .null)
-        #expect(try Self.listed(group).map(\.tag) == [nil, tag("t1")])
-        #expect(try group.send(Self.remove("a", .null)) == .versionDeleted(wasMarker: true))
-        #expect(try group.view.head(key("a"), in: photos)?.etag == tag("t1"))
-        #expect(try Self.listed(group).map(\.name) == [first])
+        expectEqual(VersionName(of: marker), .null)
+        try expectEqual(Self.listed(group).map(\.tag), [nil, tag("t1")])
+        try expectEqual(group.send(Self.remove("a", .null)), .versionDeleted(wasMarker: true))
+        try expectEqual(group.view.head(key("a"), in: photos)?.etag, tag("t1"))
+        try expectEqual(Self.listed(group).map(\.name), [first])
     }
 
     @Test func `deleting the current version restores the previous one`() throws {
         let group = try Self.keeping()
         let names = try (1...3).map { try Self.name(group.send(put("a", tag: "t\($0)"))) }
-        #expect(try group.send(Self.remove("a", names[1])) == .versionDeleted(wasMarker: false))
-        #expect(try group.view.head(key("a"), in: photos)?.etag == tag("t3"))
+        try expectEqual(group.send(Self.remove("a", names[1])), .versionDeleted(wasMarker: false))
+        try expectEqual(group.view.head(key("a"), in: photos)?.etag, tag("t3"))
         let applied = try group.apply([group.command(Self.remove("a", names[2]))])
-        #expect(applied.invalidations == [.object(photos, key("a"))])
-        #expect(try group.view.head(key("a"), in: photos)?.etag == tag("t1"))
-        #expect(try Self.listed(group).map(\.name) == [names[0]])
+        expectEqual(applied.invalidations, [.object(photos, key("a"))])
+        try expectEqual(group.view.head(key("a"), in: photos)?.etag, tag("t1"))
+        try expectEqual(Self.listed(group).map(\.name), [names[0]])
     }
 
     @Test func `a bucket is empty only once all versions and delete markers are gone`() throws {
@@ -98,11 +98,11 @@ import Testing
             Issue.record("nothing was hidden")
             return
         }
-        #expect(try group.send(DeleteBucket(photos)) == .bucketNotEmpty)
+        try expectEqual(group.send(DeleteBucket(photos)), .bucketNotEmpty)
         try group.send(Self.remove("a", name))
-        #expect(try group.send(DeleteBucket(photos)) == .bucketNotEmpty)
+        try expectEqual(group.send(DeleteBucket(photos)), .bucketNotEmpty)
         try group.send(Self.remove("a", VersionName(of: marker)))
-        #expect(try group.send(DeleteBucket(photos)) == .bucketDeleted)
+        try expectEqual(group.send(DeleteBucket(photos)), .bucketDeleted)
     }
 
     @Test func `the null version can't be addressed by its number`() throws {
@@ -111,12 +111,10 @@ import Testing
         let id = unwrap(try group.view.head(key("a"), in: photos)).version
         try group.send(ConfigureBucket(photos, .versioning(isEnabled: true)))
         try group.send(put("a"))
-        #expect(
-            try group.view.version(.number(id.numbered), of: key("a"), in: photos) == nil)
-        #expect(
-            try group.send(Self.remove("a", .number(id.numbered)))
-                == .versionDeleted(wasMarker: false))
-        #expect(try Self.listed(group).count == 2)
+        try expectNil(group.view.version(.number(id.numbered), of: key("a"), in: photos))
+        try expectEqual(
+            group.send(Self.remove("a", .number(id.numbered))), .versionDeleted(wasMarker: false))
+        try expectEqual(Self.listed(group).count, 2)
     }
 
     @Test func `deleting each page while listing visits every version once`() throws {
@@ -142,9 +140,9 @@ import Testing
                 guard let next = page.next else { break }
                 start = next
             }
-            #expect(met == expected, "pages of \(limit)")
+            expectEqual(met, expected, "pages of \(limit)")
             #expect(try Self.listed(group).isEmpty)
-            #expect(try group.send(DeleteBucket(photos)) == .bucketDeleted)
+            try expectEqual(group.send(DeleteBucket(photos)), .bucketDeleted)
         }
     }
 }

@@ -4,6 +4,7 @@ import Formats
 import OrderedStorage
 import Primitives
 import Synchronization
+import TestSupport
 import Testing
 import Wire
 
@@ -55,7 +56,7 @@ import Wire
 
     private func watch(by user: UserName = ada) throws {
         let folder = unwrap(try self.world.item(path("top/watched"))).number
-        #expect(try self.world.send(Self.create(7, on: folder, by: user)) == .webhookCreated)
+        try expectEqual(self.world.send(Self.create(7, on: folder, by: user)), .webhookCreated)
     }
 
     private func webhook() throws -> Webhook? { try self.world.query(WebhookQuery(Self.id)).found }
@@ -106,29 +107,29 @@ import Wire
         #expect(try AdvanceWebhook.due(after: nil, limit: 9, in: self.world.group.view).isEmpty)
         try self.put("top/watched/d/e", "top/watched/d/e")
         try self.delete("top/watched/old")
-        #expect(try self.drain() == ["+d", "+d/e", "-old"])
+        try expectEqual(self.drain(), ["+d", "+d/e", "-old"])
         try self.move("top/watched/d/e", "top/watched/f")
-        #expect(try self.drain() == ["+f"])
+        try expectEqual(self.drain(), ["+f"])
     }
 
     @Test func `a folder arrives with its contents, and leaves as one item`() throws {
         try self.delete("top/other/a/hidden")
         try self.watch()
         try self.move("top/other/a", "top/watched/a")
-        #expect(try self.drain() == ["+a", "+a/b"])
+        try expectEqual(self.drain(), ["+a", "+a/b"])
         try self.move("top/watched/a", "top/other/a")
-        #expect(try self.drain() == ["-a"])
+        try expectEqual(self.drain(), ["-a"])
     }
 
     @Test(arguments: ["top", "top/watched"])
     func `the folder itself is followed into the trash and back`(name: String) throws {
         try self.watch()
         let deleted = try self.delete(name)
-        #expect(try self.drain() == ["-"])
+        try expectEqual(self.drain(), ["-"])
         try self.world.change(self.world.move(ItemPath(from: deleted), to: path(name)))
-        #expect(try self.drain() == ["+", "+old"])
+        try expectEqual(self.drain(), ["+", "+old"])
         try self.move("top/watched", "top/renamed")
-        #expect(try self.drain() == ["+"])
+        try expectEqual(self.drain(), ["+"])
         try self.world.send(RemoveUser(ada, newOwner: nil))
         #expect(try self.drain() == [] && self.webhook() == nil)
     }
@@ -150,7 +151,7 @@ import Wire
         try self.put("top/watched/a")
         let first = try self.next()
         try self.delete("top/watched/a")
-        #expect(try self.next() == first)
+        try expectEqual(self.next(), first)
         try self.record(first, 200)
         let second = unwrap(try self.next())
         // A deposed leader reports late.
@@ -163,7 +164,7 @@ import Wire
         try self.watch(by: self.bob)
         try self.delete("top/other/a/hidden")
         try self.move("top/other/a", "top/watched/a")
-        #expect(try self.drain() == ["+a", "+a/b"])
+        try expectEqual(self.drain(), ["+a", "+a/b"])
     }
 
     @Test(arguments: [200, 410, 500] as [UInt16], [nil, DriveRole.uploader])
@@ -174,7 +175,7 @@ import Wire
         try self.watch(by: self.bob)
         try self.put("top/watched/a")
         try self.record(self.next(), status)
-        #expect(try self.next() == nil)
+        try expectNil(self.next())
         try self.share(role)
         #expect(try self.next() == nil && self.webhook() == nil)
     }
@@ -193,7 +194,7 @@ import Wire
             try self.pass(seconds: seconds - 1)
             try self.put("top/watched/\(seconds)/file")
             try self.move("top/watched/\(seconds)", "top/other/\(seconds)")
-            #expect(try self.next() == nil)
+            try expectNil(self.next())
             try self.pass(seconds: 1)
         }
         #expect(try self.drain().contains("+a") && self.webhook()?.failures == 0)
@@ -204,7 +205,7 @@ import Wire
         try self.watch()
         try self.put("top/watched/a")
         for _ in 0..<4 {
-            #expect(try self.webhook()?.disabled == nil)
+            try expectNil(self.webhook()?.disabled)
             if let message = try self.next(isSuspended: isSuspended) {
                 #expect(!isSuspended)
                 try self.record(message, nil)
@@ -214,9 +215,9 @@ import Wire
         try self.put("top/watched/b")
         #expect(try self.next() == nil && self.webhook()?.disabled == .tooFarBehind)
         let queued = try self.world.group.view.queuedNotifications(limit: 9)
-        #expect(queued.map { "\($0.kind) \($0.name)" } == ["webhookDisabled example.com:8443"])
+        expectEqual(queued.map { "\($0.kind) \($0.name)" }, ["webhookDisabled example.com:8443"])
         try self.world.send(ChangeWebhook(.enable, Self.id, of: ada))
-        #expect(try self.drain() == ["+a", "+b"])
+        try expectEqual(self.drain(), ["+a", "+b"])
     }
 
     @Test func `a clock that jumps ahead disables nothing`() throws {
@@ -225,7 +226,7 @@ import Wire
         try self.record(self.next(), 500)
         self.world.group.jump(.seconds(365 * 86_400))
         try self.pass(seconds: 10)
-        #expect(try self.drain() == ["+a"])
+        try expectEqual(self.drain(), ["+a"])
     }
 
     @Test func `others can't take all of a drive's webhooks`() throws {
@@ -241,8 +242,8 @@ import Wire
                 SetGrant(.editor, to: guest, on: path(""), in: ada.drive, by: ada))
             counts.append(try fill(as: guest, from: UInt64(index) * 100))
         }
-        #expect(try counts + [fill(as: ada, from: 0)] == [10, 10, 10, 0, 10])
-        #expect(try self.world.send(Self.create(99, on: .root, by: self.bob)) == .noSuchFolder)
+        try expectEqual(counts + [fill(as: ada, from: 0)], [10, 10, 10, 0, 10])
+        try expectEqual(self.world.send(Self.create(99, on: .root, by: self.bob)), .noSuchFolder)
     }
 
     @Test func `the secret is rewrapped, and no query returns it`() throws {
@@ -254,13 +255,13 @@ import Wire
             CreateWebhook(Self.id, on: .root, by: ada, epoch: 0, url: "", wrappedSecret: old))
         try self.world.send(SetWrappingKey(generation: 1, key: key, former: [MasterKeyTests.old]))
         let found = try self.world.group.view.secrets(notUnder: key, from: nil, rows: 99)
-        #expect(found.items == [StoredSecret(place: .webhook(Self.id), envelope: old)])
+        expectEqual(found.items, [StoredSecret(place: .webhook(Self.id), envelope: old)])
         try self.world.send(
             RewrapSecrets([RewrappedSecret(place: .webhook(Self.id), old: old, new: new)]))
-        #expect(try self.webhook()?.wrappedSecret == new)
+        try expectEqual(self.webhook()?.wrappedSecret, new)
         for query in Self.queries {
             let answer = try self.world.group.view.answer(AnyQuery(query))
-            #expect(answer.encoded.count - answer.withoutSecrets.encoded.count == new.count)
+            expectEqual(answer.encoded.count - answer.withoutSecrets.encoded.count, new.count)
         }
     }
 
@@ -301,11 +302,11 @@ import Wire
 
     @Test func `a write costs nothing more without a webhook, and one scan beside one`() throws {
         let plain = try self.cost(of: "top/other/new")
-        #expect(plain[1] == 0)
+        expectEqual(plain[1], 0)
         try self.watch()
-        #expect(try self.cost(of: "top/other/new") == [plain[0] + 1, 1, plain[2]])
+        try expectEqual(self.cost(of: "top/other/new"), [plain[0] + 1, 1, plain[2]])
         try self.world.send(ChangeWebhook(.delete, Self.id, of: ada))
-        #expect(try self.cost(of: "top/other/new") == plain)
+        try expectEqual(self.cost(of: "top/other/new"), plain)
     }
 
     @Test func `one command reads a bounded number of changes, even if they add nothing`() throws {
@@ -314,6 +315,6 @@ import Wire
             try self.move("top/watched/old", "top/watched/new")
             try self.move("top/watched/new", "top/watched/old")
         }
-        #expect(try self.drain() == ["+old", "+old"])
+        try expectEqual(self.drain(), ["+old", "+old"])
     }
 }

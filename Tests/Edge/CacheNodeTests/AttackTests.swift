@@ -11,6 +11,7 @@ import Primitives
 import SimulatedAPI
 import SimulatedRuntime
 import Simulation
+import TestSupport
 import Testing
 import Wire
 

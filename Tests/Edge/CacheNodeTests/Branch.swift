@@ -8,6 +8,7 @@ import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Telemetry
+import TestSupport
 import Testing
 
 /// A branch office: a cache node in front of a three-node cluster with the users `ada` and `ben`.

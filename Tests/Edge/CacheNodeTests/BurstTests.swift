@@ -9,6 +9,7 @@ import Primitives
 import SimulatedAPI
 import SimulatedRuntime
 import Simulation
+import TestSupport
 import Testing
 
 /// Many misses at once, at a cache node 80 ms from the cluster.

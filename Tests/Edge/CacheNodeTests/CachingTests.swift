@@ -8,6 +8,7 @@ import Primitives
 import SimulatedAPI
 import SimulatedRuntime
 import Simulation
+import TestSupport
 import Testing
 
 /// What a cache node serves without the cluster, and what it must fetch.

@@ -10,6 +10,7 @@ import Signing
 import SimulatedAPI
 import SimulatedRuntime
 import Simulation
+import TestSupport
 import Testing
 
 /// Requests that need a session or an access key.

@@ -5,6 +5,7 @@ import Primitives
 import Signing
 import SimulatedAPI
 import Simulation
+import TestSupport
 import Testing
 
 @Suite struct LinkCachingTests {

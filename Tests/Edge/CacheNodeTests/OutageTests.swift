@@ -7,6 +7,7 @@ import Primitives
 import SimulatedAPI
 import SimulatedRuntime
 import Simulation
+import TestSupport
 import Testing
 
 /// What a cache node does when it lacks the cluster, or space on its disk.

@@ -7,6 +7,7 @@ import Signing
 import SimulatedAPI
 import SimulatedRuntime
 import Simulation
+import TestSupport
 import Testing
 
 @Suite struct RequestFilterTests {

@@ -1,6 +1,7 @@
 import Gateway
 import HTTPSyntax
 import SimulatedAPI
+import TestSupport
 import Testing
 
 private let signature = "hf-signature=" + String(repeating: "s", count: 86)

@@ -8,6 +8,7 @@ import Signing
 import SimulatedAPI
 import SimulatedRuntime
 import Simulation
+import TestSupport
 import Testing
 
 @Suite struct ProxyTests {

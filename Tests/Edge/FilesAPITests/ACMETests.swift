@@ -13,6 +13,7 @@ import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Synchronization
+import TestSupport
 import Testing
 
 /// A cluster and its CA.
@@ -57,7 +58,7 @@ private struct Site {
             return chains.count >= number && !self.served.isEmpty
                 && self.served.allSatisfy { $0?.certificatePEM == chains.last }
         }
-        #expect(self.ca.current.issued == number)
+        expectEqual(self.ca.current.issued, number)
         return try #require(self.served[0])
     }
 
@@ -108,15 +109,15 @@ private func days(_ count: Int) -> Duration { .seconds(count * 86_400) }
             site.ca.state.withLock { $0.badNonces = 3 }
             try await site.configure(["host": "Files.Example.org"])
             let pair = try await site.awaitCertificate(1)
-            #expect(site.served == [pair, pair, pair])
+            expectEqual(site.served, [pair, pair, pair])
             _ = try TLSChannelSecurity.https(certificate: pair)
 
             try await site.testbed.restartEveryNode()
             try await site.configure(["host": ""])
             try await site.testbed.wait("it is off") { _ in site.served == [nil, nil, nil] }
             try await site.configure(["contact": "ada@example.org"])
-            #expect(try await site.awaitCertificate(1) == pair)
-            #expect(site.ca.current.orders.count == 1)
+            try await expectEqual(site.awaitCertificate(1), pair)
+            expectEqual(site.ca.current.orders.count, 1)
         }
     }
 
@@ -155,12 +156,12 @@ private func days(_ count: Int) -> Duration { .seconds(count * 86_400) }
             try await site.pass(days(365), forCA: false)
             try await site.pass(days(-365), forCA: false)
             try await site.pass(days(59))
-            #expect(site.ca.current.orders.count == 1)
+            expectEqual(site.ca.current.orders.count, 1)
 
             try await site.configure(["contact": "ada@example.org"])
             try await site.pass(days(1))
             #expect(try await site.awaitCertificate(2).keyPEM != first.keyPEM)
-            #expect(site.ca.current.accounts.map(\.contact) == [["mailto:ada@example.org"]])
+            expectEqual(site.ca.current.accounts.map(\.contact), [["mailto:ada@example.org"]])
 
             // Now the cluster's clock is behind, and notices nothing.
             site.ca.machine.jumpWallClock(by: days(61))
@@ -176,7 +177,7 @@ private func days(_ count: Int) -> Duration { .seconds(count * 86_400) }
             site.ca.state.withLock { $0.validated = [] }
             try await site.pass(days(61))
             try await site.awaitProblem("The CA reports connection: Timeout during connect[2J")
-            #expect(site.served == [first])
+            expectEqual(site.served, [first])
 
             try await site.testbed.restartEveryNode()
             var failures: [Int] = []
@@ -184,7 +185,7 @@ private func days(_ count: Int) -> Duration { .seconds(count * 86_400) }
                 try await site.pass(.seconds(minutes * 60))
                 failures.append(site.ca.current.failedValidations)
             }
-            #expect(failures == [1, 2, 2, 3, 3, 4, 4])
+            expectEqual(failures, [1, 2, 2, 3, 3, 4, 4])
 
             // Any change of the settings tries again at once.
             site.ca.state.withLock { $0.validated = nil }
@@ -240,7 +241,7 @@ private func days(_ count: Int) -> Duration { .seconds(count * 86_400) }
             try await site.pass(.seconds(120))
             try await site.pass(.seconds(480))
             try await site.awaitCertificate(2)
-            #expect(site.ca.current.accounts.count == 2)
+            expectEqual(site.ca.current.accounts.count, 2)
         }
     }
 
@@ -264,14 +265,14 @@ private func days(_ count: Int) -> Duration { .seconds(count * 86_400) }
             try await testbed.wait("all join") { $0.cluster.running.count == 4 }
             try await site.configure()
             var keys = [try await site.awaitCertificate(1).keyPEM]
-            #expect(try await site.state(on: edge).wrappedKeys == [])
+            try await expectEqual(site.state(on: edge).wrappedKeys, [])
             for machine in [store, edge, meta] {
                 let cluster = try #require(testbed.cluster.node(on: machine)?.cluster)
                 let key = await testbed.cluster.run(on: machine) {
                     let deadline = cluster.loop.now + .seconds(1)
                     return try? await cluster.acmeCertificate(deadline: deadline).keyPEM
                 }
-                #expect(key == .some(machine === edge ? keys[0] : nil))
+                expectEqual(key, .some(machine === edge ? keys[0] : nil))
             }
 
             for (machine, number) in [(store, 1), (edge, 2), (meta, 3)] {
@@ -283,7 +284,7 @@ private func days(_ count: Int) -> Duration { .seconds(count * 86_400) }
                 let accounts = site.ca.current.accounts.map(\.isDeactivated)
                 #expect(accounts == (machine === meta ? [true, false] : [false]))
             }
-            #expect(Set(keys).count == 3)
+            expectEqual(Set(keys).count, 3)
         }
     }
 
@@ -299,19 +300,19 @@ private func days(_ count: Int) -> Duration { .seconds(count * 86_400) }
             for _ in 0..<10 where await keys.report().system.retired.isEmpty {
                 try await site.pass(.zero)
             }
-            #expect(await keys.report().system.retired == [old.id])
+            await expectEqual(keys.report().system.retired, [old.id])
             await keys.hold(MasterKeyRing(new))
-            #expect(keys.ring.ids == [new.id])
+            expectEqual(keys.ring.ids, [new.id])
             try await site.configure(["contact": "ada@example.org"])
             try await site.pass(days(61))
             #expect(try await site.awaitCertificate(2) != pair)
-            #expect(site.ca.current.accounts.count == 1)
+            expectEqual(site.ca.current.accounts.count, 1)
         }
     }
 
     @Test func `plain HTTP for the name is redirected once there is a certificate`() throws {
         try Site.run { site in
-            #expect(try await site.get("/ui/").status == .ok)
+            try await expectEqual(site.get("/ui/").status, .ok)
             try await site.configure()
             try await site.awaitCertificate(1)
             let port = try site.testbed.node(0).identity.configuration.https.port
@@ -326,7 +327,7 @@ private func days(_ count: Int) -> Duration { .seconds(count * 86_400) }
             ]
             for (target, host, headers, location) in cases {
                 let response = try await site.get(target, host: host, headers)
-                #expect(response.headers.text("location") == location, "\(host) \(target)")
+                expectEqual(response.headers.text("location"), location, "\(host) \(target)")
             }
             // No token is reflected, and a finished challenge is gone.
             for token in ["token-0", "other", ""] {
@@ -353,7 +354,7 @@ private func days(_ count: Int) -> Duration { .seconds(count * 86_400) }
             cache.machine.restart()
             cache.start()
             try await site.pass(.zero)
-            #expect(cache.process?.publicCertificate.pair == own)
+            expectEqual(cache.process?.publicCertificate.pair, own)
             #expect(site.ca.current.issued == 2 && site.problem == nil)
         }
     }
@@ -366,7 +367,7 @@ private func days(_ count: Int) -> Duration { .seconds(count * 86_400) }
                 guard case .array(let findings) = result["findings"] else { return "no findings" }
                 return findings.filter { $0["ok"] != true }.compactMap { $0["text"]?.text }.joined()
             }
-            #expect(try await problems() == "Set a host name first")
+            try await expectEqual(problems(), "Set a host name first")
             try await site.configure()
             try await site.awaitCertificate(1)
             #expect(try await problems().contains("Couldn't resolve files.example.org"))
@@ -378,7 +379,7 @@ private func days(_ count: Int) -> Duration { .seconds(count * 86_400) }
             let router = try await testbed.serve("http://" + Site.host) {
                 .init(200, try await site.get(String(decoding: $0.head.path, as: UTF8.self)).text)
             }
-            #expect(try await problems() == "")
+            try await expectEqual(problems(), "")
             // A stale second address fails the CA's validation too.
             other.machine.crash()
             testbed.simulator.network.names[Site.host] = [router.machine.host, other.machine.host]
@@ -387,7 +388,7 @@ private func days(_ count: Int) -> Duration { .seconds(count * 86_400) }
             #expect(try await problems().contains("not an ACME directory"))
             testbed.simulator.network.isolate(site.ca.machine)
             #expect(try await problems().contains("The CA is unreachable"))
-            #expect(site.ca.current.orders.count == 1)
+            expectEqual(site.ca.current.orders.count, 1)
         }
     }
 
@@ -399,6 +400,6 @@ private func days(_ count: Int) -> Duration { .seconds(count * 86_400) }
         ("directory", "http://ca.example.com/", false),
     ])
     func `the settings refuse what no CA accepts`(field: String, value: String, isValid: Bool) {
-        #expect((ConfigSection.acme.problem(with: [field: value]) == nil) == isValid)
+        expectEqual((ConfigSection.acme.problem(with: [field: value]) == nil), isValid)
     }
 }

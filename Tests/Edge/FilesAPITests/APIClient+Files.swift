@@ -2,6 +2,7 @@ import Cryptography
 import Formats
 import Primitives
 import SimulatedAPI
+import TestSupport
 import Testing
 
 /// Steps that many tests take to prepare what they check.

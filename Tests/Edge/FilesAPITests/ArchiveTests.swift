@@ -1,5 +1,6 @@
 import Formats
 import SimulatedAPI
+import TestSupport
 import Testing
 
 /// `Tests/EndToEnd/files/test_archives.py` checks the formats against real archivers.

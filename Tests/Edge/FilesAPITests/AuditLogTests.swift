@@ -2,6 +2,7 @@ import Formats
 import SimulatedAPI
 import SimulatedRuntime
 import Simulation
+import TestSupport
 import Testing
 
 @Suite struct AuditLogTests {

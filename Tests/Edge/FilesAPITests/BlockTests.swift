@@ -3,6 +3,7 @@ import Delta
 import Formats
 import Primitives
 import SimulatedAPI
+import TestSupport
 import Testing
 
 /// Block hashes, and uploads that send only what has changed.

@@ -2,6 +2,7 @@ import Formats
 import HTTPSyntax
 import SimulatedAPI
 import Simulation
+import TestSupport
 import Testing
 
 /// Policies, ACLs and locks between two users and a stranger, at edges and cache nodes.

@@ -46,7 +46,7 @@ import Testing
             let first = try office.status
             #expect(first.missBytes >= content.count)
             expectTrue(try await office.get("a", into: "/b") == content)
-            #expect(try office.status.missBytes == first.missBytes)
+            try expectEqual(office.status.missBytes, first.missBytes)
             #expect(try office.status.memory.hitBytes - first.memory.hitBytes >= content.count)
         }
     }
@@ -76,7 +76,7 @@ import Testing
             let impostor = try await office.replaceCache(with: .garbage)
             expectTrue(try await office.get("large", into: "/a") == Self.large)
             expectTrue(try await office.fetch("small") == [Self.small])
-            #expect(impostor.requests.withLock { $0 } == [])
+            expectEqual(impostor.requests.withLock { $0 }, [])
         }
     }
 
@@ -91,7 +91,7 @@ import Testing
             #expect(!requests.isEmpty)
             #expect(!requests.contains { $0.contains(office.user.token) })
             expectTrue(try await office.get("large", into: "/b") == Self.large)
-            #expect(impostor.requests.withLock { $0 } == requests)
+            expectEqual(impostor.requests.withLock { $0 }, requests)
         }
     }
 
@@ -99,7 +99,7 @@ import Testing
         try Self.run { office in
             let impostor = try await office.replaceCache(with: .garbage)
             expectTrue(try await office.fetch("small", "tiny") == [Self.small, Self.tiny])
-            #expect(impostor.requests.withLock { $0.count } == 1)
+            expectEqual(impostor.requests.withLock { $0.count }, 1)
         }
     }
 
@@ -108,7 +108,7 @@ import Testing
             let (client, progress) = (office.root.client, TransferProgress())
             let warming = try #require(CacheWarming(client, node: nil))
             try await warming.run(office.path(""), progress: progress) { Issue.record("\($0)") }
-            #expect(progress.counts.filesDone == 3)
+            expectEqual(progress.counts.filesDone, 3)
             #expect(client.traffic.receivedBytes < 20_000)
             #expect(try office.status.disk.usedBytes >= Self.large.count + Self.small.count)
         }

@@ -3,6 +3,7 @@ import HTTPSyntax
 import SimulatedAPI
 import SimulatedRuntime
 import Simulation
+import TestSupport
 import Testing
 
 /// Which URLs caches may serve again, and which name the client's cache node.

@@ -1,5 +1,6 @@
 import Formats
 import SimulatedAPI
+import TestSupport
 import Testing
 
 /// A chunk that is uploaded in several requests.

@@ -9,6 +9,7 @@ import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Telemetry
+import TestSupport
 import Testing
 
 /// The rules of all sections, with `mail` as the example.

@@ -193,13 +193,13 @@ import Testing
                 try await ben.expect(200, "PUT content/ben/a.txt", body: text)
                 try await ben.wait(.seconds(1))
                 // Blocks that are still arriving may be cut into other pieces.
-                #expect(try await get("gzip ; q=0").body == text)
+                try await expectEqual(get("gzip ; q=0").body, text)
                 let (zstd, gzip) = (try await get("zstd"), try await get("gzip"))
                 #expect(try Self.decoded(zstd) == text && gzip.body.starts(with: [0x1f, 0x8b]))
                 machine.durations.lanes[.compute] = .seconds(5)
                 let began = ben.testbed.simulator.now
-                #expect(try await get("gzip, deflate, br, zstd").body == zstd.body)
-                #expect(try await get("zstd;q=0, GZIP").body == gzip.body)
+                try await expectEqual(get("gzip, deflate, br, zstd").body, zstd.body)
+                try await expectEqual(get("zstd;q=0, GZIP").body, gzip.body)
                 #expect(ben.testbed.simulator.now - began < .seconds(5))
                 machine.durations.lanes[.compute] = nil
             }

@@ -1,6 +1,7 @@
 import Formats
 import HTTPSyntax
 import SimulatedAPI
+import TestSupport
 import Testing
 
 @Suite struct ContentTests {
@@ -9,8 +10,9 @@ import Testing
     @Test func `a file is readable at every edge by its owner, and by no one else`() throws {
         try APIClient.run { ada, ben in
             try await ben.put("ben/notes.txt", "hello")
-            #expect(try await ben.send("GET", "/v1/content/ben/notes.txt", edge: 2).text == "hello")
-            #expect(try await ada.send("GET", "/v1/content/ben/notes.txt").status == .notFound)
+            try await expectEqual(
+                ben.send("GET", "/v1/content/ben/notes.txt", edge: 2).text, "hello")
+            try await expectEqual(ada.send("GET", "/v1/content/ben/notes.txt").status, .notFound)
         }
     }
 
@@ -28,9 +30,9 @@ import Testing
                 isSandboxed: Bool
             ) async throws {
                 let headers = try await ben.send("GET", target, headers).headers
-                #expect(headers.text("content-type")?.hasPrefix(type) == true, "\(target)")
+                expectEqual(headers.text("content-type")?.hasPrefix(type), true, "\(target)")
                 let policy = headers.text("content-security-policy") ?? ""
-                #expect(policy.hasPrefix("sandbox") == isSandboxed, "\(target)")
+                expectEqual(policy.hasPrefix("sandbox"), isSandboxed, "\(target)")
             }
             for api in ["/v1/content/ben", "/dav/ben", "/ben"] {
                 try await check("\(api)/a", is: "application/octet-stream", isSandboxed: false)
@@ -44,7 +46,7 @@ import Testing
                 "/dav/ben/c.pdf", [("Range", "bytes=0-1,900-")], is: "multipart/byteranges",
                 isSandboxed: true)
             let document = try await ben.put("ben/d.docx", "x")
-            #expect(document["mime_type"]?.text?.hasSuffix("wordprocessingml.document") == true)
+            expectEqual(document["mime_type"]?.text?.hasSuffix("wordprocessingml.document"), true)
         }
     }
 
@@ -54,12 +56,12 @@ import Testing
             try await ben.put("ben/music/\(song)?parents=true", "song")
             let copy = try await ben.send(
                 "COPY", "/dav/ben/music", [("Destination", "/dav/ben/copy")])
-            #expect(copy.status == .created)
-            #expect(try await ben.send("GET", "/v1/content/ben/copy/\(song)").text == "song")
-            #expect(try await ben.send("GET", "/ben/copy/\(song)").text == "song")
+            expectEqual(copy.status, .created)
+            try await expectEqual(ben.send("GET", "/v1/content/ben/copy/\(song)").text, "song")
+            try await expectEqual(ben.send("GET", "/ben/copy/\(song)").text, "song")
 
             try await ben.create(["a/\u{301}b"], in: "ben/new")
-            #expect(try await ben.send("GET", "/v1/content/ben/new/a/%CC%81b").status == .ok)
+            try await expectEqual(ben.send("GET", "/v1/content/ben/new/a/%CC%81b").status, .ok)
 
             for (method, target) in [
                 ("PUT", "/v1/content/ben/z"), ("PUT", "/dav/ben/z"), ("PUT", "/ben/z"),
@@ -70,11 +72,11 @@ import Testing
                 let body: [UInt8] = target.hasSuffix("uploads") ? [] : [0x1f, 0x8b]
                 let response = try await ben.send(
                     method, target, [("Content-Encoding", "gzip")], body: body)
-                #expect(response.status == .unsupportedMediaType, "\(target): \(response.text)")
+                expectEqual(response.status, .unsupportedMediaType, "\(target): \(response.text)")
             }
             let part = try await ben.send(
                 "PUT", "/v1/content/ben/z", [("Content-Range", "bytes 5-5/9")], body: [1])
-            #expect(part.status == .badRequest)
+            expectEqual(part.status, .badRequest)
         }
     }
 
@@ -90,20 +92,20 @@ import Testing
                 for header in ["If-Range", "If-Modified-Since"] {
                     let response = try await ben.send(
                         "GET", target, [(header, date), ("Range", "bytes=1-")])
-                    #expect(response.body == (header == "If-Range" ? [2, 2] : [2]), "\(name)")
+                    expectEqual(response.body, (header == "If-Range" ? [2, 2] : [2]), "\(name)")
                 }
                 guard name == "past" else { continue }
                 for method in ["GET", "DELETE"] {
                     let response = try await ben.send(
                         method, target, [("If-Unmodified-Since", date)])
-                    #expect(response.status == .preconditionFailed)
+                    expectEqual(response.status, .preconditionFailed)
                 }
             }
             try await ben.put("ben/plain", "x")
             let date = try await ben.send("GET", "/dav/ben/plain").headers.text("last-modified")
             let again = try await ben.send(
                 "GET", "/dav/ben/plain", [("If-Modified-Since", date ?? "")])
-            #expect(again.status == .notModified)
+            expectEqual(again.status, .notModified)
         }
     }
 
@@ -121,18 +123,18 @@ import Testing
                 func status(_ headers: APIClient.HeaderList) async throws -> Status {
                     try await ben.send("GET", url, headers + [Self.anonymous], edge: 1).status
                 }
-                #expect(try await status([("Range", "bytes=99999-")]).rawValue == 416)
-                #expect(try await status([]) == .ok)
-                #expect(
-                    try await status([("Range", "bytes=1-"), ("If-Range", "\"a\"")]) == .forbidden)
+                try await expectEqual(status([("Range", "bytes=99999-")]).rawValue, 416)
+                try await expectEqual(status([]), .ok)
+                try await expectEqual(
+                    status([("Range", "bytes=1-"), ("If-Range", "\"a\"")]), .forbidden)
                 for range in ["bytes=1x", "bytes=1-,0-0", "bytes=900-,0-9", "bytes=-99999"] {
-                    #expect(try await status([("Range", range)]) == .forbidden, "\(range)")
+                    try await expectEqual(status([("Range", range)]), .forbidden, "\(range)")
                 }
-                #expect(try await status([("Range", "bytes=10-")]) == .partialContent)
-                #expect(try await status([("Range", "bytes=1-")]) == .forbidden)
-                #expect(try await status([("Range", "bytes=1-1")]) == .partialContent)
+                try await expectEqual(status([("Range", "bytes=10-")]), .partialContent)
+                try await expectEqual(status([("Range", "bytes=1-")]), .forbidden)
+                try await expectEqual(status([("Range", "bytes=1-1")]), .partialContent)
                 try await ben.put("ben/d/a", text.uppercased())
-                #expect(try await status([("Range", "bytes=1-1")]) == .forbidden)
+                try await expectEqual(status([("Range", "bytes=1-1")]), .forbidden)
             }
         }
     }
@@ -144,11 +146,11 @@ import Testing
 
             let old = try await ben.send(
                 "PUT", "/dav/ben/old", [("X-OC-Mtime", "-11644473600")], body: [1])
-            #expect(old.status == .created)
+            expectEqual(old.status, .created)
             let listing = try await ben.send("PROPFIND", "/dav/ben/old")
             #expect(listing.status == .multiStatus && listing.text.contains("Sep 1677"))
-            #expect(try await ben.send("PROPFIND", "/dav/ben/").status == .forbidden)
-            #expect(try await ben.send("PROPFIND", "/dav/ben/none").status == .notFound)
+            try await expectEqual(ben.send("PROPFIND", "/dav/ben/").status, .forbidden)
+            try await expectEqual(ben.send("PROPFIND", "/dav/ben/none").status, .notFound)
 
             let file = try await ben.put("ben/a.txt?modified_at=1601-01-01T00:00:00Z", "a")
             let id = try #require(file["id"]?.text)
@@ -160,9 +162,9 @@ import Testing
                 let response = try await ben.send(
                     "POST", "/dropbox/v1/files/share",
                     [Self.anonymous, ("Content-Type", "application/json")], body: share.bytes)
-                #expect(response.status == status)
+                expectEqual(response.status, status)
             }
-            #expect(try await ada.call("GET", "/v1/files/\(id)")["role"]?.text == "viewer")
+            try await expectEqual(ada.call("GET", "/v1/files/\(id)")["role"]?.text, "viewer")
 
             try await ben.call(
                 "POST", "/files/share",
@@ -173,8 +175,8 @@ import Testing
                 let chunk = try await ada.send(
                     "PUT", "/v1/uploads/\(upload["id"]?.text ?? "")/chunks/1",
                     body: Array(text.utf8))
-                #expect(chunk.status == .ok, "\(chunk.text)")
-                #expect(try await ben.send("GET", "/v1/content/ben/a.txt").text == text)
+                expectEqual(chunk.status, .ok, "\(chunk.text)")
+                try await expectEqual(ben.send("GET", "/v1/content/ben/a.txt").text, text)
             }
             try await ada.accept(id)
             let (folder, mount) = (
@@ -184,8 +186,8 @@ import Testing
             try await ada.send(
                 "PUT", "\(folder)/1", [("Destination", mount)], body: Array("dav".utf8))
             let moved = try await ada.send("MOVE", "\(folder)/.file", [("Destination", mount)])
-            #expect(
-                try await ben.send("GET", "/v1/content/ben/a.txt").text == "dav", "\(moved.text)")
+            try await expectEqual(
+                ben.send("GET", "/v1/content/ben/a.txt").text, "dav", "\(moved.text)")
         }
     }
 }

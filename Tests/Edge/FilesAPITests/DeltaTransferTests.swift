@@ -75,7 +75,7 @@ import Testing
             }
             #expect(cost < 305_000)
             #expect(second.counts.bytesKept == Self.block && second.counts.bytesDone == 300_000)
-            #expect(second.counts.bytesResumable == 0)
+            expectEqual(second.counts.bytesResumable, 0)
         }
     }
 
@@ -86,7 +86,7 @@ import Testing
             let cost = try await device.cost {
                 let hashes = try await device.root.download(
                     number, version: version, into: partial, base: nil)
-                #expect(hashes == BlockHashes(bytes: Self.content))
+                expectEqual(hashes, BlockHashes(bytes: Self.content))
             }
             #expect(cost < 305_000)
             expectTrue(try await device.read("/b") == Self.content)
@@ -119,14 +119,14 @@ import Testing
             }
             let (_, empty) = try await device.upload([], to: next)
             let hashes = try await device.root.hashes(of: number, version: empty)
-            #expect(hashes == BlockHashes(bytes: []))
+            expectEqual(hashes, BlockHashes(bytes: []))
             for destination in [next, Device.newFile] {
                 let error = await #expect(throws: FileClientError.self) {
                     try await device.upload(new, to: destination)
                 }
                 let status: UInt16? =
                     if case .refused(let refusal, _)? = error { refusal.status } else { nil }
-                #expect(status == 412)
+                expectEqual(status, 412)
             }
         }
     }
@@ -201,7 +201,7 @@ private struct Device {
         let item = try await self.root.upload(
             file, BlockHashes(bytes: content), FileAttributes(modifiedNanoseconds: 5),
             to: destination, progress: progress)
-        #expect(item.file?.attributes == FileAttributes(modifiedNanoseconds: 5))
+        expectEqual(item.file?.attributes, FileAttributes(modifiedNanoseconds: 5))
         return (item.number, try #require(item.file?.version))
     }
 }

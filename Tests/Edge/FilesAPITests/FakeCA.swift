@@ -8,6 +8,7 @@ import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Synchronization
+import TestSupport
 import Testing
 
 /// A small ACME server. It checks nonces, accounts and challenges; Pebble checks the signatures.
@@ -118,7 +119,7 @@ final class FakeCA: Sendable {
             body[name]?.text.flatMap { Base64.decodeForURL($0) }.flatMap { JSONValue($0) } ?? .null
         }
         let (header, payload) = (part("protected"), part("payload"))
-        #expect(header["url"] == self.url(path))
+        expectEqual(header["url"], self.url(path))
         let isFresh = self.state.withLock { state in
             #expect(state.nonces.remove(header["nonce"]?.text ?? "") != nil, "a nonce was reused")
             state.badNonces -= 1

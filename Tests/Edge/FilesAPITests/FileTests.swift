@@ -1,6 +1,7 @@
 import Formats
 import HTTPSyntax
 import SimulatedAPI
+import TestSupport
 import Testing
 
 @Suite struct FileTests {

@@ -12,6 +12,7 @@ import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Synchronization
+import TestSupport
 import Testing
 import Wire
 

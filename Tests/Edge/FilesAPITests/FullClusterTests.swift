@@ -4,6 +4,7 @@ import Primitives
 import SimulatedAPI
 import SimulatedRuntime
 import Simulation
+import TestSupport
 import Testing
 
 @Suite struct FullClusterTests {
@@ -35,7 +36,7 @@ import Testing
 
             let session = try await ada.call("POST", "/v1/sessions", account)
             let cleo = APIClient(ada.testbed, "cleo", token: try #require(session["token"]?.text))
-            #expect(try await cleo.send("GET", file).status == .ok)
+            try await expectEqual(cleo.send("GET", file).status, .ok)
             try await cleo.accept(id)
             let password = "Basic " + Base64.encode(Array("cleo:long enough".utf8))
             let listing = try await cleo.send(
@@ -45,7 +46,7 @@ import Testing
 
             try await ada.call("POST", "\(file)/grants", ["username": "ben", "role": "viewer"])
             try await ada.call("DELETE", "\(file)/grants/ben")
-            #expect(try await ben.send("GET", file).status == .notFound)
+            try await expectEqual(ben.send("GET", file).status, .notFound)
             try await ada.call("DELETE", "\(file)/links/\(link)")
             try await ada.call("PUT", "/v1/teams/design/members/ben", ["role": "viewer"])
             try await ada.call("DELETE", "/v1/teams/design/members/ben")

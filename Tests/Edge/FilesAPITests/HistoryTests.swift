@@ -1,6 +1,7 @@
 import Formats
 import HTTPSyntax
 import SimulatedAPI
+import TestSupport
 import Testing
 
 extension APIClient {
@@ -26,7 +27,7 @@ extension APIClient {
     fileprivate func batch(_ changes: [(action: String, id: String)]) async throws {
         let list = changes.map { ["action": .text($0.action), "id": .text($0.id)] as JSONValue }
         let response = try await self.call("POST", "/v1/batch", ["changes": .array(list)])
-        #expect(response.list("results").compactMap { $0["problem"] } == [])
+        expectEqual(response.list("results").compactMap { $0["problem"] }, [])
     }
 }
 
@@ -78,12 +79,12 @@ extension APIClient {
             try await ben.call(
                 "POST", "/v1/files/\(file)/grants", ["username": "ada", "role": "editor"])
             let all = "/v1/files/\(file)/versions"
-            #expect(try await ada.send("DELETE", all).status == .forbidden)
+            try await expectEqual(ada.send("DELETE", all).status, .forbidden)
             try await ben.call("DELETE", "\(all)/\(versions[3])")
-            #expect(try await ben.send("DELETE", "\(all)/\(versions[3])").status == .notFound)
-            #expect(try await ben.versionIDs(file) == versions.filter { $0 != versions[3] })
+            try await expectEqual(ben.send("DELETE", "\(all)/\(versions[3])").status, .notFound)
+            try await expectEqual(ben.versionIDs(file), versions.filter { $0 != versions[3] })
             try await ben.call("DELETE", all)
-            #expect(try await ben.history("ben/a").map(\.utf8.count) == [100])
+            try await expectEqual(ben.history("ben/a").map(\.utf8.count), [100])
 
             try await ben.put("ben/a", "new")
             let version = try #require(try await ben.versionIDs(file).first)
@@ -114,10 +115,10 @@ extension APIClient {
                     try await ben.send(way, "/dav/ben/\(number)", [("Destination", "/dav/ben/doc")])
                 }
             }
-            #expect(try await ben.id("ben/doc") == file)
-            #expect(try await ben.history("ben/doc") == ways.reversed() + ["first"])
+            try await expectEqual(ben.id("ben/doc"), file)
+            try await expectEqual(ben.history("ben/doc"), ways.reversed() + ["first"])
             #expect(try await ben.send("GET", try #require(link["path"]?.text)).status == .ok)
-            #expect(try await ben.call("GET", "/v1/trash")["files"] == [])
+            try await expectEqual(ben.call("GET", "/v1/trash")["files"], [])
         }
     }
 
@@ -144,20 +145,20 @@ extension APIClient {
                 )
                 let link = try await ben.call("POST", "/v1/files/\(inner)/links", ["label": "x"])
                 let nested = try await ben.call("GET", "/v1/files/\(top)/nested-links")
-                #expect(nested.list("links").map { $0["id"] } == [link["id"]])
+                expectEqual(nested.list("links").map { $0["id"] }, [link["id"]])
                 try await ben.call(
                     "PATCH", "/v1/files/\(top)",
                     ["path": .text("crew/\(name)"), "replace": .bool(replaces)])
-                #expect(try await ben.history("crew/\(file)") == ["3", "2", large])
-                #expect(try await ada.history("crew/\(file)") == ["3"])
+                try await expectEqual(ben.history("crew/\(file)"), ["3", "2", large])
+                try await expectEqual(ada.history("crew/\(file)"), ["3"])
                 let moved = try await ben.id("crew/\(file)")
                 let version = try #require(try await ben.versionIDs(moved).first)
                 let restore = "/v1/files/\(moved)/versions/\(version)/restore"
-                #expect(try await ada.send("POST", restore).status == .notFound)
+                try await expectEqual(ada.send("POST", restore).status, .notFound)
                 let read = "/v1/content/\(moved)?version_id=\(version)"
-                #expect(try await ada.send("GET", read).status == .notFound)
+                try await expectEqual(ada.send("GET", read).status, .notFound)
                 try await ben.call("POST", "/v1/trash/\(top)/restore")
-                #expect(try await ben.call("GET", "/v1/files/\(inner)/links")["links"] == [])
+                try await expectEqual(ben.call("GET", "/v1/files/\(inner)/links")["links"], [])
             }
         }
     }
@@ -182,9 +183,9 @@ extension APIClient {
             changes.insert(contentsOf: [("delete", other), ("delete-permanently", other)], at: 3)
             try await ben.batch(changes)
             for path in ["a/b/f", "a/f", "a/b/stays"] {
-                #expect(try await ben.history("ben/\(path)") == [path])
+                try await expectEqual(ben.history("ben/\(path)"), [path])
             }
-            #expect(try await ben.history("ben/a/b/f%20(restored)") == ["earlier"])
+            try await expectEqual(ben.history("ben/a/b/f%20(restored)"), ["earlier"])
         }
     }
 }

@@ -1,6 +1,7 @@
 import Formats
 import HTTPSyntax
 import SimulatedAPI
+import TestSupport
 import Testing
 
 @Suite struct HostileRequestTests {
@@ -35,7 +36,7 @@ import Testing
 
             for row in Self.rows {
                 let response = try await ben.send("GET", row.target)
-                #expect(response.status == row.status, "\(row.target.prefix(80))")
+                expectEqual(response.status, row.status, "\(row.target.prefix(80))")
                 #expect(response.text.contains(row.text), "\(row.target.prefix(80))")
                 try await ben.put("ben/alive", "yes")
             }

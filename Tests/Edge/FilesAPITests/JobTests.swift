@@ -1,6 +1,7 @@
 import Formats
 import SimulatedAPI
 import SimulatedRuntime
+import TestSupport
 import Testing
 
 /// Copies and moves that continue in the background (`Prefer: respond-async`).

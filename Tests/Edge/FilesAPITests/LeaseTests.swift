@@ -12,6 +12,7 @@ import Primitives
 import SimulatedAPI
 import SimulatedRuntime
 import Simulation
+import TestSupport
 import Testing
 import Wire
 
@@ -277,7 +278,7 @@ extension APIClient {
             try await ben.wait(.seconds(11))
             let entries = try await ben.get("audit?drive=ben").rows("entries", "action", "address")
             // The newest is ben's own, and the one before it stands for 2,000 addresses.
-            #expect(entries.first?.contains("via") == false, "\(entries.prefix(3))")
+            expectEqual(entries.first?.contains("via"), false, "\(entries.prefix(3))")
             expectEqual(entries.dropFirst().first, "read via \(cache.machine.host)")
         }
     }
@@ -302,7 +303,7 @@ extension APIClient {
             expectEqual(try await ben.send(as: cache, .get, "/ui/link.css").status, .ok)
             let forwarded = try await ben.send(
                 as: trusted, .get, "/v1/content/ben/a", headers: session)
-            #expect(try ContentLease(decoding: forwarded.body).reuse == nil)
+            try expectNil(ContentLease(decoding: forwarded.body).reuse)
         }
     }
 

@@ -8,6 +8,7 @@ import Signing
 import SimulatedAPI
 import SimulatedRuntime
 import Simulation
+import TestSupport
 import Testing
 
 /// The rules against server-side request forgery. The Test button of `network` makes the calls.

@@ -6,6 +6,7 @@ import ObjectAccess
 import Primitives
 import SimulatedAPI
 import Simulation
+import TestSupport
 import Testing
 
 @Suite struct QuotaTests {
@@ -27,42 +28,42 @@ import Testing
             func put(_ target: String, _ count: Int) async throws -> Status {
                 try await ben.send("PUT", target, body: Self.body(count)).status
             }
-            #expect(try await ben.send("PUT", "/one").status == .forbidden)
-            #expect(try await ben.send("PUT", "/ben").status == .conflict)
+            try await expectEqual(ben.send("PUT", "/one").status, .forbidden)
+            try await expectEqual(ben.send("PUT", "/ben").status, .conflict)
             try await ada.call(
                 "PATCH", "/v1/users/ben",
                 ["may_create_buckets": true, "quota_bytes": .integer(1_000)])
-            #expect(try await put("/v1/content/ben/file", 200) == .created)
-            #expect(try await ben.send("PUT", "/one").status == .ok)
+            try await expectEqual(put("/v1/content/ben/file", 200), .created)
+            try await expectEqual(ben.send("PUT", "/one").status, .ok)
 
             // With a single bucket, the quota is enforced exactly from the start.
-            #expect(try await put("/one/a", 801) == .insufficientStorage)
-            #expect(try await put("/one/a", 500) == .ok)
-            #expect(try await put("/one/a", 500) == .ok)
+            try await expectEqual(put("/one/a", 801), .insufficientStorage)
+            try await expectEqual(put("/one/a", 500), .ok)
+            try await expectEqual(put("/one/a", 500), .ok)
             let copy = try await ben.send("PUT", "/one/b", [("x-amz-copy-source", "/one/a")])
             #expect(copy.text.contains("QuotaExceeded"))
             let upload = try await Self.multipart(ben, "/one/c")
-            #expect(try await put(upload + "&partNumber=1", 200) == .ok)
-            #expect(try await put(upload + "&partNumber=2", 101) == .insufficientStorage)
+            try await expectEqual(put(upload + "&partNumber=1", 200), .ok)
+            try await expectEqual(put(upload + "&partNumber=2", 101), .insufficientStorage)
 
             try await ben.wait(.seconds(11))
-            #expect(try await Self.usage(ben, "bucket_bytes") == .integer(700))
-            #expect(try await put("/v1/content/ben/more", 101) == .insufficientStorage)
-            #expect(try await ben.send("PUT", "/two").status == .ok)
-            #expect(try await put("/two/a", 101) == .insufficientStorage)
+            try await expectEqual(Self.usage(ben, "bucket_bytes"), .integer(700))
+            try await expectEqual(put("/v1/content/ben/more", 101), .insufficientStorage)
+            try await expectEqual(ben.send("PUT", "/two").status, .ok)
+            try await expectEqual(put("/two/a", 101), .insufficientStorage)
 
             try await ben.call("DELETE", "/one/a")
             try await ben.call("DELETE", "/one")
             try await ben.wait(.seconds(11))
-            #expect(try await Self.usage(ben, "bucket_bytes") == .integer(0))
-            #expect(try await put("/two/a", 800) == .ok)
+            try await expectEqual(Self.usage(ben, "bucket_bytes"), .integer(0))
+            try await expectEqual(put("/two/a", 800), .ok)
         }
     }
 
     @Test func `the metadata of empty objects fills the quota of buckets and drive`() throws {
         try APIClient.run(withSlotsFor: ["one"]) { ada, _ in
             try await ada.call("PATCH", "/v1/users/ada", ["quota_bytes": .integer(1_000)])
-            #expect(try await ada.send("PUT", "/one").status == .ok)
+            try await expectEqual(ada.send("PUT", "/one").status, .ok)
             let headers = [("Cache-Control", String(repeating: "a", count: 7 << 10))]
             for index in 0..<125 {
                 try #require(try await ada.send("PUT", "/one/\(index)", headers).status == .ok)
@@ -70,11 +71,11 @@ import Testing
             try await ada.wait(.seconds(11))
             for target in ["/one/more", "/ada/more", "/v1/content/ada/more"] {
                 let response = try await ada.send("PUT", target, body: [1])
-                #expect(response.status == .insufficientStorage)
+                expectEqual(response.status, .insufficientStorage)
                 #expect(response.text.contains("too many files"))
             }
             try await ada.call("DELETE", "/one/0")
-            #expect(try await ada.send("PUT", "/one/more", headers).status == .ok)
+            try await expectEqual(ada.send("PUT", "/one/more", headers).status, .ok)
         }
     }
 
@@ -84,7 +85,7 @@ import Testing
             try await ada.call("PATCH", "/v1/users/ada", ["quota_bytes": .integer(1_000)])
             for name in names + [names[0]] {
                 let expected: Status = name == names.last ? .insufficientStorage : .ok
-                #expect(try await ada.send("PUT", "/\(name)").status == expected)
+                try await expectEqual(ada.send("PUT", "/\(name)").status, expected)
             }
         }
     }
@@ -96,7 +97,7 @@ import Testing
             let part = try await Self.multipart(ada, "/ada/a") + "&partNumber="
             for (number, status) in [(1, Status.ok), (2, .ok), (3, .insufficientStorage)] {
                 let response = try await ada.send("PUT", part + "\(number)", body: Self.body(500))
-                #expect(response.status == status)
+                expectEqual(response.status, status)
             }
         }
     }
@@ -114,34 +115,34 @@ import Testing
                     "POST", "/v1/uploads",
                     json: ["parent_id": .text(id), "name": "big", "size": .integer(size)])
             }
-            #expect(try await announce(1_001).status == .insufficientStorage)
+            try await expectEqual(announce(1_001).status, .insufficientStorage)
             let name = try #require(try await announce(1_000).document?["id"]?.text)
-            #expect(try await Self.usage(ada, "upload_bytes") == .integer(0))
+            try await expectEqual(Self.usage(ada, "upload_bytes"), .integer(0))
 
             let upload = try await Self.multipart(ada, "/ada/parts")
             let part = try await ada.send("PUT", upload + "&partNumber=1", body: Self.body(600))
-            #expect(try await Self.usage(ada, "upload_bytes") == .integer(600))
+            try await expectEqual(Self.usage(ada, "upload_bytes"), .integer(600))
             let second = try await ada.send("PUT", upload + "&partNumber=2", body: Self.body(401))
-            #expect(second.status == .insufficientStorage)
+            expectEqual(second.status, .insufficientStorage)
             let chunk = try await ben.send(
                 "PUT", "/v1/uploads/\(name)/chunks/1", body: Self.body(1_000))
-            #expect(chunk.status == .insufficientStorage)
+            expectEqual(chunk.status, .insufficientStorage)
             let list =
                 "<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>"
                 + (part.headers.text("etag") ?? "") + "</ETag></Part></CompleteMultipartUpload>"
             try await ada.send("POST", upload, body: Array(list.utf8))
-            #expect(try await Self.usage(ada, "file_bytes") == .integer(600))
-            #expect(try await Self.usage(ada, "upload_bytes") == .integer(0))
+            try await expectEqual(Self.usage(ada, "file_bytes"), .integer(600))
+            try await expectEqual(Self.usage(ada, "upload_bytes"), .integer(0))
 
-            #expect(try await ben.send("GET", "/v1/uploads?drive=ada").status == .notFound)
+            try await expectEqual(ben.send("GET", "/v1/uploads?drive=ada").status, .notFound)
             #expect(try await ada.send("GET", "/v1/uploads?drive=ada").text.contains(name))
             try await ada.call("DELETE", "/v1/uploads/\(name)")
-            #expect(try await ada.call("GET", "/v1/uploads?drive=ada")["uploads"] == [])
+            try await expectEqual(ada.call("GET", "/v1/uploads?drive=ada")["uploads"], [])
 
             let small = try #require(try await announce(400).document?["id"]?.text)
             try await ben.send("PUT", "/v1/uploads/\(small)/chunks/1", body: Self.body(400))
-            #expect(try await Self.usage(ada, "file_bytes") == .integer(1_000))
-            #expect(try await Self.usage(ada, "upload_bytes") == .integer(0))
+            try await expectEqual(Self.usage(ada, "file_bytes"), .integer(1_000))
+            try await expectEqual(Self.usage(ada, "upload_bytes"), .integer(0))
         }
     }
 
@@ -158,7 +159,7 @@ import Testing
                 }
             }
             let refused = try await ben.expect(507, "PUT content/ada/a", body: bytes(70_000))
-            #expect(refused.headers.text("retry-after") == nil)
+            expectNil(refused.headers.text("retry-after"))
             #expect(refused.text.contains("uploads were canceled or have failed"))
             try await ben.expect(201, "PUT content/ben/a", body: bytes(70_000))
             try await ada.at(ben.edge).expect(201, "PUT content/ada/a", body: bytes(70_000))

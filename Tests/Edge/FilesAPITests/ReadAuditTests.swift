@@ -5,6 +5,7 @@ import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Telemetry
+import TestSupport
 import Testing
 
 @Suite struct ReadAuditTests {

@@ -6,6 +6,7 @@ import Primitives
 import SimulatedAPI
 import SimulatedRuntime
 import Simulation
+import TestSupport
 import Testing
 
 /// `/v1/tree`, `/v1/changes`, `/v1/mounts` and notifications, through the sync agent's client.

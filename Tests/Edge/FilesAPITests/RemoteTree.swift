@@ -1,6 +1,7 @@
 import Cryptography
 import FileClient
 import SimulatedAPI
+import TestSupport
 import Testing
 
 /// A client's copy of a remote folder, which it keeps up to date as the sync agent does.

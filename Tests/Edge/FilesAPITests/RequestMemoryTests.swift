@@ -1,5 +1,6 @@
 import HTTPSyntax
 import SimulatedAPI
+import TestSupport
 import Testing
 
 @Suite struct RequestMemoryTests {
@@ -45,15 +46,15 @@ import Testing
             ]
             for (method, target, body, status) in cases {
                 let response = try await ben.send(method, target, depth, body: body)
-                #expect(
-                    response.status == status, "\(method) \(target): \(response.text.prefix(200))")
+                expectEqual(
+                    response.status, status, "\(method) \(target): \(response.text.prefix(200))")
             }
 
             let part = "--b\r\nX-File-Path: /\r\nContent-Length: 0\r\n\r\n\r\n"
             let bulk = try await ben.send(
                 "POST", "/remote.php/dav/bulk", [("Content-Type", "multipart/related; boundary=b")],
                 body: Array((String(repeating: part, count: 1_001) + "--b--\r\n").utf8))
-            #expect(bulk.status == .contentTooLarge)
+            expectEqual(bulk.status, .contentTooLarge)
 
             for number in 0..<40 { try await ben.put("ben/\(number)", "x") }
             for (method, target, body, items) in [
@@ -61,7 +62,7 @@ import Testing
                 ("SEARCH", "/remote.php/dav", Self.search(few, for: "%"), 40),
             ] {
                 let response = try await ben.send(method, target, depth, body: body)
-                #expect(response.headers.text("transfer-encoding") == "chunked")
+                expectEqual(response.headers.text("transfer-encoding"), "chunked")
                 #expect(response.body.count > items * 60 * 200)
                 #expect(response.text.hasSuffix("</d:response></d:multistatus>\n"))
             }

@@ -1,6 +1,7 @@
 import Formats
 import HTTPSyntax
 import SimulatedAPI
+import TestSupport
 import Testing
 
 /// A restriction or condition in a request is either enforced or rejected.
@@ -52,9 +53,10 @@ import Testing
             for form in rejected.flatMap({ ["\(user)&\($0)", "\(link)&\($0)"] }) + [
                 "\(user)&expireDate=2001-01-01", "\(user)&password=x", "\(link)&shareWith=ben",
             ] {
-                #expect(try await Self.ocs(ada, "POST", "", form).status == .badRequest, "\(form)")
+                try await expectEqual(
+                    Self.ocs(ada, "POST", "", form).status, .badRequest, "\(form)")
             }
-            #expect(try await Self.ocs(ada, "GET").data == [])
+            try await expectEqual(Self.ocs(ada, "GET").data, [])
 
             // What the desktop and mobile clients send by default.
             let file = "path=/a.txt&shareType=0&shareWith=ben"
@@ -65,11 +67,11 @@ import Testing
                 ("\(link)&permissions=4", 4), ("\(link)&publicUpload=true", 15),
             ] {
                 let share = try await Self.ocs(ada, "POST", "", form).data
-                #expect(share?["permissions"] == .integer(permissions), "\(form)")
+                expectEqual(share?["permissions"], .integer(permissions), "\(form)")
             }
             let id = try #require(try await Self.ocs(ada, "POST", "", user).data?["id"]?.text)
             for form in ["permissions=5", "password=x"] {
-                #expect(try await Self.ocs(ada, "PUT", "/\(id)", form).status == .badRequest)
+                try await expectEqual(Self.ocs(ada, "PUT", "/\(id)", form).status, .badRequest)
             }
         }
     }
@@ -92,19 +94,19 @@ import Testing
             ]
             for (target, document) in requests {
                 let response = try await ada.send("POST", target, json: document)
-                #expect(response.status == .badRequest, "\(target)")
-                #expect(response.document?["detail"]?.text?.hasPrefix("Unknown member") == true)
+                expectEqual(response.status, .badRequest, "\(target)")
+                expectEqual(response.document?["detail"]?.text?.hasPrefix("Unknown member"), true)
             }
 
             let target = "/v1/files/\(id)"
             let old = try #require(try await ada.send("GET", target).headers.text("etag"))
             try await ada.put("ada/docs/new.txt", "new")
             let date = [("If-Unmodified-Since", "Thu, 01 Jan 1970 00:00:00 GMT")]
-            #expect(try await ada.send("DELETE", target, date).status == .badRequest)
+            try await expectEqual(ada.send("DELETE", target, date).status, .badRequest)
             let stale = try await ada.send("DELETE", target, [("If-Match", old)])
-            #expect(stale.status == .preconditionFailed)
+            expectEqual(stale.status, .preconditionFailed)
             let new = try #require(try await ada.send("GET", target).headers.text("etag"))
-            #expect(try await ada.send("DELETE", target, [("If-Match", new)]).status == .ok)
+            try await expectEqual(ada.send("DELETE", target, [("If-Match", new)]).status, .ok)
         }
     }
 }

@@ -10,6 +10,7 @@ import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Telemetry
+import TestSupport
 import Testing
 
 /// Promise P2: revoked access ends within a second, also for requests in progress.
@@ -62,7 +63,7 @@ import Testing
                 for machine in machines {
                     for probe in probes {
                         let first = try await probe.begin(user, at: machine)
-                        #expect(try await probe.finish(first) == .served)
+                        try await expectEqual(probe.finish(first), .served)
                         let second = try await probe.begin(user, at: machine).read()
                         #expect(
                             second.text.contains("; hit"),
@@ -96,14 +97,14 @@ import Testing
             try await ada.wait(.seconds(6))
             var transfers: [(RevocationProbe, OpenRequest)] = []
             for probe in account.probes where probe.isCacheable {
-                #expect(try await probe.finish(probe.begin(ben, at: cache.machine)) == .served)
+                try await expectEqual(probe.finish(probe.begin(ben, at: cache.machine)), .served)
                 transfers.append((probe, try await probe.begin(ben, at: cache.machine)))
             }
             try await Self.carryOut(revocation, account, by: ada)
             try await ada.wait(.milliseconds(850))
             testbed.simulator.network.partition([cache.machine], from: testbed.cluster.machines)
             for (probe, request) in transfers {
-                #expect(try await probe.finish(request) == .stopped, "\(probe.credential)")
+                try await expectEqual(probe.finish(request), .stopped, "\(probe.credential)")
             }
         }
     }
@@ -147,7 +148,7 @@ import Testing
         // Bucket URLs into a drive are rejected, because they could not be revoked.
         let link = try await account.sendSigned(
             "POST", "/f/\(user.name)/a?expires-in=9&methods=PUT")
-        #expect(link.status == .badRequest)
+        expectEqual(link.status, .badRequest)
         try await Self.expect(account, "\(revocation), in progress", stopped: revocation.stops) {
             try await Self.carryOut(revocation, account, by: ada)
         }
@@ -221,9 +222,8 @@ import Testing
         let ben = account.ben
         _ = try await ben.testbed.submit(
             AnyCommand(RemoveURLKey(id: "K-\(ben.name)")), in: .system)
-        #expect(
-            try await account.sendSigned("POST", "/f/\(account.bucket)?revoke=all", edge: 0).status
-                == .ok)
+        try await expectEqual(
+            account.sendSigned("POST", "/f/\(account.bucket)?revoke=all", edge: 0).status, .ok)
         try await ben.call("DELETE", "/v1/access-keys/\(account.accessKey)")
         for id in account.linkIDs {
             try await ben.call("DELETE", "/v1/files/\(account.folder)/links/\(id)")
@@ -271,7 +271,7 @@ import Testing
                     ]
                 }
             }
-            #expect(outcomes == [.forbidden, .forbidden])
+            expectEqual(outcomes, [.forbidden, .forbidden])
         }
     }
 
@@ -294,7 +294,7 @@ import Testing
             let lines = testbed.simulator.trace.lines
             #expect(lines.count { $0.contains("[redacted]") } >= targets.count - 1)
             #expect(lines.contains { $0.contains("/v1/content/ada/notes.txt") })
-            #expect(lines.filter { $0.contains(secret.dropFirst(8).prefix(16)) } == [])
+            expectEqual(lines.filter { $0.contains(secret.dropFirst(8).prefix(16)) }, [])
         }
     }
 }

@@ -2,6 +2,7 @@ import Formats
 import Primitives
 import SimulatedAPI
 import SimulatedRuntime
+import TestSupport
 import Testing
 
 extension APIClient {

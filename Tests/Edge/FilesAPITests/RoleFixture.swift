@@ -2,6 +2,7 @@ import Formats
 import HTTPSyntax
 import SimulatedAPI
 import Synchronization
+import TestSupport
 import Testing
 
 /// A client for each column of `RoleTable`, and the files that its rows refer to.

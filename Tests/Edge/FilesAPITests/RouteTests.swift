@@ -25,12 +25,12 @@ import Testing
             let pattern = route.pattern.joined(separator: "/").replacing("{*}", with: "{}")
             return "\(route.method.description.lowercased()) /v1/\(pattern)"
         }
-        #expect(Set(routes).count == routes.count)
+        expectEqual(Set(routes).count, routes.count)
         #expect(Set(routes) == (try Self.described()))
     }
 
     @Test func `every operation has a row in the role table`() throws {
         let operations = Set(RoleTable.groups.values.joined().map(\.operation))
-        #expect(operations.symmetricDifference(try Self.described()) == [])
+        expectEqual(operations.symmetricDifference(try Self.described()), [])
     }
 }

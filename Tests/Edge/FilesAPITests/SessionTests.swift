@@ -2,6 +2,7 @@ import Formats
 import HTTPSyntax
 import Primitives
 import SimulatedAPI
+import TestSupport
 import Testing
 
 @Suite struct SessionTests {

@@ -5,6 +5,7 @@ import ObjectAccess
 import Primitives
 import SimulatedAPI
 import Simulation
+import TestSupport
 import Testing
 
 /// Copying the URL of an existing share link.

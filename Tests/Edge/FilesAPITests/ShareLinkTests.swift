@@ -3,6 +3,7 @@ import HTTPSyntax
 import Primitives
 import SimulatedAPI
 import Simulation
+import TestSupport
 import Testing
 
 @Suite struct ShareLinkTests {

@@ -3,6 +3,7 @@ import HTTPSyntax
 import Primitives
 import SimulatedAPI
 import Simulation
+import TestSupport
 import Testing
 
 /// Links as they arrive through chats and mail, and as programs fetch them.

@@ -7,6 +7,7 @@ import SimulatedRuntime
 import Simulation
 import Synchronization
 import Telemetry
+import TestSupport
 import Testing
 
 /// The client library's uploads into another user's drive.

@@ -1,6 +1,7 @@
 import Formats
 import Primitives
 import SimulatedAPI
+import TestSupport
 import Testing
 
 @Suite struct SharingTests {

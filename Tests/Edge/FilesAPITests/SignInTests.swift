@@ -11,6 +11,7 @@ import SimulatedRuntime
 import Simulation
 import Synchronization
 import Telemetry
+import TestSupport
 import Testing
 
 @Suite struct SignInTests {
@@ -87,14 +88,14 @@ import Testing
             try await root.wait(.seconds(601))
             for (method, path) in Self.sensitiveCalls {
                 let response = try await root.send(method, "/v1/\(path)")
-                #expect(Self.code(response) == "reauthentication-required", "\(method) \(path)")
+                expectEqual(Self.code(response), "reauthentication-required", "\(method) \(path)")
             }
             let (path, password) = ("/v1/me/reauthenticate", JSONValue.text(Self.password))
             let wrong: JSONValue = ["password": "wrong", "code": codes[0]]
-            #expect(try await root.send("POST", path, json: wrong).status == .unauthorized)
+            try await expectEqual(root.send("POST", path, json: wrong).status, .unauthorized)
             let noCode = try await root.send("POST", path, json: ["password": password])
-            #expect(Self.code(noCode) == "code-needed")
-            #expect(try await root.send("POST", "/v1/access-keys", edge: 1).status == .forbidden)
+            expectEqual(Self.code(noCode), "code-needed")
+            try await expectEqual(root.send("POST", "/v1/access-keys", edge: 1).status, .forbidden)
 
             // The command-line client prompts for both, and then repeats its request.
             let secrets = Mutex([Self.password, codes[0].text ?? ""])
@@ -108,8 +109,8 @@ import Testing
             try await root.call("DELETE", "/v1/access-keys/\(id)")
             try await root.wait(.seconds(1))
             let log = try await root.auditLog("root")
-            #expect(
-                log.prefix(2) == ["accessKeyDeleted root \(id)", "accessKeyCreated root \(id)"])
+            expectEqual(
+                log.prefix(2), ["accessKeyDeleted root \(id)", "accessKeyCreated root \(id)"])
         }
     }
 
@@ -129,7 +130,7 @@ import Testing
             }
             return "deleted"
         }
-        #expect(outcome == "deleted")
+        expectEqual(outcome, "deleted")
     }
 
     @Test func `sync clients and app passwords can use and share files, but not manage accounts`()
@@ -164,13 +165,12 @@ import Testing
                 for (method, path) in managing + Self.sensitiveCalls + [
                     ("POST", "me/reauthenticate")
                 ] {
-                    #expect(
-                        Self.code(try await app.send(method, "/v1/\(path)")) == "forbidden",
+                    expectEqual(
+                        Self.code(try await app.send(method, "/v1/\(path)")), "forbidden",
                         "\(path)")
                 }
-                #expect(
-                    try await app.send("GET", "/v1/audit?drive=ben&about=account").status
-                        == .notFound)
+                try await expectEqual(
+                    app.send("GET", "/v1/audit?drive=ben&about=account").status, .notFound)
                 let file = try #require(try await app.put("root/\(number)", "x")["id"]?.text)
                 try await app.call(
                     "POST", "/v1/files/\(file)/grants", ["username": "ben", "role": "viewer"])
@@ -192,8 +192,8 @@ import Testing
             for (headers, setsCookie) in cases {
                 let response = try await eve.send(
                     "POST", "/v1/sessions", headers, body: document.bytes)
-                #expect(response.status == .created)
-                #expect(response.headers.contains("set-cookie") == setsCookie, "\(headers)")
+                expectEqual(response.status, .created)
+                expectEqual(response.headers.contains("set-cookie"), setsCookie, "\(headers)")
             }
         }
     }
@@ -207,9 +207,9 @@ import Testing
             _ = try await APIClient(testbed, "eve")
             try await ada.call("POST", "/v1/teams", ["name": "crew"])
             try await ada.call("POST", "/v1/teams/crew/drives", ["name": "crew-archive"])
-            #expect(
-                try await ben.send("PUT", "/v1/teams/crew/members/ben", json: ["role": "viewer"])
-                    .status == .forbidden)
+            try await expectEqual(
+                ben.send("PUT", "/v1/teams/crew/members/ben", json: ["role": "viewer"])
+                    .status, .forbidden)
             try await ada.call("PUT", "/v1/teams/crew/members/ada", ["role": "viewer"])
             try await ada.call("DELETE", "/v1/teams/crew?new_owner=ben")
             try await ada.call("DELETE", "/v1/users/eve?new_owner=ben")
@@ -224,7 +224,7 @@ import Testing
                 ("crew-archive", teamLog),
             ]
             for (drive, expected) in logs {
-                #expect(try await ada.auditLog(drive) == expected, "\(drive)")
+                try await expectEqual(ada.auditLog(drive), expected, "\(drive)")
             }
         }
     }
@@ -234,31 +234,37 @@ import Testing
             let eve = try await Self.user("eve", testbed)
             let right = Array(Self.password.utf8)
             for _ in 0..<20 {
-                #expect(try await Self.webDAVStatus(eve, password: "old".utf8) == .unauthorized)
+                try await expectEqual(Self.webDAVStatus(eve, password: "old".utf8), .unauthorized)
             }
             let windows =
                 Array("gr".utf8) + [0xfc, 0xdf, 0x65, 0x20, 0x66, 0xfc] + Array("r 5 ".utf8) + [
                     0x80
                 ]
-            #expect(try await Self.webDAVStatus(eve, password: windows) == .multiStatus)
-            #expect(try await Self.webDAVStatus(eve, password: right) == .multiStatus)
+            try await expectEqual(Self.webDAVStatus(eve, password: windows), .multiStatus)
+            try await expectEqual(Self.webDAVStatus(eve, password: right), .multiStatus)
 
             // The right password is cached now. Using it must not reveal it, nor allow more
             // guesses.
             var statuses: [Status] = []
             for guess in 0..<4 {
-                #expect(try await Self.webDAVStatus(eve, password: right) == .multiStatus)
+                try await expectEqual(Self.webDAVStatus(eve, password: right), .multiStatus)
                 statuses.append(try await Self.webDAVStatus(eve, password: "\(guess)".utf8))
             }
-            #expect(statuses == Array(repeating: .unauthorized, count: 4))
-            #expect(try await Self.webDAVStatus(eve, password: "4".utf8) == .tooManyRequests)
-            #expect(try await Self.webDAVStatus(eve, password: right) == .tooManyRequests)
+            expectEqual(statuses, Array(repeating: .unauthorized, count: 4))
+            try await expectEqual(Self.webDAVStatus(eve, password: "4".utf8), .tooManyRequests)
+            try await expectEqual(Self.webDAVStatus(eve, password: right), .tooManyRequests)
             try await eve.wait(.seconds(1))
-            #expect(try await Self.webDAVStatus(eve, password: right) == .multiStatus)
+            try await expectEqual(Self.webDAVStatus(eve, password: right), .multiStatus)
 
             let hashed = await Self.hashDuringFlood(on: eve.testbed)
-            #expect(hashed == true)
+            expectEqual(hashed, true)
         }
+    }
+
+    @Test func `outside tests, guessing a password takes 32 MiB`() {
+        let environment = RealEnvironment(loopCount: 1)
+        defer { environment.stop() }
+        expectEqual(1_024 << PasswordHashing(environment).newCostBits, 32 << 20)
     }
 
     /// Returns whether a password is hashed while another network has forty requests waiting.

@@ -8,6 +8,7 @@ import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Synchronization
+import TestSupport
 import Testing
 
 /// What the identity provider's groups give, and how rights and access end.

@@ -12,6 +12,7 @@ import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Synchronization
+import TestSupport
 import Testing
 
 /// Signing in with OpenID Connect, against a provider that forges.

@@ -10,6 +10,7 @@ import SimulatedAPI
 import Simulation
 import Synchronization
 import Telemetry
+import TestSupport
 import Testing
 
 @Suite struct TenantTests {
@@ -90,7 +91,7 @@ import Testing
         meter.record(requests: 1 << 40, bytes: 1 << 40, by: .system)
         for number in 0..<2_000 { meter.record(requests: 1, bytes: 9, by: .user("u\(number)")) }
         now.store(59, ordering: .relaxed)
-        #expect(meter.heaviest.prefix(2).map(\.name) == ["scanner", "uploader"])
+        expectEqual(meter.heaviest.prefix(2).map(\.name), ["scanner", "uploader"])
         #expect(meter.heaviest.count == 20 && meter.heaviest.first?.rows == 900)
         now.store(60, ordering: .relaxed)
         #expect(meter.heaviest.isEmpty)

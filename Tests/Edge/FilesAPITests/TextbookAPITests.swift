@@ -1,5 +1,6 @@
 import Formats
 import SimulatedAPI
+import TestSupport
 import Testing
 
 /// The file service that system design textbooks use as their example, called as they write it.

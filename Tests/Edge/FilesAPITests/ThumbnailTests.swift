@@ -1,5 +1,6 @@
 import HTTPSyntax
 import SimulatedAPI
+import TestSupport
 import Testing
 
 /// The simulated thumbnail process returns the last 100, 1,000 and 10,000 bytes of its input, and

@@ -3,6 +3,7 @@ import Formats
 import Primitives
 import SimulatedAPI
 import SimulatedRuntime
+import TestSupport
 import Testing
 
 @Suite struct TwoFactorTests {

@@ -3,6 +3,7 @@ import IORuntime
 import SimulatedAPI
 import SimulatedRuntime
 import Simulation
+import TestSupport
 import Testing
 
 /// A chunked upload that the server has accepted, and its content.

@@ -1,6 +1,7 @@
 import Formats
 import Primitives
 import SimulatedAPI
+import TestSupport
 import Testing
 
 @Suite struct UserImportTests {
@@ -21,7 +22,7 @@ import Testing
 
     @Test(arguments: Self.files)
     func `CSV is read as spreadsheets write it`(text: String, rows: [[String]]?) {
-        #expect((try? CSVReader.rows(in: text, maxRows: 3))?.map(\.fields) == rows)
+        expectEqual((try? CSVReader.rows(in: text, maxRows: 3))?.map(\.fields), rows)
     }
 
     @Test func `a file from Excel creates its users once`() throws {

@@ -8,6 +8,7 @@ import Primitives
 import SimulatedAPI
 import SimulatedRuntime
 import Simulation
+import TestSupport
 import Testing
 
 /// Requests that wait at an edge that is cut off, and continue when the partition heals. Every cut
@@ -115,11 +116,11 @@ import Testing
                 links.append(try #require(link.document?["path"]?.text))
             }
             let edge = ben.anonymous.at(1)
-            #expect(try await edge.send("GET", links[0]).status == .ok)
+            try await expectEqual(edge.send("GET", links[0]).status, .ok)
 
             Self.cutOff(1, ada.testbed)
             let revoked = try await account.sendSigned("POST", "/f/\(bucket)?revoke=all", edge: 0)
-            #expect(revoked.status == .ok)
+            expectEqual(revoked.status, .ok)
             let waiting = try await OpenRequest(edge, "GET \(links[1])")
             try await account.ben.send("PUT", "/\(bucket)/next", body: Array("secret".utf8))
             // Other requests keep the stale permission in use.
@@ -129,7 +130,7 @@ import Testing
             }
             ada.testbed.simulator.network.heal()
 
-            #expect(try await waiting.read().status == 403)
+            try await expectEqual(waiting.read().status, 403)
         }
     }
 
@@ -142,8 +143,8 @@ import Testing
             try await ada.wait(.milliseconds(1_300))
             ada.testbed.simulator.network.heal()
 
-            #expect(try await read.read().body == Array("first".utf8))
-            #expect(try await write.read().status == 201)
+            try await expectEqual(read.read().body, Array("first".utf8))
+            try await expectEqual(write.read().status, 201)
         }
     }
 
@@ -160,7 +161,7 @@ import Testing
             try await ada.call("DELETE", "/v1/files/\(id)")
             try await ada.call("DELETE", "/v1/trash/\(id)")
 
-            #expect(try await read.read().status == 404)
+            try await expectEqual(read.read().status, 404)
         }
     }
 
@@ -190,7 +191,7 @@ import Testing
                 try await ada.wait(.seconds(5))
 
                 let text = try await ada.send("GET", path).text
-                #expect(text == "b", "\(path)")
+                expectEqual(text, "b", "\(path)")
             }
         }
     }
@@ -208,7 +209,7 @@ import Testing
             ada.testbed.simulator.network.heal()
             try await ada.wait(.seconds(5))
 
-            #expect(try await ben.send("GET", "/v1/me").status == .unauthorized)
+            try await expectEqual(ben.send("GET", "/v1/me").status, .unauthorized)
         }
     }
 
@@ -216,7 +217,7 @@ import Testing
         try APIClient.run { ada, _ in
             let request = try await Self.put("/v1/content/ada/a", "a", ada)
             try await request.finishWriting()
-            #expect(try await request.read().status == 201)
+            try await expectEqual(request.read().status, 201)
         }
     }
 }

@@ -11,6 +11,7 @@ import SimulatedRuntime
 import Simulation
 import Synchronization
 import Telemetry
+import TestSupport
 import Testing
 
 extension APIClient {
@@ -243,8 +244,8 @@ extension FakeServer {
             let name = try #require(UserName("user\(user)"))
             return (0..<count).count { slots.take(WebhookID(user * 100 + $0, in: drive), of: name) }
         }
-        #expect(try (1...6).map { try take(30, as: $0) } == [20, 20, 20, 4, 1, 1])
+        try expectEqual((1...6).map { try take(30, as: $0) }, [20, 20, 20, 4, 1, 1])
         slots.release(WebhookID(600, in: drive))
-        #expect(try [take(1, as: 5), take(2, as: 6)] == [0, 1])
+        try expectEqual([take(1, as: 5), take(2, as: 6)], [0, 1])
     }
 }

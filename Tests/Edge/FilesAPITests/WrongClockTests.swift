@@ -7,6 +7,7 @@ import Primitives
 import SimulatedAPI
 import SimulatedRuntime
 import Simulation
+import TestSupport
 import Testing
 
 /// The clocks of all nodes are wrong, and are then corrected.

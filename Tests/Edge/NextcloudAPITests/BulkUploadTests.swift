@@ -2,6 +2,7 @@ import Cryptography
 import Formats
 import Primitives
 import SimulatedAPI
+import TestSupport
 import Testing
 
 /// Many small files in one request, each with a result of its own.

@@ -3,6 +3,7 @@ import Formats
 import Primitives
 import SimulatedAPI
 import SimulatedRuntime
+import TestSupport
 import Testing
 
 /// The features that the server announces to Nextcloud's clients.

@@ -1,5 +1,6 @@
 import Formats
 import SimulatedAPI
+import TestSupport
 import Testing
 
 /// Uploads in chunks, which a MOVE of `.file` assembles.

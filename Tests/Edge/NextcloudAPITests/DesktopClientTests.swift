@@ -1,5 +1,6 @@
 import Formats
 import SimulatedAPI
+import TestSupport
 import Testing
 
 /// What desktop sync clients expect beyond WebDAV. Such a client must never replace or delete a

@@ -2,6 +2,7 @@ import Formats
 import HTTPSyntax
 import SimulatedAPI
 import Simulation
+import TestSupport
 import Testing
 
 /// Login Flow v2, in which an app polls while its user approves in a browser.

@@ -1,5 +1,6 @@
 import Formats
 import SimulatedAPI
+import TestSupport
 import Testing
 
 /// The requests with which mobile apps browse, search and upload, and what they read of the

@@ -1,5 +1,6 @@
 import Formats
 import SimulatedAPI
+import TestSupport
 import Testing
 
 /// Shares and team drives, which sync clients see as mounts in a user's root folder.

@@ -1,4 +1,5 @@
 import SimulatedAPI
+import TestSupport
 import Testing
 
 /// The WebSocket on which a sync client learns of changes.

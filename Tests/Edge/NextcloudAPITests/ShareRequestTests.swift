@@ -1,5 +1,6 @@
 import Formats
 import SimulatedAPI
+import TestSupport
 import Testing
 
 /// The OCS sharing API, which the share dialogs of Nextcloud's clients use.

@@ -5,6 +5,7 @@ import Primitives
 import SimulatedAPI
 import SimulatedRuntime
 import Simulation
+import TestSupport
 import Testing
 
 /// A desktop client deletes a folder, and each of its requests goes to another edge. What it has

@@ -3,6 +3,7 @@ import IORuntime
 import Primitives
 import SimulatedAPI
 import SimulatedRuntime
+import TestSupport
 import Testing
 
 /// The trash and old versions, as Nextcloud's clients see them.

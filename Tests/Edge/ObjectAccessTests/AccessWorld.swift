@@ -4,6 +4,7 @@ import IORuntime
 import ObjectAccess
 import Primitives
 import SimulatedRuntime
+import TestSupport
 import Testing
 
 /// One simulated edge in front of a fake cluster.
@@ -49,7 +50,7 @@ struct AccessWorld: Sendable {
             } catch { Issue.record("\(error)", sourceLocation: sourceLocation) }
         }
         let outcome = self.simulator.run(for: .seconds(600))
-        #expect(outcome.ending == .finished, sourceLocation: sourceLocation)
+        expectEqual(outcome.ending, .finished, sourceLocation: sourceLocation)
         self.simulator.discard()
     }
 

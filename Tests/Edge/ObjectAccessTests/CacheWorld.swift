@@ -7,6 +7,7 @@ import Primitives
 import SimulatedRuntime
 import Synchronization
 import Telemetry
+import TestSupport
 import Testing
 import Wire
 
@@ -40,8 +41,8 @@ struct CacheWorld: Sendable {
             } catch { Issue.record("\(error)", sourceLocation: sourceLocation) }
         }
         let outcome = self.simulator.run(for: .seconds(600))
-        #expect(outcome.ending == .finished, sourceLocation: sourceLocation)
-        #expect(self.simulator.blockingCallsOnLoops == 0, sourceLocation: sourceLocation)
+        expectEqual(outcome.ending, .finished, sourceLocation: sourceLocation)
+        expectEqual(self.simulator.blockingCallsOnLoops, 0, sourceLocation: sourceLocation)
         if end == .killed { self.node.crash() } else { self.node.powerCut() }
     }
 

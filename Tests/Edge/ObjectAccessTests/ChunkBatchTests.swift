@@ -3,6 +3,7 @@ import Cryptography
 import IORuntime
 import ObjectAccess
 import Primitives
+import TestSupport
 import Testing
 
 /// Small bodies that share their calls to the stores.
@@ -22,7 +23,7 @@ struct ChunkBatchTests {
         let destination = BodyDestination(key: try AccessWorld.key("k"), bucket: bucket)
         let results = try await world.access.bodies.write(
             all: bodies, for: destination, on: world.loop, deadline: deadline)
-        #expect(world.access.bodies.heldBytes == 0)
+        expectEqual(world.access.bodies.heldBytes, 0)
         return results.map { result -> [ChunkReference]? in
             guard case .success(let body) = result, case .row(let row) = body.content else {
                 return nil
@@ -49,7 +50,7 @@ struct ChunkBatchTests {
     ) async throws -> [[UInt8]?] {
         let bucket = try AccessWorld.bucket
         let results = await world.access.read(small: objects, in: bucket, on: world.loop)
-        #expect(world.access.blocks.budget.held == 0)
+        expectEqual(world.access.blocks.budget.held, 0)
         return results.map { result -> [UInt8]? in
             guard case .success(let bytes)? = result else { return nil }
             return bytes
@@ -66,7 +67,7 @@ struct ChunkBatchTests {
             let began = world.loop.now
             let written = try await Self.write(Self.bodies, in: world)
             let chunks = written.compactMap { $0?.first }
-            #expect(chunks.count == Self.bodies.count)
+            expectEqual(chunks.count, Self.bodies.count)
             for chunk in chunks {
                 let actual = world.cluster.holders(of: chunk.name)
                 let isDurable = chunk.holders.allSatisfy { actual.contains($0) }
@@ -74,7 +75,7 @@ struct ChunkBatchTests {
             }
             #expect(world.loop.now - began < .seconds(5))
             let calls = world.cluster.storeCalls.sorted()
-            if behavior == .healthy { #expect(calls == FakeCluster.nodes) }
+            if behavior == .healthy { expectEqual(calls, FakeCluster.nodes) }
             #expect(calls.count <= 13)
         }
     }
@@ -84,9 +85,9 @@ struct ChunkBatchTests {
         world.run {
             let contents: [[UInt8]] = [[], Self.bodies[0], Self.bodies[1], someBytes(200_000)]
             let counts = try await Self.write(contents, corrupting: 1, in: world).map { $0?.count }
-            #expect(counts == [0, nil, 1, 2])
+            expectEqual(counts, [0, nil, 1, 2])
             let copies = world.cluster.copies.values.reduce(0) { $0 + $1.count }
-            #expect(copies == 9)
+            expectEqual(copies, 9)
         }
     }
 
@@ -96,7 +97,7 @@ struct ChunkBatchTests {
         world.run {
             let contents: [[UInt8]] = [Self.bodies[0], [1], Self.bodies[1]]
             let counts = try await Self.write(contents, in: world).map { $0?.count }
-            #expect(counts == [nil, 0, nil])
+            expectEqual(counts, [nil, 0, nil])
         }
     }
 
@@ -112,7 +113,7 @@ struct ChunkBatchTests {
             #expect(isSame)
             #expect(world.loop.now - began < .seconds(2))
             let calls = Array(world.cluster.storeCalls[before...])
-            if behavior == .healthy { #expect(calls.count == Set(calls).count) }
+            if behavior == .healthy { expectEqual(calls.count, Set(calls).count) }
             #expect(calls.count <= 9)
         }
     }
@@ -128,7 +129,7 @@ struct ChunkBatchTests {
             world.cluster.lose(chunks[0].name)
             let contents = try await Self.read(objects, in: world)
             let wrong = contents.indices.filter { contents[$0] != Self.bodies[$0] }
-            #expect(wrong == [7])
+            expectEqual(wrong, [7])
         }
     }
 

@@ -5,6 +5,7 @@ import ObjectAccess
 import Primitives
 import SimulatedRuntime
 import Telemetry
+import TestSupport
 import Testing
 
 @Suite struct CopyTests {
@@ -41,14 +42,14 @@ import Testing
             let copies = world.cluster.copies.mapValues(\.count)
             let (source, target) = (try Self.name("a"), try Self.name("b"))
             let copied = try await Self.copy(source, to: target, in: world)
-            #expect(copied.etag == stored.etag)
+            expectEqual(copied.etag, stored.etag)
             #expect(copied.version > stored.version)
-            #expect(world.cluster.copies.mapValues(\.count) == copies)
+            expectEqual(world.cluster.copies.mapValues(\.count), copies)
             try await world.access.delete(
                 source.key, in: source.bucket, deadline: world.loop.now + .seconds(20))
             try world.cluster.group.sweep()
-            #expect(try await Self.bytes(of: target, in: world) == body)
-            #expect(world.access.counters.writes.objectsCopied.value == 1)
+            try await expectEqual(Self.bytes(of: target, in: world), body)
+            expectEqual(world.access.counters.writes.objectsCopied.value, 1)
         }
     }
 
@@ -59,9 +60,9 @@ import Testing
             let stored = try await world.put("a", body)
             let target = try Self.name("b", in: 1)
             let copied = try await Self.copy(try Self.name("a"), to: target, in: world)
-            #expect(copied.etag == stored.etag)
-            #expect(try await Self.bytes(of: target, in: world) == body)
-            #expect(world.access.counters.writes.objectsCopied.value == 0)
+            expectEqual(copied.etag, stored.etag)
+            try await expectEqual(Self.bytes(of: target, in: world), body)
+            expectEqual(world.access.counters.writes.objectsCopied.value, 0)
         }
     }
 
@@ -84,8 +85,8 @@ import Testing
                 do { try world.cluster.group.send(AnyCommand(copy)) } catch { return Unwanted() }
                 return nil
             }
-            #expect(looks.count == 2)
-            #expect(try await Self.bytes(of: target, in: world) == someBytes(10, seed: 2))
+            expectEqual(looks.count, 2)
+            try await expectEqual(Self.bytes(of: target, in: world), someBytes(10, seed: 2))
         }
     }
 
@@ -108,7 +109,7 @@ import Testing
             _ = try await Self.copy(source, to: target, options, in: world)
             let head = try await world.access.head(
                 target.key, in: target.bucket, deadline: world.loop.now + .seconds(20))
-            #expect(head.attributes.contentType == "text/plain")
+            expectEqual(head.attributes.contentType, "text/plain")
             await #expect(throws: AccessError.preconditionFailed) {
                 _ = try await Self.copy(source, to: target, options, in: world)
             }

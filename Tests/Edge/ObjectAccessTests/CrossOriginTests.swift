@@ -3,6 +3,7 @@ import ClusterClient
 import IORuntime
 import ObjectAccess
 import Primitives
+import TestSupport
 import Testing
 
 /// The caching of CORS rules.
@@ -19,20 +20,20 @@ struct CrossOriginTests {
         let world = try AccessWorld()
         world.run {
             let bucket = try AccessWorld.bucket
-            #expect(await world.access.buckets.crossOriginRules(of: bucket) == [])
+            await expectEqual(world.access.buckets.crossOriginRules(of: bucket), [])
             try await BucketHandle(bucket, of: world.access, deadline: world.loop.now + .seconds(5))
                 .configure(.crossOrigin(Self.rules))
-            #expect(await world.access.buckets.crossOriginRules(of: bucket) == Self.rules)
+            await expectEqual(world.access.buckets.crossOriginRules(of: bucket), Self.rules)
 
             let asked = Self.bucketQueries(world)
             let none = ConfigureBucket(bucket, .crossOrigin([]))
-            #expect(
-                try world.cluster.group.send(AnyCommand(none))
-                    == CommandResult(ConfigureBucket.Outcome.bucketConfigured))
-            #expect(await world.access.buckets.crossOriginRules(of: bucket) == Self.rules)
-            #expect(Self.bucketQueries(world) == asked, "recent rules come from the cache")
+            try expectEqual(
+                world.cluster.group.send(AnyCommand(none)),
+                CommandResult(ConfigureBucket.Outcome.bucketConfigured))
+            await expectEqual(world.access.buckets.crossOriginRules(of: bucket), Self.rules)
+            expectEqual(Self.bucketQueries(world), asked, "recent rules come from the cache")
             try await world.loop.sleep(for: .seconds(1))
-            #expect(await world.access.buckets.crossOriginRules(of: bucket) == [])
+            await expectEqual(world.access.buckets.crossOriginRules(of: bucket), [])
         }
     }
 
@@ -44,12 +45,12 @@ struct CrossOriginTests {
             let bucket = try AccessWorld.bucket
             try await BucketHandle(bucket, of: world.access, deadline: world.loop.now + .seconds(5))
                 .configure(.crossOrigin(Self.rules))
-            #expect(await world.access.buckets.crossOriginRules(of: bucket) == Self.rules)
+            await expectEqual(world.access.buckets.crossOriginRules(of: bucket), Self.rules)
             world.cluster.isMetadataSilent = true
             try await world.loop.sleep(for: .seconds(60))
             let began = world.loop.now
-            #expect(await world.access.buckets.crossOriginRules(of: bucket) == Self.rules)
-            #expect(await world.access.buckets.crossOriginRules(of: FakeCluster.buckets[1]) == [])
+            await expectEqual(world.access.buckets.crossOriginRules(of: bucket), Self.rules)
+            await expectEqual(world.access.buckets.crossOriginRules(of: FakeCluster.buckets[1]), [])
             #expect(world.loop.now - began < .seconds(2))
         }
     }
@@ -61,8 +62,10 @@ struct CrossOriginTests {
         world.run {
             let gone = FakeCluster.buckets[1]
             try world.cluster.group.send(AnyCommand(DeleteBucket(gone)))
-            for _ in 0..<50 { #expect(await world.access.buckets.crossOriginRules(of: gone) == []) }
-            #expect(Self.bucketQueries(world) == 1)
+            for _ in 0..<50 {
+                await expectEqual(world.access.buckets.crossOriginRules(of: gone), [])
+            }
+            expectEqual(Self.bucketQueries(world), 1)
         }
     }
 }

@@ -4,6 +4,7 @@ import IORuntime
 import ObjectAccess
 import Primitives
 import Telemetry
+import TestSupport
 import Testing
 
 /// When an edge serves current versions from its cache, and when it queries the group.
@@ -18,10 +19,10 @@ struct CurrentTests {
         let world = try AccessWorld()
         world.run {
             _ = try await world.put("a", someBytes(500))
-            for _ in 0..<5 { #expect(try await world.get("a") == someBytes(500)) }
-            #expect(Self.objectQueries(world) == 1)
-            #expect(world.access.counters.heads.hits.value == 4)
-            #expect(world.client.counters.readIndexes.value == 4, "each hit needs a read index")
+            for _ in 0..<5 { try await expectEqual(world.get("a"), someBytes(500)) }
+            expectEqual(Self.objectQueries(world), 1)
+            expectEqual(world.access.counters.heads.hits.value, 4)
+            expectEqual(world.client.counters.readIndexes.value, 4, "each hit needs a read index")
         }
     }
 
@@ -31,11 +32,11 @@ struct CurrentTests {
             let key = try AccessWorld.key("a")
             let bucket = try AccessWorld.bucket
             _ = try await world.put("a", someBytes(500))
-            #expect(try await world.get("a") == someBytes(500))
+            try await expectEqual(world.get("a"), someBytes(500))
             try world.cluster.group.send(AnyCommand(DeleteObject(bucket: bucket, key: key)))
             await #expect(throws: AccessError.noSuchKey) { try await world.get("a") }
             _ = try await world.put("a", someBytes(600))
-            #expect(try await world.get("a") == someBytes(600))
+            try await expectEqual(world.get("a"), someBytes(600))
         }
     }
 
@@ -45,10 +46,10 @@ struct CurrentTests {
             for _ in 0..<4 {
                 await #expect(throws: AccessError.noSuchKey) { try await world.get("a") }
             }
-            #expect(Self.objectQueries(world) == 1)
-            #expect(world.access.counters.heads.absenceHits.value == 3)
+            expectEqual(Self.objectQueries(world), 1)
+            expectEqual(world.access.counters.heads.absenceHits.value, 3)
             _ = try await world.put("a", someBytes(500))
-            #expect(try await world.get("a") == someBytes(500))
+            try await expectEqual(world.get("a"), someBytes(500))
         }
     }
 
@@ -66,7 +67,7 @@ struct CurrentTests {
         let world = try AccessWorld()
         world.run {
             _ = try await world.put("a", someBytes(500))
-            #expect(try await world.get("a") == someBytes(500))
+            try await expectEqual(world.get("a"), someBytes(500))
             let before = world.client.counters.readIndexes.value
             await withTaskGroup(of: Void.self) { group in
                 for _ in 0..<50 {
@@ -91,15 +92,15 @@ struct CurrentTests {
             for _ in 0..<20 {
                 _ = try await world.access.head(key, in: bucket, age: .bounded, deadline: deadline)
             }
-            #expect(world.client.counters.readIndexes.value == before)
+            expectEqual(world.client.counters.readIndexes.value, before)
             // The cache is revalidated in the background while in use, and on demand after a pause.
             try await world.loop.sleep(for: .milliseconds(1_500))
             _ = try await world.access.head(key, in: bucket, age: .bounded, deadline: deadline)
             try await world.loop.sleep(for: .milliseconds(100))
-            #expect(world.client.counters.readIndexes.value == before + 1)
+            expectEqual(world.client.counters.readIndexes.value, before + 1)
             try await world.loop.sleep(for: .seconds(6))
             _ = try await world.access.head(key, in: bucket, age: .bounded, deadline: deadline)
-            #expect(world.client.counters.readIndexes.value == before + 2)
+            expectEqual(world.client.counters.readIndexes.value, before + 2)
         }
     }
 
@@ -127,7 +128,7 @@ struct CurrentTests {
         let world = try AccessWorld()
         world.run {
             _ = try await world.put("a", someBytes(500))
-            for _ in 0..<2 { #expect(try await world.get("a") == someBytes(500)) }
+            for _ in 0..<2 { try await expectEqual(world.get("a"), someBytes(500)) }
             world.cluster.isMetadataSilent = hasOutage
             try await world.loop.sleep(for: .seconds(2))
             world.cluster.group = try FakeGroup(
@@ -136,8 +137,8 @@ struct CurrentTests {
             world.cluster.isMetadataSilent = false
             await #expect(throws: AccessError.noSuchKey) { try await world.get("a") }
             _ = try await world.put("a", someBytes(600))
-            for _ in 0..<3 { #expect(try await world.get("a") == someBytes(600)) }
-            #expect(Self.objectQueries(world) == 3)
+            for _ in 0..<3 { try await expectEqual(world.get("a"), someBytes(600)) }
+            expectEqual(Self.objectQueries(world), 3)
         }
     }
 }

@@ -5,6 +5,7 @@ import ObjectAccess
 import Primitives
 import SimulatedRuntime
 import Telemetry
+import TestSupport
 import Testing
 
 @Suite struct DeduplicationTests {
@@ -42,15 +43,15 @@ import Testing
             let chunks = try Self.declared(Self.body)
             _ = try await Self.put("a", BytesSource(Self.body), chunks, of: world)
             let copies = world.cluster.copies.mapValues(\.count)
-            #expect(copies.values.reduce(0, +) == 9)
+            expectEqual(copies.values.reduce(0, +), 9)
             let stored = try await Self.put("b", BytesSource(Self.body), chunks, of: world)
-            #expect(stored.etag.text == Hex.encode(MD5.hash(Self.body)))
-            #expect(world.cluster.copies.mapValues(\.count) == copies)
-            #expect(world.access.counters.writes.chunksShared.value == 3)
+            expectEqual(stored.etag.text, Hex.encode(MD5.hash(Self.body)))
+            expectEqual(world.cluster.copies.mapValues(\.count), copies)
+            expectEqual(world.access.counters.writes.chunksShared.value, 3)
             try await world.access.delete(
                 try AccessWorld.key("a"), in: try AccessWorld.bucket,
                 deadline: world.loop.now + .seconds(20))
-            #expect(try await world.get("b") == Self.body)
+            try await expectEqual(world.get("b"), Self.body)
         }
     }
 
@@ -62,8 +63,8 @@ import Testing
             var other = Self.body
             other[30_000] ^= 1
             _ = try await Self.put("b", BytesSource(other), try Self.declared(other), of: world)
-            #expect(world.access.counters.writes.chunksShared.value == 2)
-            #expect(try await world.get("b") == other)
+            expectEqual(world.access.counters.writes.chunksShared.value, 2)
+            try await expectEqual(world.get("b"), other)
         }
     }
 
@@ -74,7 +75,7 @@ import Testing
             _ = try await Self.put("a", BytesSource(Self.body), chunks, of: world)
             _ = try await Self.put("b", BytesSource(Self.body), [], of: world)
             _ = try await Self.put("a", BytesSource(Self.body), chunks, in: 1, of: world)
-            #expect(world.access.counters.writes.chunksShared.value == 0)
+            expectEqual(world.access.counters.writes.chunksShared.value, 0)
         }
     }
 
@@ -119,8 +120,8 @@ import Testing
             let chunks = try Self.declared(body, [10])
             _ = try await Self.put("a", BytesSource(body), chunks, of: world)
             _ = try await Self.put("b", BytesSource(body), chunks, of: world)
-            #expect(world.access.counters.writes.chunksShared.value == 1)
-            #expect(try await world.get("b") == body)
+            expectEqual(world.access.counters.writes.chunksShared.value, 1)
+            try await expectEqual(world.get("b"), body)
         }
     }
 
@@ -142,10 +143,10 @@ import Testing
                 }
             }
             _ = try await Self.put("b", source, chunks, of: world)
-            #expect(world.access.counters.writes.sharedChunksMarked.value == 3)
-            #expect(try await world.get("b") == body)
+            expectEqual(world.access.counters.writes.sharedChunksMarked.value, 3)
+            try await expectEqual(world.get("b"), body)
             _ = try await Self.put("c", BytesSource(body), chunks, of: world)
-            #expect(world.access.counters.writes.chunksShared.value == 6)
+            expectEqual(world.access.counters.writes.chunksShared.value, 6)
         }
     }
 }

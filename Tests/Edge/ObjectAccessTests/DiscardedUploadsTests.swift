@@ -2,6 +2,7 @@ import Catalog
 import IORuntime
 import ObjectAccess
 import Primitives
+import TestSupport
 import Testing
 
 @Suite struct DiscardedUploadsTests {
@@ -19,8 +20,8 @@ import Testing
             }
         }
         ledger.add(100, by: visitor("a", "10.0.0.1"), to: owner, at: start)
-        #expect(charges(afterHours: 12) == [200, 100, 0])
-        #expect(charges(afterHours: 13) == [0, 0, 0])
+        expectEqual(charges(afterHours: 12), [200, 100, 0])
+        expectEqual(charges(afterHours: 13), [0, 0, 0])
     }
 
     @Test func `replaced and aborted parts count once, against their sender`() throws {
@@ -31,6 +32,6 @@ import Testing
         ledger.notePart(.min, of: upload, bytes: 1, by: .user("bob"), to: owner, at: now)
         for _ in 0..<2 { ledger.noteAbort(of: upload, at: now) }
         let charges = ["eve", "bob", "ada"].map { ledger.bytes(by: .user($0), to: owner, at: now) }
-        #expect(charges == [100, 1, 0])
+        expectEqual(charges, [100, 1, 0])
     }
 }

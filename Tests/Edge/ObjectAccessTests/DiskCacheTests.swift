@@ -3,6 +3,7 @@ import IORuntime
 import ObjectAccess
 import Primitives
 import SimulatedRuntime
+import TestSupport
 import Testing
 import Wire
 
@@ -16,19 +17,19 @@ struct DiskCacheTests {
         let (world, file) = (CacheWorld(memoryBytes: 16 << 20), try RemoteFile())
         defer { world.simulator.discard() }
         world.run { blocks throws in
-            #expect(try await world.read(file, blocks) == [nil])
+            try await expectEqual(world.read(file, blocks), [nil])
             #expect(world.node.disk.filePaths.isEmpty)
-            #expect(try await world.read(file, blocks) == [.memory])
+            try await expectEqual(world.read(file, blocks), [.memory])
             #expect(blocks.status.memory.usedBytes < 101_000)
         }
         world.run { blocks throws in
-            #expect(try await world.read(file, blocks) == [.disk])
-            #expect(try await world.read(file, blocks) == [.memory])
+            try await expectEqual(world.read(file, blocks), [.disk])
+            try await expectEqual(world.read(file, blocks), [.memory])
             let status = blocks.status
-            #expect([status.disk.hits, status.memory.hits, status.misses] == [1, 1, 0])
+            expectEqual([status.disk.hits, status.memory.hits, status.misses], [1, 1, 0])
             #expect(status.disk.hitBytes == 100_000 && status.disk.usedBytes == 102_400)
         }
-        #expect(file.fetches.count == 1)
+        expectEqual(file.fetches.count, 1)
     }
 
     @Test func `a file larger than memory hits, and prefetching is not a request`() throws {
@@ -41,7 +42,7 @@ struct DiskCacheTests {
             try await world.read(file, blocks)
             let fetches = file.fetches.count
             #expect(try await world.read(file, blocks).contains(.disk))
-            #expect(file.fetches.count == fetches)
+            expectEqual(file.fetches.count, fetches)
         }
     }
 
@@ -50,9 +51,9 @@ struct DiskCacheTests {
         defer { world.simulator.discard() }
         world.run { blocks throws in
             for _ in 0..<2 { try await world.read(file, blocks, 1_200_000..<1_200_010) }
-            #expect(try await world.read(file, blocks, 1_500_000..<1_700_000) == [.disk])
-            #expect(file.fetches == [18..<19, 16..<32])
-            #expect(world.node.disk.filePaths.count == 1)
+            try await expectEqual(world.read(file, blocks, 1_500_000..<1_700_000), [.disk])
+            expectEqual(file.fetches, [18..<19, 16..<32])
+            expectEqual(world.node.disk.filePaths.count, 1)
         }
     }
 
@@ -62,7 +63,7 @@ struct DiskCacheTests {
         let file = try RemoteFile(someBytes(400_000), chunkBytes: 100_000)
         world.run { blocks throws in
             for _ in 0..<3 { try await world.read(file, blocks, mayStore: false) }
-            #expect(file.fetches.count == 12)
+            expectEqual(file.fetches.count, 12)
             do {
                 let abandoned = world.reader(file, blocks)
                 abandoned.mayStore = false
@@ -84,10 +85,10 @@ struct DiskCacheTests {
                 for _ in 0..<2 { try await world.read(file, blocks) }
                 #expect(world.node.disk.usedBytes <= 500_000)
             }
-            #expect(world.node.disk.filePaths.count == 4)
+            expectEqual(world.node.disk.filePaths.count, 4)
         }
         world.settings.diskCache.capacityBytes = 250_000
-        world.run { [world] _ in #expect(world.node.disk.filePaths.count == 2) }
+        world.run { [world] _ in expectEqual(world.node.disk.filePaths.count, 2) }
     }
 
     // MARK: Operators and leases
@@ -121,13 +122,13 @@ struct DiskCacheTests {
             #expect(throws: AccessError.self) {
                 try blocks.insert(wrong, for: request)
             }
-            #expect(blocks.cachedChunk(labelled: 42) == nil)
+            expectNil(blocks.cachedChunk(labelled: 42))
             try blocks.insert(try SealedFrames(decoding: frames.encoded), for: request)
-            #expect(blocks.cachedChunk(labelled: 42) == request.chunk.name)
-            #expect(try await world.read(file, blocks) == [nil])
+            expectEqual(blocks.cachedChunk(labelled: 42), request.chunk.name)
+            try await expectEqual(world.read(file, blocks), [nil])
             try await world.read(file, blocks)
         }
-        world.run { blocks in #expect(blocks.cachedChunk(labelled: 42) == request.chunk.name) }
+        world.run { blocks in expectEqual(blocks.cachedChunk(labelled: 42), request.chunk.name) }
         #expect(file.fetches.isEmpty)
     }
 
@@ -141,8 +142,8 @@ struct DiskCacheTests {
             for _ in 0..<2 { try await world.read(file, blocks) }
             let path = try #require(world.node.disk.filePaths.first)
             #expect(world.node.disk.flipBits(1, in: path, at: offset))
-            #expect(try await world.read(file, blocks) == [nil])
-            #expect(try await world.read(file, blocks) == [.disk])
+            try await expectEqual(world.read(file, blocks), [nil])
+            try await expectEqual(world.read(file, blocks), [.disk])
         }
     }
 
@@ -168,8 +169,8 @@ struct DiskCacheTests {
             try await environment.blocking(
                 .disk,
                 throwing: { () throws(FileError) in try environment.files.removeTree("/cache") })
-            #expect(try await world.read(file, blocks) == [nil])
-            #expect(try await world.read(file, blocks) == [.disk])
+            try await expectEqual(world.read(file, blocks), [nil])
+            try await expectEqual(world.read(file, blocks), [.disk])
             #expect(blocks.status.disk.usedBytes == 102_400 && blocks.status.diskError == nil)
         }
     }
@@ -199,8 +200,8 @@ struct DiskCacheTests {
             disk.capacityBytes = disk.sizeBytes
             try await world.loop.sleep(for: .seconds(101))
             for _ in 0..<2 { try await world.read(new, blocks) }
-            #expect(try await world.read(new, blocks) == [.disk])
-            #expect(blocks.status.diskError == nil)
+            try await expectEqual(world.read(new, blocks), [.disk])
+            expectNil(blocks.status.diskError)
         }
     }
 
@@ -228,7 +229,7 @@ struct DiskCacheTests {
             let atFullRate = Duration.nanoseconds(file.bytes.count * RemoteFile.nanosecondsPerByte)
             // The connection is idle only for the first round trip, and while the window grows.
             #expect(world.loop.now - began < atFullRate + .milliseconds(200))
-            #expect(file.fetches.count == 32)
+            expectEqual(file.fetches.count, 32)
         }
     }
 
@@ -236,12 +237,12 @@ struct DiskCacheTests {
         throws
     {
         let file = try RemoteFile(someBytes(3 << 20), chunkBytes: 2 << 20)
-        #expect(file.whole.encoded.firstRange(of: [UInt8](repeating: 7, count: 32)) == nil)
+        expectNil(file.whole.encoded.firstRange(of: [UInt8](repeating: 7, count: 32)))
         let run = try ChunkRun(decoding: file.whole.limited(from: 2 << 20, maxChunks: 9).encoded)
-        #expect(run.range == 2 << 20..<3 << 20)
-        #expect(run.request(0..<1, at: 0) == nil)
-        #expect(run.request(16..<17, at: 2 << 20) == nil)
-        #expect(file.whole.request(15..<17, at: 0) == nil)
+        expectEqual(run.range, 2 << 20..<3 << 20)
+        expectNil(run.request(0..<1, at: 0))
+        expectNil(run.request(16..<17, at: 2 << 20))
+        expectNil(file.whole.request(15..<17, at: 0))
         #expect(file.whole.request(16..<32, at: 0) != nil)
     }
 }

@@ -1,6 +1,7 @@
 import Cryptography
 import ObjectAccess
 import Primitives
+import TestSupport
 import Testing
 
 @Suite struct FrameCodecTests {
@@ -20,11 +21,11 @@ import Testing
     ) throws {
         let codec = try self.codec()
         let sealed = codec.sealWhole(plain, isCompressing: true)
-        #expect((sealed.count < plain.count + FrameCodec.tagBytes) == isShorter)
-        #expect(codec.openWhole(sealed, plainBytes: plain.count) == plain)
+        expectEqual((sealed.count < plain.count + FrameCodec.tagBytes), isShorter)
+        expectEqual(codec.openWhole(sealed, plainBytes: plain.count), plain)
         let stored = codec.sealWhole(plain, isCompressing: false)
-        #expect(stored.count == plain.count + FrameCodec.tagBytes)
-        #expect(codec.openWhole(stored, plainBytes: plain.count) == plain)
+        expectEqual(stored.count, plain.count + FrameCodec.tagBytes)
+        expectEqual(codec.openWhole(stored, plainBytes: plain.count), plain)
     }
 
     @Test func `a frame opens only with the right size and key, and unmodified`() throws {
@@ -34,14 +35,14 @@ import Testing
         for plainBytes in [
             0, 1, sealed.count - FrameCodec.tagBytes, 4095, 4097, 65_536, 65_537, -1,
         ] {
-            #expect(codec.openWhole(sealed, plainBytes: plainBytes) == nil)
+            expectNil(codec.openWhole(sealed, plainBytes: plainBytes))
         }
-        #expect(try self.codec(8).openWhole(sealed, plainBytes: 4096) == nil)
+        try expectNil(self.codec(8).openWhole(sealed, plainBytes: 4096))
         for place in stride(from: 0, to: sealed.count, by: 11) {
             var changed = sealed
             changed[place] ^= 0x10
-            #expect(codec.openWhole(changed, plainBytes: 4096) == nil)
-            #expect(codec.openWhole(Array(sealed[..<place]), plainBytes: 4096) == nil)
+            expectNil(codec.openWhole(changed, plainBytes: 4096))
+            expectNil(codec.openWhole(Array(sealed[..<place]), plainBytes: 4096))
         }
     }
 
@@ -57,7 +58,7 @@ import Testing
                 sealing.seal(text, number: 0, isLast: true, plainBytes: 1001, into: $0)
             }
         }
-        #expect(try self.codec().openWhole(sealed, plainBytes: 1001) == nil)
-        #expect(try self.codec().openWhole(sealed, plainBytes: 1000) == nil)
+        try expectNil(self.codec().openWhole(sealed, plainBytes: 1001))
+        try expectNil(self.codec().openWhole(sealed, plainBytes: 1000))
     }
 }

@@ -2,6 +2,7 @@ import Compression
 import Cryptography
 import ObjectAccess
 import Primitives
+import TestSupport
 import Testing
 
 /// The compressor's verdicts for different kinds of content. Sizes are given as ranges, because
@@ -85,7 +86,7 @@ import Testing
             case .stored(.pausing): verdicts.append("P")
             }
         }
-        #expect(Self.runs(of: verdicts) == row.verdicts)
+        expectEqual(Self.runs(of: verdicts), row.verdicts)
         #expect(row.percent.contains(restingBytes * 100 / max(row.body.count, 1)))
     }
 
@@ -107,7 +108,7 @@ import Testing
             // An empty buffer would trap if anything were written.
             compressor.compress(frame, into: UnsafeMutableRawBufferPointer(start: nil, count: 0))
         }
-        #expect(verdict == .stored(.disabled))
+        expectEqual(verdict, .stored(.disabled))
     }
 }
 
@@ -141,29 +142,29 @@ import Testing
     @Test func `decompression requires the exact size and no trailing data`() throws {
         let plain = Bodies.text(10_000)
         let whole = try self.compressed(plain)
-        #expect(self.decompress(whole, to: 10_000) == plain)
-        #expect(self.decompress(whole, to: 9_999) == nil)
-        #expect(self.decompress(whole, to: 10_001) == nil)
-        #expect(self.decompress(whole + [0], to: 10_000) == nil)
-        #expect(self.decompress(whole + whole, to: 20_000) == nil)
+        expectEqual(self.decompress(whole, to: 10_000), plain)
+        expectNil(self.decompress(whole, to: 9_999))
+        expectNil(self.decompress(whole, to: 10_001))
+        expectNil(self.decompress(whole + [0], to: 10_000))
+        expectNil(self.decompress(whole + whole, to: 20_000))
         // A skippable frame (RFC 8878 §3.1.2) is rejected both before and after the content.
         let skippable: [UInt8] = [0x50, 0x2a, 0x4d, 0x18, 1, 0, 0, 0, 7]
-        #expect(self.decompress(whole + skippable, to: 10_000) == nil)
-        #expect(self.decompress(skippable + whole, to: 10_000) == nil)
-        #expect(self.decompress([], to: 0) == nil)
+        expectNil(self.decompress(whole + skippable, to: 10_000))
+        expectNil(self.decompress(skippable + whole, to: 10_000))
+        expectNil(self.decompress([], to: 0))
         for count in 0..<whole.count where count % 7 == 0 {
-            #expect(self.decompress(Array(whole[..<count]), to: 10_000) == nil)
+            expectNil(self.decompress(Array(whole[..<count]), to: 10_000))
         }
     }
 
     @Test func `a decompression bomb is refused`() throws {
         let bomb = try self.compressed(Bodies.zeros(FrameCodec.frameBytes))
         #expect(bomb.count < 100)
-        #expect(self.decompress(bomb, to: 16) == nil)
+        expectNil(self.decompress(bomb, to: 16))
         // The header declares 4 GiB (RFC 8878 §3.1.1.1: 8-byte content size, 2 GiB window).
         let huge: [UInt8] =
             [0x28, 0xb5, 0x2f, 0xfd, 0xc0, 0xa8, 0, 0, 0, 0, 1, 0, 0, 0] + [0x03, 0, 0x80, 7]
-        #expect(self.decompress(huge, to: FrameCodec.frameBytes) == nil)
+        expectNil(self.decompress(huge, to: FrameCodec.frameBytes))
     }
 
     @Test func `corrupt frames decompress to the expected size or fail`() throws {

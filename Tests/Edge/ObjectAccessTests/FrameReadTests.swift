@@ -7,6 +7,7 @@ import Primitives
 import SimulatedRuntime
 import Synchronization
 import Telemetry
+import TestSupport
 import Testing
 
 /// Which copy each frame is read from, and how much is fetched and held.
@@ -47,11 +48,11 @@ struct FrameReadTests {
             let isSame = try await read == Self.body
             #expect(isSame)
             let bad = behavior == .corrupt ? 4 : 1
-            #expect(world.cluster.frameReads == [0..<5, bad..<bad + 1])
+            expectEqual(world.cluster.frameReads, [0..<5, bad..<bad + 1])
             try await world.loop.sleep(for: .seconds(1))
-            #expect(world.cluster.reported.map(\.node) == [first])
+            expectEqual(world.cluster.reported.map(\.node), [first])
             let slot = try AccessWorld.bucket.slot
-            #expect(world.cluster.reported.first?.slot == slot)
+            expectEqual(world.cluster.reported.first?.slot, slot)
         }
     }
 
@@ -64,9 +65,9 @@ struct FrameReadTests {
             world.cluster.behaviors[first] = .empty
             for _ in 0..<20 { _ = try await world.get("k") }
             try await world.loop.sleep(for: .seconds(2))
-            #expect(world.access.counters.stores.copiesNeedingRepair.value == 20)
-            #expect(world.cluster.reported.map(\.node) == [first])
-            #expect(world.access.counters.stores.badCopiesReported.value == 1)
+            expectEqual(world.access.counters.stores.copiesNeedingRepair.value, 20)
+            expectEqual(world.cluster.reported.map(\.node), [first])
+            expectEqual(world.access.counters.stores.badCopiesReported.value, 1)
         }
     }
 
@@ -88,7 +89,7 @@ struct FrameReadTests {
                 #expect(world.loop.now - began < .milliseconds(10))
             }
             #expect(world.access.counters.stores.hedgedReads.value > 0)
-            #expect(world.access.counters.stores.copiesOverdue.value == 0)
+            expectEqual(world.access.counters.stores.copiesOverdue.value, 0)
         }
     }
 
@@ -121,14 +122,14 @@ struct FrameReadTests {
             _ = try await world.put("k", body)
             let range = UInt64(Self.frame * 17 + 10)..<UInt64(Self.frame * 18 + 10)
             var part = try await world.get("k", range)
-            #expect(part == Array(body[Int(range.lowerBound)..<Int(range.upperBound)]))
-            #expect(world.cluster.frameReads == [17..<19])
+            expectEqual(part, Array(body[Int(range.lowerBound)..<Int(range.upperBound)]))
+            expectEqual(world.cluster.frameReads, [17..<19])
             part = try await world.get("k", range.prefix(5))
-            #expect(part == Array(body[Int(range.lowerBound)...].prefix(5)))
-            #expect(world.cluster.frameReads == [17..<19, 16..<32])
+            expectEqual(part, Array(body[Int(range.lowerBound)...].prefix(5)))
+            expectEqual(world.cluster.frameReads, [17..<19, 16..<32])
             _ = try await world.get("k", (2 << 20) - 5..<(2 << 20))
-            #expect(world.cluster.frameReads.count == 2)
-            #expect(world.access.counters.reads.partsFetched.value == 1)
+            expectEqual(world.cluster.frameReads.count, 2)
+            expectEqual(world.access.counters.reads.partsFetched.value, 1)
         }
     }
 
@@ -145,7 +146,7 @@ struct FrameReadTests {
                 == Array(body[Int(range.lowerBound)..<Int(range.upperBound)])
             #expect(isSame)
             let frames = world.cluster.frameReads.sorted { $0.lowerBound < $1.lowerBound }
-            #expect(frames == [15..<16, 16..<32, 32..<48, 48..<49])
+            expectEqual(frames, [15..<16, 16..<32, 32..<48, 48..<49])
         }
     }
 
@@ -159,7 +160,7 @@ struct FrameReadTests {
                 let reader = try await Self.reader(world)
                 while try await reader.next() != nil {}
             }
-            #expect(world.cluster.frameReads.count == 4)
+            expectEqual(world.cluster.frameReads.count, 4)
             #expect(world.access.blocks.memoryBytes == 0 && world.access.blocks.budget.held == 0)
         }
     }
@@ -194,11 +195,11 @@ struct FrameReadTests {
             let reader = try await Self.reader(world)
             _ = try await reader.next()
             try await world.loop.sleep(for: .milliseconds(50))
-            #expect(world.cluster.frameReads.count == 3)
+            expectEqual(world.cluster.frameReads.count, 3)
             try await world.loop.sleep(for: .seconds(2))
             _ = try await reader.next()
             try await world.loop.sleep(for: .milliseconds(50))
-            #expect(world.cluster.frameReads.count == 3)
+            expectEqual(world.cluster.frameReads.count, 3)
         }
     }
 

@@ -6,6 +6,7 @@ import Primitives
 import SimulatedRuntime
 import Synchronization
 import Telemetry
+import TestSupport
 import Testing
 
 struct FairBudgetTests {
@@ -28,12 +29,12 @@ struct FairBudgetTests {
                 if let ticket { budget.release(ticket) }
             }
         }
-        #expect(simulator.run().ending == .finished)
+        expectEqual(simulator.run().ending, .finished)
         peak.withLock {
             #expect($0.held <= 100 && $0.held > 50)
-            #expect($0.served == 40)
+            expectEqual($0.served, 40)
         }
-        #expect(budget.held == 0, "everything was released")
+        expectEqual(budget.held, 0, "everything was released")
     }
 
     @Test func `a small request does not overtake a large one that is waiting`() {
@@ -51,15 +52,15 @@ struct FairBudgetTests {
                 }
                 do { try await loop.sleep(for: .seconds(1)) } catch {}
             }
-            #expect(served.withLock { $0 } == [])
+            expectEqual(served.withLock { $0 }, [])
             #expect(budget.hasWaiters)
             #expect(!budget.extend(first, by: 1), "growing does not jump the queue")
             budget.release(first)
             do { try await loop.sleep(for: .seconds(1)) } catch {}
-            #expect(served.withLock { $0.sorted() } == [10, 60])
+            expectEqual(served.withLock { $0.sorted() }, [10, 60])
             #expect(budget.held == 70 && !budget.hasWaiters)
         }
-        #expect(simulator.run().ending == .finished)
+        expectEqual(simulator.run().ending, .finished)
     }
 
     @Test func `a wait ends at its deadline or on cancellation, and holds nothing`() {
@@ -73,10 +74,10 @@ struct FairBudgetTests {
                 return
             }
             #expect(budget.extend(first, by: 40))
-            #expect(await budget.take(1, on: loop, by: begun + .seconds(5)) == nil)
-            #expect(loop.now - begun == .seconds(5))
+            await expectNil(budget.take(1, on: loop, by: begun + .seconds(5)))
+            expectEqual(loop.now - begun, .seconds(5))
             let cancelled = loop.spawn {
-                #expect(await budget.take(1, on: loop, by: begun + .seconds(60)) == nil)
+                await expectNil(budget.take(1, on: loop, by: begun + .seconds(60)))
             }
             do { try await loop.sleep(for: .seconds(1)) } catch {}
             cancelled.cancel()
@@ -84,9 +85,9 @@ struct FairBudgetTests {
             #expect(loop.now - begun < .seconds(7))
             #expect(!budget.hasWaiters && budget.held == 100)
             budget.release(first)
-            #expect(budget.held == 0)
+            expectEqual(budget.held, 0)
         }
-        #expect(simulator.run().ending == .finished)
+        expectEqual(simulator.run().ending, .finished)
     }
 }
 
@@ -113,8 +114,8 @@ struct ChunkDraftTests {
                 while !draft.isFull { _ = try await draft.read(from: source) }
             }
         }
-        #expect(draft.plainBytes == plain.count)
-        #expect(draft.joined == plain)
+        expectEqual(draft.plainBytes, plain.count)
+        expectEqual(draft.joined, plain)
         let name = ChunkName(high: 1, low: 1)
         let key = try #require(SymmetricKey(bytes: [UInt8](repeating: 7, count: 32)))
         for isCompressing in [false, true] {
@@ -122,9 +123,9 @@ struct ChunkDraftTests {
                 plain, name: name, bucketKey: key, isCompressing: isCompressing)
             var copy = draft
             let sealed = copy.seal(name, bucketKey: key, isCompressing: isCompressing)
-            #expect(sealed.frames == atHand.frames)
-            #expect(Array(sealed.sealed.joined()) == Array(atHand.sealed.joined()))
-            #expect(copy.plainBytes == 0)
+            expectEqual(sealed.frames, atHand.frames)
+            expectEqual(Array(sealed.sealed.joined()), Array(atHand.sealed.joined()))
+            expectEqual(copy.plainBytes, 0)
         }
     }
 }
@@ -184,7 +185,7 @@ struct SlowSenderTests {
         let world = try AccessWorld(Self.settings(budgetBytes: 300 * (32 << 10)))
         world.run {
             let slow = try await Self.drip(300, someBytes(100_000), in: world, dripBytes: 1000)
-            #expect(world.access.bodies.heldBytes == 300 * (16 << 10))
+            expectEqual(world.access.bodies.heldBytes, 300 * (16 << 10))
             let begun = world.loop.now
             let body = someBytes(6 << 20)
             _ = try await world.put("fast", body)
@@ -192,7 +193,7 @@ struct SlowSenderTests {
             let isSame = try await world.get("fast") == body
             #expect(isSame)
             for task in slow { await task.finished() }
-            #expect(world.access.bodies.heldBytes == 0)
+            expectEqual(world.access.bodies.heldBytes, 0)
         }
     }
 
@@ -208,7 +209,7 @@ struct SlowSenderTests {
                 #expect(isSame)
             }
             #expect(world.access.counters.writes.chunksEndedEarly.value > 0)
-            #expect(world.access.bodies.heldBytes == 0)
+            expectEqual(world.access.bodies.heldBytes, 0)
         }
     }
 
@@ -216,7 +217,7 @@ struct SlowSenderTests {
         let world = try AccessWorld(Self.settings(budgetBytes: 256 << 10))
         world.run {
             let slow = try await Self.drip(16, someBytes(15_000), in: world, dripBytes: 500)
-            #expect(world.access.bodies.heldBytes == 256 << 10)
+            expectEqual(world.access.bodies.heldBytes, 256 << 10)
             let begun = world.loop.now
             _ = try await TenantContext(.user("victim")).run {
                 try await world.put("k", someBytes(20_000))
@@ -259,7 +260,7 @@ struct SlowSenderTests {
             try await RequestMemory(world.access, on: world.loop).hold(bodyBytes: 128 << 20)
             let bytes = try await RequestMemory(world.access, on: world.loop)
                 .collect(BytesSource([1, 2]), maxBytes: 12 << 20)
-            #expect(bytes == [1, 2])
+            expectEqual(bytes, [1, 2])
         }
     }
 
@@ -273,7 +274,7 @@ struct SlowSenderTests {
                     BytesSource(someBytes(20_000)), PutOptions(), on: world.loop,
                     deadline: world.loop.now + .seconds(5))
             }
-            #expect(world.access.counters.writes.uploadsRefusedForMemory.value == 1)
+            expectEqual(world.access.counters.writes.uploadsRefusedForMemory.value, 1)
             #expect(world.cluster.commits.isEmpty)
             for task in slow { await task.finished() }
             _ = try await world.put("k", someBytes(20_000))

@@ -5,6 +5,7 @@ import ObjectAccess
 import Primitives
 import SimulatedRuntime
 import Telemetry
+import TestSupport
 import Testing
 
 /// Bodies with more chunks than one command can reference.
@@ -32,10 +33,10 @@ import Testing
         world.run {
             let body = someBytes(length)
             let stored = try await world.put("long", body, DeclaredBody(wantsSHA256: true))
-            #expect(stored.sha256 == SHA256.hash(body))
-            #expect(stored.sizeBytes == UInt64(length))
+            expectEqual(stored.sha256, SHA256.hash(body))
+            expectEqual(stored.sizeBytes, UInt64(length))
             #expect(world.cluster.commits.count == (length <= Self.rowBytes ? 1 : 0))
-            #expect(try await world.get("long") == body)
+            try await expectEqual(world.get("long"), body)
             let end = UInt64(length)
             let edge = UInt64(Self.rowBytes)
             let ranges = [
@@ -43,7 +44,7 @@ import Testing
             ]
             for range in ranges {
                 let part = try await world.get("long", range)
-                #expect(part == Array(body[Int(range.lowerBound)..<Int(range.upperBound)]))
+                expectEqual(part, Array(body[Int(range.lowerBound)..<Int(range.upperBound)]))
             }
             #expect(world.cluster.holdersAtCommit.joined().allSatisfy { $0 == 3 })
         }
@@ -55,11 +56,11 @@ import Testing
             let world = try Self.world()
             world.run {
                 _ = try await world.put("long", someBytes(rows * Self.rowBytes + 5))
-                #expect(world.access.counters.writes.rowsWritten.value == UInt64(rows + 1))
+                expectEqual(world.access.counters.writes.rowsWritten.value, UInt64(rows + 1))
             }
             longest.append(world.cluster.longestHeadBytes)
         }
-        #expect(longest[0] == longest[1])
+        expectEqual(longest[0], longest[1])
         #expect(longest[0] < 8 << 10)
     }
 
@@ -73,7 +74,7 @@ import Testing
             await #expect(throws: AccessError.noSuchKey) { _ = try await world.get("long") }
             try await world.loop.sleep(for: .seconds(1))
             try world.cluster.group.sweep()
-            #expect(world.access.counters.writes.longBodiesAbandoned.value == 1)
+            expectEqual(world.access.counters.writes.longBodiesAbandoned.value, 1)
             guard world.cluster.operations.last?.command is AbortUpload else {
                 Issue.record("the upload was not aborted")
                 return
@@ -84,7 +85,7 @@ import Testing
                     case .chunks(let chunks) = content.manifest
                 else { continue }
                 for chunk in chunks {
-                    #expect(try world.cluster.group.references(to: chunk.name) == 0)
+                    try expectEqual(world.cluster.group.references(to: chunk.name), 0)
                 }
             }
         }
@@ -102,9 +103,9 @@ import Testing
                     BytesSource(someBytes(Self.rowBytes * 2)), options, on: world.loop,
                     deadline: world.loop.now + .seconds(20))
             }
-            #expect(try await world.get("long") == someBytes(10))
+            try await expectEqual(world.get("long"), someBytes(10))
             try await world.loop.sleep(for: .seconds(1))
-            #expect(world.access.counters.writes.longBodiesAbandoned.value == 1)
+            expectEqual(world.access.counters.writes.longBodiesAbandoned.value, 1)
         }
     }
 
@@ -121,7 +122,7 @@ import Testing
                 guard case .diskFull? = error as? AccessError else { throw error }
             }
             try await world.loop.sleep(for: .seconds(1))
-            #expect(world.access.counters.writes.longBodiesAbandoned.value == 1)
+            expectEqual(world.access.counters.writes.longBodiesAbandoned.value, 1)
             let isAborted = world.cluster.operations.contains { operation in
                 operation.command is AbortUpload
             }
@@ -162,7 +163,7 @@ import Testing
             let source = SlowSource(body, pause: .seconds(3), loop: world.loop)
             _ = try await world.put("slow", source)
             #expect(world.access.counters.writes.rowsWritten.value > 1)
-            #expect(try await world.get("slow") == body)
+            try await expectEqual(world.get("slow"), body)
         }
     }
 
@@ -209,7 +210,7 @@ import Testing
             }
             await #expect(throws: AccessError.noSuchKey) { _ = try await world.get("late") }
             _ = try await world.put("inline", someBytes(10))
-            #expect(try await world.get("inline") == someBytes(10))
+            try await expectEqual(world.get("inline"), someBytes(10))
         }
     }
 }

@@ -3,6 +3,7 @@ import ObjectAccess
 import Primitives
 import SimulatedRuntime
 import Synchronization
+import TestSupport
 import Testing
 
 /// How `TTLCache` behaves while metadata is unavailable.
@@ -55,7 +56,7 @@ struct MetadataOutageTests {
                 }
             } catch { Issue.record(error) }
         }
-        #expect(simulator.run(for: .seconds(120)).ending == .finished)
+        expectEqual(simulator.run(for: .seconds(120)).ending, .finished)
         simulator.discard()
     }
 
@@ -67,13 +68,13 @@ struct MetadataOutageTests {
     @Test(arguments: [Duration.zero, .seconds(1)])
     func `a stale value is served after half a second, until it is too old`(lifetime: Duration) {
         self.run(Self.cache(lifetime: lifetime)) { metadata, loop, ask in
-            #expect(try await ask() == 7)
+            try await expectEqual(ask(), 7)
             let answered = loop.now
             metadata.state.withLock { $0.isSilent = true }
             var last = answered
             while loop.now - answered < .seconds(4) {
                 let began = loop.now
-                #expect(try await ask() == 7)
+                try await expectEqual(ask(), 7)
                 #expect(loop.now - began <= MetadataOutage.timeout)
                 last = loop.now
                 try await loop.sleep(for: .milliseconds(100))
@@ -92,7 +93,7 @@ struct MetadataOutageTests {
             let before = try await ask()
             try await loop.sleep(for: .milliseconds(1))
             let after = try await ask()
-            #expect([before, after] == [7, 8])
+            expectEqual([before, after], [7, 8])
         }
     }
 
@@ -101,7 +102,7 @@ struct MetadataOutageTests {
             metadata.state.withLock { $0.isSilent = true }
             let began = loop.now
             await #expect(throws: Failure.silent) { _ = try await ask() }
-            #expect(loop.now - began == .seconds(30))
+            expectEqual(loop.now - began, .seconds(30))
         }
     }
 
@@ -114,14 +115,14 @@ struct MetadataOutageTests {
             try await loop.sleep(for: .milliseconds(100))
             metadata.state.withLock { $0 = Metadata.State(value: 8) }
             let value = try await late
-            #expect(value == 8)
+            expectEqual(value, 8)
         }
     }
 
     @Test func `other errors don't fall back on a stale value`() {
         self.run(Self.cache(lifetime: .zero)) { metadata, _, ask in
             let first = try await ask()
-            #expect(first == 7)
+            expectEqual(first, 7)
             metadata.state.withLock { $0.isGone = true }
             await #expect(throws: Failure.gone) { _ = try await ask() }
         }
@@ -132,8 +133,8 @@ struct MetadataOutageTests {
             let first = try await ask()
             metadata.state.withLock { $0.value = 8 }
             let second = try await ask()
-            #expect([first, second] == [7, 8])
-            #expect(metadata.state.withLock(\.asked) == 2)
+            expectEqual([first, second], [7, 8])
+            expectEqual(metadata.state.withLock(\.asked), 2)
         }
     }
 }

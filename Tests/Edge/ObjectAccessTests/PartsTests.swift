@@ -4,6 +4,7 @@ import Cryptography
 import ObjectAccess
 import Primitives
 import SimulatedRuntime
+import TestSupport
 import Testing
 
 struct SealedChunkTests {
@@ -24,7 +25,7 @@ struct SealedChunkTests {
             plain, name: self.name, bucketKey: try self.key(), isCompressing: form.isCompressing)
         let layout = try #require(SealedLayout(plainBytes: count))
         let uncompressedBytes = count + layout.frameCount * SealedLayout.tagBytes
-        #expect(chunk.savedBytes == uncompressedBytes - chunk.joined.count)
+        expectEqual(chunk.savedBytes, uncompressedBytes - chunk.joined.count)
         #expect((chunk.savedBytes > count / 2) == (form.isShorter && count > 1))
         for first in 0..<layout.frameCount {
             for end in first + 1...layout.frameCount {

@@ -6,6 +6,7 @@ import ObjectAccess
 import Placement
 import Primitives
 import Telemetry
+import TestSupport
 import Testing
 
 struct PutTests {
@@ -21,8 +22,8 @@ struct PutTests {
             for length in lengths {
                 let body = someBytes(length)
                 let stored = try await world.put("k\(length)", body)
-                #expect(stored.sizeBytes == UInt64(length))
-                #expect(stored.etag.text == Hex.encode(MD5.hash(body)))
+                expectEqual(stored.sizeBytes, UInt64(length))
+                expectEqual(stored.etag.text, Hex.encode(MD5.hash(body)))
                 let isSame = try await world.get("k\(length)") == body
                 #expect(isSame, "\(length) bytes")
                 guard let manifest = world.cluster.commits.last?.content.manifest else {
@@ -34,8 +35,8 @@ struct PutTests {
                 case .chunks(let chunks):
                     #expect(length > 1000)
                     let sizes = chunks.map { Int($0.plainLength) }
-                    #expect(sizes.count == (length + Self.chunk - 1) / Self.chunk)
-                    #expect(sizes.reduce(0, +) == length)
+                    expectEqual(sizes.count, (length + Self.chunk - 1) / Self.chunk)
+                    expectEqual(sizes.reduce(0, +), length)
                     #expect(chunks.allSatisfy { $0.holders.count == 3 })
                 case .parts: Issue.record("a plain put has no parts")
                 }
@@ -58,17 +59,17 @@ struct PutTests {
                 let isSame = try await world.get("k") == body
                 #expect(isSame)
                 let part = try await world.get("k", UInt64(length - 300)..<UInt64(length - 100))
-                #expect(part == Array(body[length - 300..<length - 100]))
+                expectEqual(part, Array(body[length - 300..<length - 100]))
                 let saved = Int(world.access.counters.writes.bytesSaved.value)
-                #expect((saved > length / 3) == isCompressing)
-                #expect((saved == 0) == !isCompressing)
+                expectEqual((saved > length / 3), isCompressing)
+                expectEqual((saved == 0), !isCompressing)
                 switch world.cluster.commits[0].content.manifest {
                 case .inline(_, let sealed):
-                    #expect(sealed.count == length + FrameCodec.tagBytes - saved)
+                    expectEqual(sealed.count, length + FrameCodec.tagBytes - saved)
                 case .chunks(let chunks):
                     let sealed = chunks.reduce(0) { $0 + Int($1.sealedLength) }
                     // Two chunks of three frames each, and one of two.
-                    #expect(sealed == length + 8 * FrameCodec.tagBytes - saved)
+                    expectEqual(sealed, length + 8 * FrameCodec.tagBytes - saved)
                 case .parts: Issue.record("a plain put has no parts")
                 }
             }
@@ -93,7 +94,7 @@ struct PutTests {
                 let homes = world.cluster.layout.homes(of: chunk.name)
                 let holders = world.cluster.holders(of: chunk.name)
                 let strangers = holders.filter { !homes.contains($0) }
-                #expect(chunk.holders.filter { !homes.contains($0) } == strangers)
+                expectEqual(chunk.holders.filter { !homes.contains($0) }, strangers)
                 #expect(chunk.holders.count >= 3 && Set(chunk.holders).isSubset(of: holders))
                 #expect(strangers.isEmpty != homes.contains(NodeID(2)))
             }
@@ -124,7 +125,7 @@ struct PutTests {
         world.run {
             for number in 0..<50 { _ = try await world.put("small\(number)", someBytes(10_000)) }
             _ = try await world.put("large", someBytes(6 << 20))
-            #expect(world.access.counters.stores.handoffWrites.value == 0)
+            expectEqual(world.access.counters.stores.handoffWrites.value, 0)
             world.cluster.behaviors[NodeID(2)] = .slow(.seconds(30))
             for number in 0..<20 { _ = try await world.put("late\(number)", someBytes(10_000)) }
             #expect(world.access.counters.stores.handoffWrites.value > 0)
@@ -196,7 +197,7 @@ struct PutTests {
                 sizeBytes: UInt64(body.count), sha256: SHA256.hash(body), md5: MD5.hash(body),
                 crc32c: crc)
             let stored = try await world.put("k", body, right)
-            #expect(stored.checksums == [ObjectChecksum(algorithm: .crc32c, value: crc)])
+            expectEqual(stored.checksums, [ObjectChecksum(algorithm: .crc32c, value: crc)])
         }
     }
 

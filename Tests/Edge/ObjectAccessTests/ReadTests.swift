@@ -6,6 +6,7 @@ import Placement
 import Primitives
 import SimulatedRuntime
 import Telemetry
+import TestSupport
 import Testing
 
 struct ReadTests {
@@ -70,9 +71,9 @@ struct ReadTests {
             case .empty, .unreachable, .healthy, .full, .overloaded, .throttled, .failsFirst:
                 #expect(counters.copiesFailed.value > 0)
             }
-            #expect(
-                (counters.copiesNeedingRepair.value > 0)
-                    == [.corrupt, .badChecksum, .empty].contains(behavior))
+            expectEqual(
+                (counters.copiesNeedingRepair.value > 0),
+                [.corrupt, .badChecksum, .empty].contains(behavior))
         }
     }
 
@@ -100,7 +101,7 @@ struct ReadTests {
                 Issue.record("bytes were handed out")
             } catch AccessError.unreadable {}
             for node in FakeCluster.nodes { world.cluster.behaviors[node] = .healthy }
-            #expect(try await world.get("k").count == Self.chunk)
+            try await expectEqual(world.get("k").count, Self.chunk)
         }
     }
 
@@ -118,8 +119,8 @@ struct ReadTests {
                 }
                 try await group.waitForAll()
             }
-            #expect(world.cluster.chunkReads.count == 3)
-            #expect(world.access.counters.reads.blockMisses.value == 3)
+            expectEqual(world.cluster.chunkReads.count, 3)
+            expectEqual(world.access.counters.reads.blockMisses.value, 3)
             #expect(world.access.counters.reads.blocksCoalesced.value > 0)
         }
     }
@@ -135,13 +136,13 @@ struct ReadTests {
                 deadline: world.loop.now + .seconds(20))
             reader.restrict(to: 0..<UInt64(4 * Self.chunk))
             for expected in [3, 4, 4, 4] {
-                #expect(try await reader.next()?.count == Self.chunk)
+                try await expectEqual(reader.next()?.count, Self.chunk)
                 try await world.loop.sleep(for: .milliseconds(100))
-                #expect(world.cluster.chunkReads.count == expected)
+                expectEqual(world.cluster.chunkReads.count, expected)
             }
-            #expect(try await reader.next() == nil)
+            try await expectNil(reader.next())
             _ = try await world.get("k", UInt64(5 * Self.chunk)..<UInt64(5 * Self.chunk + 9))
-            #expect(world.cluster.chunkReads.count == 5)
+            expectEqual(world.cluster.chunkReads.count, 5)
         }
     }
 

@@ -3,6 +3,7 @@ import IORuntime
 import ObjectAccess
 import Primitives
 import SimulatedRuntime
+import TestSupport
 import Testing
 
 /// What many readers, slow readers and seeking readers fetch and hold.
@@ -17,7 +18,7 @@ struct SharedReadTests {
         world.run { [world] blocks in
             try await work(world, blocks)
             try await world.settle()
-            #expect(blocks.budget.held == 0)
+            expectEqual(blocks.budget.held, 0)
         }
     }
 
@@ -37,7 +38,7 @@ struct SharedReadTests {
                 }
                 try await group.waitForAll()
             }
-            #expect(file.fetches.count == 4)
+            expectEqual(file.fetches.count, 4)
         }
     }
 
@@ -50,7 +51,7 @@ struct SharedReadTests {
             try await world.loop.sleep(for: .milliseconds(10))
             first.cancel()
             _ = try await second
-            #expect(file.fetches.count == 1)
+            expectEqual(file.fetches.count, 1)
         }
     }
 
@@ -96,7 +97,7 @@ struct SharedReadTests {
                 viewer.restrict(to: UInt64(number * 80_000)..<4 << 20)
                 try await viewer.fill()
             }
-            #expect(blocks.budget.held == 0)
+            expectEqual(blocks.budget.held, 0)
             try await world.read(other, blocks)
             for viewer in viewers { #expect(try await !viewer.fill().isEmpty) }
             #expect(other.fetches == [0..<16] && film.fetches.count == 4)
@@ -145,8 +146,8 @@ struct SharedReadTests {
                 try await world.settle()
             }
             try await world.loop.sleep(for: .seconds(11))
-            #expect(blocks.budget.held == 200_000)
-            #expect(try await world.read(other, blocks).count == 1, "others need no copies")
+            expectEqual(blocks.budget.held, 200_000)
+            try await expectEqual(world.read(other, blocks).count, 1, "others need no copies")
             try await world.loop.sleep(for: .seconds(30))
         }
     }
@@ -170,7 +171,7 @@ struct SharedReadTests {
             var bytes = Array(try await reader.fill().prefix(70_001))
             reader.advance(by: bytes.count)
             try await world.loop.sleep(for: .seconds(11))
-            #expect(blocks.budget.held == 0)
+            expectEqual(blocks.budget.held, 0)
             while let part = try await reader.next() { bytes += part }
             let isSame = bytes == file.bytes
             #expect(isSame && file.fetches[3] == 1..<2)
@@ -186,7 +187,7 @@ struct SharedReadTests {
                 #expect(try await reader.fill().count >= 256 << 10)
                 try await world.settle()
             }
-            #expect(file.fetches.map(\.count) == [5, 5, 5, 5, 5, 5])
+            expectEqual(file.fetches.map(\.count), [5, 5, 5, 5, 5, 5])
         }
     }
 
@@ -196,7 +197,7 @@ struct SharedReadTests {
             for start in stride(from: 0, to: 4_000_000, by: 200_000) {
                 try await world.read(file, blocks, start..<start + 100)
             }
-            #expect(file.fetches.joined().count == 20)
+            expectEqual(file.fetches.joined().count, 20)
         }
     }
 }

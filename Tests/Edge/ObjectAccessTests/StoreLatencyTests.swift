@@ -1,5 +1,6 @@
 import ObjectAccess
 import Primitives
+import TestSupport
 import Testing
 
 struct StoreLatencyTests {
@@ -7,20 +8,20 @@ struct StoreLatencyTests {
 
     @Test func `the timeout is twice the 99th percentile, within its bounds`() {
         var latency = StoreLatency()
-        #expect(latency.timeout(at: self.now) == StoreLatency.initialTimeout)
+        expectEqual(latency.timeout(at: self.now), StoreLatency.initialTimeout)
         for _ in 0..<50 { latency.observe(500, at: self.now) }
-        #expect(latency.timeout(at: self.now) == StoreLatency.minTimeout)
+        expectEqual(latency.timeout(at: self.now), StoreLatency.minTimeout)
         for _ in 0..<2 { latency.observe(200_000, at: self.now) }
         #expect(latency.timeout(at: self.now) >= .milliseconds(400))
         #expect(latency.timeout(at: self.now) <= .milliseconds(500))
         for _ in 0..<100 { latency.observe(60_000_000, at: self.now) }
-        #expect(latency.timeout(at: self.now) == StoreLatency.maxTimeout)
+        expectEqual(latency.timeout(at: self.now), StoreLatency.maxTimeout)
     }
 
     @Test func `a read is hedged at the 95th percentile`() {
         var latency = StoreLatency()
         for _ in 0..<(StoreLatency.minObservations - 1) { latency.observe(9000, at: self.now) }
-        #expect(latency.hedgeDelay == StoreLatency.initialHedgeDelay)
+        expectEqual(latency.hedgeDelay, StoreLatency.initialHedgeDelay)
         // 94% take 5 ms and 6% take 40 ms, so the 95th percentile is 40 ms.
         latency = StoreLatency()
         for number in 0..<1000 {
@@ -59,7 +60,7 @@ struct StoreLatencyTests {
         for _ in 0..<10 { latency.observe(1000, at: self.now) }
         latency.markSuspect(at: self.now)
         #expect(latency.isSuspect(at: self.now))
-        #expect(latency.timeout(at: self.now) == .zero)
+        expectEqual(latency.timeout(at: self.now), .zero)
         #expect(latency.baseTimeout > .zero)
         #expect(!latency.isSuspect(at: self.now + StoreLatency.suspectPeriod))
         latency.observe(900, at: self.now)
@@ -68,9 +69,9 @@ struct StoreLatencyTests {
 
     @Test func `an old estimate expires, so that a slow store is tried again`() {
         var latency = StoreLatency()
-        #expect(latency.expectedMicroseconds(at: self.now) == nil)
+        expectNil(latency.expectedMicroseconds(at: self.now))
         for _ in 0..<50 { latency.observe(80_000, at: self.now) }
-        #expect(latency.expectedMicroseconds(at: self.now) == 80_000)
-        #expect(latency.expectedMicroseconds(at: self.now + StoreLatency.estimateLifetime) == nil)
+        expectEqual(latency.expectedMicroseconds(at: self.now), 80_000)
+        expectNil(latency.expectedMicroseconds(at: self.now + StoreLatency.estimateLifetime))
     }
 }

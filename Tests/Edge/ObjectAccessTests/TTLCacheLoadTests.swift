@@ -2,6 +2,7 @@ import IORuntime
 import ObjectAccess
 import Primitives
 import SimulatedRuntime
+import TestSupport
 import Testing
 
 /// Concurrent loads of one key, with different deadlines or across an invalidation.
@@ -39,7 +40,7 @@ struct TTLCacheLoadTests {
                 Issue.record(error)
             }
         }
-        #expect(simulator.run(for: .seconds(60)).ending == .finished)
+        expectEqual(simulator.run(for: .seconds(60)).ending, .finished)
         simulator.discard()
     }
 
@@ -55,10 +56,10 @@ struct TTLCacheLoadTests {
             for key in ["a", "b", "b", "b"] { try await load(key, mebibytes: 8) }
             cache.forget("b")
             try await load("c", mebibytes: 8)
-            #expect(cache.lastValue("a") == 8)
+            expectEqual(cache.lastValue("a"), 8)
             try await load("c", mebibytes: 9)
             #expect(cache.lastValue("a") == nil && cache.lastValue("c") == 9)
-            #expect(cache.lastValue("small") == 0)
+            expectEqual(cache.lastValue("small"), 0)
         }
     }
 
@@ -71,7 +72,7 @@ struct TTLCacheLoadTests {
             let victim = try await TenantContext(.user("victim")).run {
                 try await world.ask(for: .seconds(30), 8, after: .milliseconds(10))
             }
-            #expect(victim == 8)
+            expectEqual(victim, 8)
             _ = try await greedy
         }
     }
@@ -91,12 +92,12 @@ struct TTLCacheLoadTests {
             async let hasty = world.ask(for: .milliseconds(500), after: .seconds(2))
             try await world.loop.sleep(for: .milliseconds(1))
             async let patient = world.ask(for: .seconds(30), 8, after: .milliseconds(10))
-            #expect(try await patient == 8)
+            try await expectEqual(patient, 8)
             do {
                 _ = try await hasty
                 Issue.record("the question was answered after its deadline")
             } catch {
-                #expect(error as? Failure == .silent)
+                expectEqual(error as? Failure, .silent)
             }
         }
     }
@@ -117,7 +118,7 @@ struct TTLCacheLoadTests {
             async let hasty: Void = hurry()
             try await world.loop.sleep(for: .milliseconds(1))
             let patient = try await world.ask(for: .seconds(30), 8, after: .seconds(1))
-            #expect(patient == 8)
+            expectEqual(patient, 8)
             await hasty
         }
     }
@@ -130,8 +131,8 @@ struct TTLCacheLoadTests {
             await #expect(throws: Failure.silent) {
                 _ = try await world.ask(for: .milliseconds(500), after: .seconds(20))
             }
-            #expect(world.loop.now - began == .milliseconds(500))
-            #expect(try await patient == 7)
+            expectEqual(world.loop.now - began, .milliseconds(500))
+            try await expectEqual(patient, 7)
         }
     }
 
@@ -141,9 +142,9 @@ struct TTLCacheLoadTests {
             try await world.loop.sleep(for: .milliseconds(10))
             world.cache.forget("k")
             let after = try await world.ask(for: .seconds(30), 2, after: .milliseconds(10))
-            #expect(after == 2)
-            #expect(try await before == 1)
-            #expect(try await world.ask(for: .seconds(30), 3, after: .milliseconds(10)) == 2)
+            expectEqual(after, 2)
+            try await expectEqual(before, 1)
+            try await expectEqual(world.ask(for: .seconds(30), 3, after: .milliseconds(10)), 2)
         }
     }
 

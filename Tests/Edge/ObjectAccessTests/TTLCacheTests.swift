@@ -3,6 +3,7 @@ import ObjectAccess
 import Primitives
 import SimulatedRuntime
 import Synchronization
+import TestSupport
 import Testing
 
 struct TTLCacheTests {
@@ -53,7 +54,7 @@ struct TTLCacheTests {
                 }
             } catch { Issue.record(error) }
         }
-        #expect(simulator.run(for: .seconds(60)).ending == .finished)
+        expectEqual(simulator.run(for: .seconds(60)).ending, .finished)
         simulator.discard()
     }
 
@@ -61,9 +62,9 @@ struct TTLCacheTests {
         self.run(value: 7, maxNegativeEntries: 0) { oracle, ask in
             try await withThrowingTaskGroup(of: Int?.self) { group in
                 for _ in 0..<64 { group.addTask { try await ask("k") } }
-                for try await value in group { #expect(value == 7) }
+                for try await value in group { expectEqual(value, 7) }
             }
-            #expect(oracle.asked == 1)
+            expectEqual(oracle.asked, 1)
         }
     }
 
@@ -87,9 +88,9 @@ struct TTLCacheTests {
             _ = try await ask("k")
             oracle.state.withLock { $0.value = 8 }
             try await oracle.loop.sleep(for: .milliseconds(400))
-            #expect(try await ask("k") == 7)
+            try await expectEqual(ask("k"), 7)
             try await oracle.loop.sleep(for: .milliseconds(700))
-            #expect(try await ask("k") == 8)
+            try await expectEqual(ask("k"), 8)
         }
     }
 
@@ -98,7 +99,7 @@ struct TTLCacheTests {
             _ = try await ask("k")
             oracle.state.withLock { $0.isDown = true }
             try await oracle.loop.sleep(for: .milliseconds(700))
-            #expect(try await ask("k") == 7)
+            try await expectEqual(ask("k"), 7)
             try await oracle.loop.sleep(for: .milliseconds(400))
             await #expect(throws: Failure.down) { _ = try await ask("k") }
         }
@@ -117,21 +118,21 @@ struct TTLCacheTests {
                 return all
             }
             let (before, behind) = try await (early, late)
-            #expect(before == nil)
-            #expect(behind == [7, 7, 7, 7, 7])
-            #expect(oracle.asked == 2)
+            expectNil(before)
+            expectEqual(behind, [7, 7, 7, 7, 7])
+            expectEqual(oracle.asked, 2)
         }
     }
 
     @Test func `with negative caching, a missing key costs one load per second`() {
         self.run(value: nil, maxNegativeEntries: 3) { oracle, ask in
-            for _ in 0..<50 { #expect(try await ask("nobody") == nil) }
-            #expect(oracle.asked == 1)
+            for _ in 0..<50 { try await expectNil(ask("nobody")) }
+            expectEqual(oracle.asked, 1)
             try await oracle.loop.sleep(for: .seconds(1))
             _ = try await ask("nobody")
-            #expect(oracle.asked == 2)
+            expectEqual(oracle.asked, 2)
             for number in 0..<20 { _ = try await ask("other \(number)") }
-            #expect(oracle.asked == 22)
+            expectEqual(oracle.asked, 22)
         }
     }
 }

@@ -5,6 +5,7 @@ import ObjectAccess
 import Placement
 import Primitives
 import SimulatedRuntime
+import TestSupport
 import Testing
 
 @Suite struct UploadTests {
@@ -56,17 +57,17 @@ import Testing
             let parts = [someBytes(50_000, seed: 1), someBytes(70_001, seed: 2), someBytes(3)]
             for number in [3, 1, 2] {
                 let stored = try await upload.put(number, parts[number - 1])
-                #expect(stored.etag.text == Hex.encode(MD5.hash(parts[number - 1])))
-                #expect(stored.sizeBytes == UInt64(parts[number - 1].count))
+                expectEqual(stored.etag.text, Hex.encode(MD5.hash(parts[number - 1])))
+                expectEqual(stored.sizeBytes, UInt64(parts[number - 1].count))
             }
             let completed = try await upload.complete()
-            #expect(completed.sizeBytes == 120_004)
-            #expect(try await world.get("parts") == Array(parts.joined()))
-            #expect(try await world.get("parts", 49_999..<120_003).count == 70_004)
+            expectEqual(completed.sizeBytes, 120_004)
+            try await expectEqual(world.get("parts"), Array(parts.joined()))
+            try await expectEqual(world.get("parts", 49_999..<120_003).count, 70_004)
             let head = try await world.access.head(
                 upload.key, in: try upload.bucket, deadline: upload.deadline)
-            #expect(head.attributes.contentType == "video/mp4")
-            #expect(try await upload.complete() == completed)
+            expectEqual(head.attributes.contentType, "video/mp4")
+            try await expectEqual(upload.complete(), completed)
         }
     }
 
@@ -84,12 +85,12 @@ import Testing
             try await upload.put(2, parts[1])
             let completed = try await upload.complete()
             let whole = Array(parts.joined())
-            #expect(completed.sizeBytes == UInt64(whole.count))
-            #expect(try await world.get("parts") == whole)
+            expectEqual(completed.sizeBytes, UInt64(whole.count))
+            try await expectEqual(world.get("parts"), whole)
             for start in [99, 100, LongBodyTests.rowBytes + 50, whole.count - 50_002] {
                 let range = UInt64(start)..<UInt64(start + 40_000)
                 let part = try await world.get("parts", range)
-                #expect(part == Array(whole[start..<start + 40_000]))
+                expectEqual(part, Array(whole[start..<start + 40_000]))
             }
         }
     }
@@ -103,9 +104,9 @@ import Testing
             }
             let expected = [1, 3, 5].flatMap { someBytes(30_000, seed: UInt64($0)) }
             _ = try await upload.complete([1, 3, 5])
-            #expect(try await world.get("parts") == expected)
+            try await expectEqual(world.get("parts"), expected)
             try world.cluster.group.sweep()
-            #expect(try await world.get("parts") == expected)
+            try await expectEqual(world.get("parts"), expected)
         }
     }
 
@@ -130,8 +131,8 @@ import Testing
                                 ObjectContent(
                                     .chunks([]), placedBy: .none, sealedFor: bucket.version)))))
             })
-            #expect(looks.count == 2)
-            #expect(completed.sizeBytes == 10)
+            expectEqual(looks.count, 2)
+            expectEqual(completed.sizeBytes, 10)
         }
     }
 
@@ -143,15 +144,15 @@ import Testing
             let bucket = try upload.bucket
             let uploads = try await world.access.listUploads(
                 ListUploads(bucket: bucket), deadline: upload.deadline)
-            #expect(uploads.entries.map(\.id) == [upload.id])
+            expectEqual(uploads.entries.map(\.id), [upload.id])
             let first = try await world.access.listParts(
                 of: upload.id, in: bucket, limit: 2, deadline: upload.deadline)
             #expect(first.parts.hasMore)
-            #expect(first.parts.map(\.size) == [200, 700])
+            expectEqual(first.parts.map(\.size), [200, 700])
             let rest = try await world.access.listParts(
                 of: upload.id, in: bucket, after: first.parts.last?.number,
                 deadline: upload.deadline)
-            #expect(rest.parts.map(\.number) == [PartNumber(9)])
+            expectEqual(rest.parts.map(\.number), [PartNumber(9)])
             #expect(!rest.parts.hasMore)
             await #expect(throws: AccessError.noSuchUpload) {
                 try await world.access.abortUpload(
@@ -169,7 +170,7 @@ import Testing
                     case .chunks(let chunks) = content.manifest
                 else { continue }
                 for chunk in chunks {
-                    #expect(try world.cluster.group.references(to: chunk.name) == 0)
+                    try expectEqual(world.cluster.group.references(to: chunk.name), 0)
                 }
             }
         }

@@ -3,6 +3,7 @@ import Formats
 import SimulatedAPI
 import SimulatedRuntime
 import Simulation
+import TestSupport
 import Testing
 
 @Suite struct AuditedReadTests {

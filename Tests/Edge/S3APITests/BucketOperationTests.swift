@@ -2,6 +2,7 @@ import Catalog
 import HTTPSyntax
 import SimulatedAPI
 import Simulation
+import TestSupport
 import Testing
 
 @Suite struct BucketOperationTests {

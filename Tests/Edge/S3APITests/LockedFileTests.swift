@@ -1,4 +1,5 @@
 import SimulatedAPI
+import TestSupport
 import Testing
 
 @Suite struct LockedFileTests {

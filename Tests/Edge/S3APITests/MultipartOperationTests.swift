@@ -1,6 +1,7 @@
 import HTTPSyntax
 import Primitives
 import SimulatedAPI
+import TestSupport
 import Testing
 
 @Suite struct MultipartOperationTests {

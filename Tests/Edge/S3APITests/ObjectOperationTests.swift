@@ -1,6 +1,7 @@
 import HTTPSyntax
 import SimulatedAPI
 import Simulation
+import TestSupport
 import Testing
 
 @Suite struct ObjectOperationTests {

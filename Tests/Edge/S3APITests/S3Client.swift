@@ -7,6 +7,7 @@ import Signing
 import SimulatedAPI
 import SimulatedRuntime
 import Simulation
+import TestSupport
 import Testing
 
 /// S3's requests and checks, for an `APIClient` that signs with the cluster's first access key.

@@ -1,5 +1,6 @@
 import HTTPSyntax
 import SimulatedAPI
+import TestSupport
 import Testing
 
 @Suite struct VersioningOperationTests {

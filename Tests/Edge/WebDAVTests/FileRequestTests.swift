@@ -1,5 +1,6 @@
 import Formats
 import SimulatedAPI
+import TestSupport
 import Testing
 
 /// WebDAV requests for files and folders, beyond what `litmus` checks.

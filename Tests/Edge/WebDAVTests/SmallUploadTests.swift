@@ -4,6 +4,7 @@ import Node
 import SimulatedAPI
 import StoreNode
 import Telemetry
+import TestSupport
 import Testing
 
 @Suite struct SmallUploadTests {

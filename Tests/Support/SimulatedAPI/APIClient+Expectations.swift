@@ -1,6 +1,7 @@
 import Formats
 import HTTPSyntax
 import Primitives
+import TestSupport
 import Testing
 
 extension APIClient {

@@ -4,6 +4,7 @@ import HTTPSyntax
 import Primitives
 import SimulatedRuntime
 import Simulation
+import TestSupport
 import Testing
 
 /// A WebDAV client of simulated edges, which uses Basic authentication.

@@ -1,26 +1,6 @@
 import Formats
 import Testing
 
-// These are functions rather than `#expect`, because each macro expansion costs compile time.
-
-/// Records an issue unless two values are equal.
-package func expectEqual<Value: Equatable>(
-    _ actual: Value, _ expected: Value, _ context: String = "",
-    sourceLocation: SourceLocation = #_sourceLocation
-) {
-    guard actual != expected else { return }
-    let (actual, expected) = ("\(actual)".prefix(400), "\(expected)".prefix(400))
-    Issue.record("expected \(expected), got \(actual) \(context)", sourceLocation: sourceLocation)
-}
-
-/// Records an issue unless a condition holds.
-package func expectTrue(
-    _ condition: Bool, _ context: @autoclosure () -> String = "",
-    sourceLocation: SourceLocation = #_sourceLocation
-) {
-    if !condition { Issue.record("expected true \(context())", sourceLocation: sourceLocation) }
-}
-
 extension JSONValue: ExpressibleByIntegerLiteral, ExpressibleByStringInterpolation {
     public init(integerLiteral value: Int) { self = .integer(value) }
 

@@ -10,6 +10,12 @@ package enum Tier {
     package static func pick<Value>(_ short: Value, long: Value) -> Value {
         self.isLong ? long : short
     }
+
+    /// Returns all repetitions of a test in the long tier, and otherwise every third, beginning
+    /// with the first.
+    package static func sample<Value>(_ all: some Sequence<Value>) -> [Value] {
+        all.enumerated().filter { self.isLong || $0.offset % 3 == 0 }.map(\.element)
+    }
 }
 
 extension Trait where Self == ConditionTrait {

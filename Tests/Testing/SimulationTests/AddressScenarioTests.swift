@@ -7,6 +7,7 @@ import Primitives
 import SimulatedAPI
 import SimulatedRuntime
 import Simulation
+import TestSupport
 import Testing
 
 /// Tests a single node that grows into a cluster, and nodes whose addresses change.
@@ -35,8 +36,8 @@ struct AddressScenarioTests {
             let layout = try await cluster.operate { () async throws(OperatorError) in
                 try await admin.layout()
             }
-            #expect(layout.first?.hasSuffix("3 copies of each") == true)
-            #expect(layout.last == "all chunks are fully replicated")
+            expectEqual(layout.first?.hasSuffix("3 copies of each"), true)
+            expectEqual(layout.last, "all chunks are fully replicated")
             testbed[1].crash()
             cluster.lose(first)
             try await testbed.expect(objects)

@@ -5,6 +5,7 @@ import Primitives
 import SimulatedAPI
 import SimulatedRuntime
 import Simulation
+import TestSupport
 import Testing
 
 /// Plants bugs in `CopyObject`, which strike after the command has written its rows.
@@ -29,7 +30,7 @@ struct BadCommandTests {
         let reply = await testbed.client.copy(source, to: target, through: edge)
         let survivor = try #require(testbed.cluster.running.first)
         try await testbed.retry { await $0.put(source, bytes(200), through: survivor) }
-        #expect(try await testbed.retry { await $0.list(through: survivor) } == [source])
+        try await expectEqual(testbed.retry { await $0.list(through: survivor) }, [source])
         guard let reply else { return nil }
         return #expect(throws: AccessError.self) { try reply.get() }
     }
@@ -52,11 +53,11 @@ struct BadCommandTests {
             let edge = try #require(testbed.others(than: try await testbed.leader()).last)
             _ = try await Self.failedCopy(testbed, through: edge)
             let crashed = testbed.cluster.machines.filter { !$0.terminations.isEmpty }
-            #expect(crashed.count == 2)
+            expectEqual(crashed.count, 2)
             for machine in crashed { testbed.cluster.restart(machine) }
             try await testbed.wait("all nodes join") { $0.cluster.running.count == 5 }
             try await testbed.expect([try key("source"): bytes(200)])
-            #expect(testbed.cluster.machines.flatMap(\.terminations).count == 2)
+            expectEqual(testbed.cluster.machines.flatMap(\.terminations).count, 2)
         }
     }
 
@@ -74,7 +75,7 @@ struct BadCommandTests {
                     $0.cluster.machines.flatMap(\.terminations).count >= 2
                 }
                 try await testbed.simulator.loop.sleep(for: .seconds(20))
-                #expect(testbed.cluster.machines.flatMap(\.terminations).count == 2)
+                expectEqual(testbed.cluster.machines.flatMap(\.terminations).count, 2)
                 let survivor = try #require(testbed.cluster.running.first)
                 try await testbed.retry { await $0.put(name, bytes(100), through: survivor) }
             }

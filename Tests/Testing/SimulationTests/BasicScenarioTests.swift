@@ -5,6 +5,7 @@ import Primitives
 import SimulatedAPI
 import SimulatedRuntime
 import Simulation
+import TestSupport
 import Testing
 
 struct BasicScenarioTests {
@@ -48,12 +49,12 @@ struct BasicScenarioTests {
             testbed[3].powerCut()
             for index in [0, 1, 4] {
                 let found = try await testbed.retry { await $0.get(large, through: testbed[index]) }
-                #expect(found.body == bytes(600_000))
+                expectEqual(found.body, bytes(600_000))
             }
             let more = try key("more")
             try await testbed.retry { await $0.put(more, bytes(300_000, 3), through: testbed[4]) }
             let found = try await testbed.retry { await $0.get(more, through: testbed[0]) }
-            #expect(found.body == bytes(300_000, 3))
+            expectEqual(found.body, bytes(300_000, 3))
         }
     }
 
@@ -67,7 +68,7 @@ struct BasicScenarioTests {
                 let found = try await testbed.retry {
                     await $0.get(large, range: wanted, through: testbed[1])
                 }
-                #expect(found.body == Array(body[range]))
+                expectEqual(found.body, Array(body[range]))
             }
         }
     }
@@ -78,11 +79,11 @@ struct BasicScenarioTests {
             try await testbed.retry { await $0.s3Put(large, bytes(400_000), through: testbed[0]) }
             for machine in testbed.cluster.machines {
                 let found = try await testbed.retry { await $0.s3Get(large, through: machine) }
-                #expect(found == bytes(400_000))
+                expectEqual(found, bytes(400_000))
             }
             let absent = try key("absent")
             let found = try await testbed.retry { await $0.s3Get(absent, through: testbed[3]) }
-            #expect(found == nil)
+            expectNil(found)
         }
     }
 }

@@ -7,6 +7,7 @@ import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Telemetry
+import TestSupport
 import Testing
 
 /// Tests group commit: everything that a node's groups write during one sync shares the next.
@@ -51,7 +52,7 @@ struct BatchingTests {
                 }
                 return await group.reduce(0) { $0 + ($1 ? 1 : 0) }
             }
-            #expect(failures == 0)
+            expectEqual(failures, 0)
             for index in 0..<5 {
                 let after = try Counts(of: index, on: testbed)
                 let entries = after.entries - before[index].entries

@@ -8,6 +8,7 @@ import Primitives
 import SimulatedAPI
 import SimulatedRuntime
 import Simulation
+import TestSupport
 import Testing
 
 /// Tests how cache nodes join, report, choose an edge and leave.
@@ -30,8 +31,9 @@ struct CacheMembershipTests {
             let narrow = try await testbed.addCache(networks: ["10.0.2.0/24", "10.0.1.0/24"])
             #expect(try await Self.isAssigned(ben, to: narrow))
             let listed = try await ben.call("GET", "/v1/edges").rows("edges", "role", "zone", "url")
-            #expect(
-                listed == [
+            expectEqual(
+                listed,
+                [
                     "edge a http://10.0.0.1:9000", "edge a http://10.0.0.2:9000",
                     "edge b http://10.0.0.3:9000", "cache branch \(wide.url)",
                     "cache branch \(narrow.url)",
@@ -70,7 +72,7 @@ struct CacheMembershipTests {
             for _ in 0..<3 {
                 let response = await testbed.send(
                     .get, String(url.dropFirst(cache.url.count)), [], token: "", at: cache.machine)
-                #expect(response?.body == content)
+                expectEqual(response?.body, content)
             }
             for edge in ada.atEveryEdge {
                 try await edge.eventually {
@@ -107,7 +109,7 @@ struct CacheMembershipTests {
             cache.start()
             try await testbed.wait("the node starts") { _ in cache.process != nil }
             let response = await testbed.send(.get, "/f/photos/a", [], token: "", at: cache.machine)
-            #expect(response?.status == .unavailable)
+            expectEqual(response?.status, .unavailable)
             #expect(!cache.isReady)
 
             for machine in cluster.machines { cluster.restart(machine) }
@@ -130,12 +132,12 @@ struct CacheMembershipTests {
                     return (try? await origin.send(request, deadline: deadline, on: loop)) != nil
                 }
             }
-            #expect(await isServed() == true)
+            await expectEqual(isServed(), true)
 
             try await cluster.remove(cache.id, isLost: false, by: cluster.makeOperator())
             try await ada.wait(.seconds(2))
-            #expect(await isServed() == false)
-            #expect(try await ada.call("GET", "/v1/edges").list("edges").count == 3)
+            await expectEqual(isServed(), false)
+            try await expectEqual(ada.call("GET", "/v1/edges").list("edges").count, 3)
         }
     }
 }

@@ -10,6 +10,7 @@ import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Telemetry
+import TestSupport
 import Testing
 
 /// Tests wrong clocks (P8): one node is an hour ahead, one an hour behind, and the leader's clock
@@ -64,14 +65,14 @@ struct ClockScenarioTests {
             #expect(meta.counters.clockHandovers.value > 0)
             for machine in testbed.cluster.machines {
                 let node = try #require(testbed.cluster.node(on: machine))
-                #expect(node.cluster.counters.outcomesUnknown.value == 0)
+                expectEqual(node.cluster.counters.outcomesUnknown.value, 0)
             }
 
             // Once the clocks are corrected, everything works again without a restart.
             for machine in [ahead, behind, leader] { machine.correctWallClock() }
             for machine in testbed.cluster.machines {
                 let found = try await testbed.retry { await $0.s3Get(signed, through: machine) }
-                #expect(found == bytes(3000))
+                expectEqual(found, bytes(3000))
             }
         }
     }
@@ -104,13 +105,13 @@ extension ClockScenarioTests {
                 for machine in [voter, edge] {
                     machine.jumpWallClock(by: span)
                     let response = try #require(await testbed.client.follow(link, at: machine))
-                    #expect(response.status.rawValue == 503, "\(machine.name), \(span) off")
+                    expectEqual(response.status.rawValue, 503, "\(machine.name), \(span) off")
                     let made = await testbed.client.createLink(to: shown, at: machine)
                     guard case .failure(let error) = made else {
                         Issue.record("\(machine.name) created a link with its clock \(span) off")
                         continue
                     }
-                    #expect(error.classification == .notApplied)
+                    expectEqual(error.classification, .notApplied)
                     machine.correctWallClock()
                 }
                 let response = try #require(await testbed.client.follow(link, at: right))

@@ -7,6 +7,7 @@ import SimulatedRuntime
 import Simulation
 import StoreNode
 import Telemetry
+import TestSupport
 import Testing
 
 /// Tests one node of three that is cloned, or restored from a snapshot (P14).
@@ -29,27 +30,27 @@ struct CloneScenarioTests {
 
     @Test func `a clone is named, and stays refused while its original restarts`() throws {
         try Self.testbed().run { testbed throws in
-            #expect(try await Self.problems(testbed, after: 5) == [])
+            try await expectEqual(Self.problems(testbed, after: 5), [])
             let clone = testbed.cluster.startClone(of: testbed[2])
-            #expect(try await Self.problems(testbed, after: 12) == [Self.warning(clone)])
+            try await expectEqual(Self.problems(testbed, after: 12), [Self.warning(clone)])
 
             testbed[2].crash()
             #expect(try await Self.problems(testbed, after: 8).contains("node 3 is down"))
             testbed.cluster.restart(testbed[2])
-            #expect(try await Self.problems(testbed, after: 12) == [Self.warning(clone)])
+            try await expectEqual(Self.problems(testbed, after: 12), [Self.warning(clone)])
 
             testbed.cluster.lose(clone)
-            #expect(try await Self.problems(testbed, after: 32) == [])
+            try await expectEqual(Self.problems(testbed, after: 32), [])
         }
     }
 
     @Test func `a clone takes over once its original has been gone for a while`() throws {
         try Self.testbed().run { testbed throws in
-            #expect(try await Self.problems(testbed, after: 5) == [])
+            try await expectEqual(Self.problems(testbed, after: 5), [])
             let clone = testbed.cluster.startClone(of: testbed[2])
-            #expect(try await Self.problems(testbed, after: 12) == [Self.warning(clone)])
+            try await expectEqual(Self.problems(testbed, after: 12), [Self.warning(clone)])
             testbed[2].crash()
-            #expect(try await Self.problems(testbed, after: 45) == [])
+            try await expectEqual(Self.problems(testbed, after: 45), [])
         }
     }
 
@@ -57,7 +58,7 @@ struct CloneScenarioTests {
         try Self.testbed().run { testbed throws in
             testbed[2].powerCut()
             testbed.cluster.restart(testbed[2])
-            #expect(try await Self.problems(testbed, after: 9) == [])
+            try await expectEqual(Self.problems(testbed, after: 9), [])
         }
     }
 
@@ -66,7 +67,7 @@ struct CloneScenarioTests {
             let (name, body) = (try key("three chunks"), bytes(700_000))
             let snapshot = testbed[2].snapshotDisk()
             try await testbed.retry { await $0.put(name, body, through: testbed[0]) }
-            #expect(try await Self.problems(testbed, after: 10) == [])
+            try await expectEqual(Self.problems(testbed, after: 10), [])
 
             testbed[2].restoreDisk(snapshot)
             testbed.cluster.restart(testbed[2])

@@ -27,9 +27,9 @@ struct CodedReadTests {
             }
             let before = try reads()
             try await object.expectRead(1_500_001..<1_600_000)
-            #expect(
-                zip(before, try reads()).map { $0 != $1 } == [false, true, false, false, false])
-            #expect(object.testbed.total { $0.access.counters.stores.degradedReads.value } == 0)
+            expectEqual(
+                zip(before, try reads()).map { $0 != $1 }, [false, true, false, false, false])
+            expectEqual(object.testbed.total { $0.access.counters.stores.degradedReads.value }, 0)
         }
     }
 

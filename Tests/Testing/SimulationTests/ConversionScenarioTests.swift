@@ -28,15 +28,15 @@ struct ConversionScenarioTests {
                 }
                 return records.reduce(0) { $0 + $1.header.recordBytes } * 100 / object.body.count
             }
-            #expect(percent() == 169)
+            expectEqual(percent(), 169)
             try await object.expectRead()
             try await object.cluster.codeEverything(.twoPlusTwo)
             try await object.cluster.waitForConversions()
-            #expect(percent() == 202)
+            expectEqual(percent(), 202)
             try await object.expectRead()
             try await object.cluster.setCoding(nil)
             try await object.cluster.waitForConversions()
-            #expect(percent() == 301)
+            expectEqual(percent(), 301)
             try await object.expectRead()
         }
     }
@@ -71,7 +71,7 @@ struct ConversionScenarioTests {
             for id in ErasureCode.threePlusTwo.fragments {
                 let stored = DurableRecords(try object.holder(id.index).disk).read(
                     object.chunk.with(id))
-                #expect(stored?.frames == original.fragment(id).frames)
+                expectEqual(stored?.frames, original.fragment(id).frames)
             }
         }
     }
@@ -81,8 +81,8 @@ struct ConversionScenarioTests {
             try object.forge(object.chunk, on: object.copies[0])
             try await object.cluster.codeEverything()
             try await object.sleep(20)
-            #expect(try await object.row().verifiedCoding == nil)
-            #expect(object.copies.count == 3)
+            try await expectNil(object.row().verifiedCoding)
+            expectEqual(object.copies.count, 3)
         }
     }
 
@@ -107,7 +107,7 @@ struct ConversionScenarioTests {
                 try await object.row().holders.isEmpty
             }
             try await object.sleep(5)
-            #expect(object.copies.count == 3)
+            expectEqual(object.copies.count, 3)
             object.fill(victim)
             try await object.restart()
             try await object.sleep(5)
@@ -123,11 +123,12 @@ struct ConversionScenarioTests {
         try CodedObject.run(isCoded: false) { object in
             let full = try await object.stallConversion()
             try await object.sleep(8)
-            #expect(object.copies.count == 3)
+            expectEqual(object.copies.count, 3)
             let status = try await object.testbed.status()
             #expect(status.repairs.copiesPending == 0 && status.toleratedLosses == 2)
-            #expect(
-                status.problems.map(\.check.rawValue).filter { !$0.contains("disk") } == [
+            expectEqual(
+                status.problems.map(\.check.rawValue).filter { !$0.contains("disk") },
+                [
                     "nearly_full"
                 ])
             let admin = object.cluster.makeOperator()
@@ -167,7 +168,7 @@ struct ConversionScenarioTests {
             }
             try await object.cluster.codeEverything()
             try await object.sleep(8)
-            #expect(object.storedFragmentCount == 0)
+            expectEqual(object.storedFragmentCount, 0)
             full.disk.capacityBytes = full.disk.sizeBytes
             try await object.expectCoded()
         }
@@ -244,9 +245,8 @@ struct ConversionScenarioTests {
             let store = try #require(object.cluster.node(on: machine)?.store)
             let put = PutChunkRequest(
                 name: late.name, slot: object.testbed.client.bucket.slot, frames: late.frames)
-            #expect(
-                await object.cluster.run(on: machine) { await store.put(put, [late.bytes]) }
-                    == .stored)
+            await expectEqual(
+                object.cluster.run(on: machine) { await store.put(put, [late.bytes]) }, .stored)
             try await object.restart()
             try await object.wait("nothing is left") {
                 object.storedFragmentCount == 0 && object.copies.isEmpty

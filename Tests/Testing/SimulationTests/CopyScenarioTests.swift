@@ -6,6 +6,7 @@ import Primitives
 import SimulatedAPI
 import SimulatedRuntime
 import Simulation
+import TestSupport
 import Testing
 
 /// Tests copying and moving folders to another drive.
@@ -14,11 +15,11 @@ struct CopyScenarioTests {
         try self.run(quotaBytes: 50_000) { fixture in
             for isMove in [false, true] {
                 let refusal = try await fixture.transfer(isMove: isMove)
-                #expect(refusal == .quotaExceeded)
+                expectEqual(refusal, .quotaExceeded)
                 let use = try await fixture.use(of: fixture.bob)
                 #expect(use.root.bytes == 0 && use.root.sums?.files == 0)
                 #expect(use.root.sums?.folders == 0 && use.row.trashBytes == 0)
-                #expect(try await fixture.use(of: fixture.ada).root.sums?.files == 10)
+                try await expectEqual(fixture.use(of: fixture.ada).root.sums?.files, 10)
             }
         }
     }
@@ -28,10 +29,10 @@ struct CopyScenarioTests {
             async let note: Void = fixture.writeNote()
             let refusal = try await fixture.transfer(isMove: false)
             try await note
-            #expect(refusal == .quotaExceeded)
-            #expect(try await fixture.children(of: ItemPath([]), in: fixture.bob) == [])
+            expectEqual(refusal, .quotaExceeded)
+            try await expectEqual(fixture.children(of: ItemPath([]), in: fixture.bob), [])
             let trash = try await fixture.trash()
-            #expect(trash.map(\.name.description) == ["plans"])
+            expectEqual(trash.map(\.name.description), ["plans"])
             let folder = ItemPath(from: try #require(trash.first).number)
             #expect(try await fixture.children(of: folder, in: fixture.bob).contains("note"))
         }
@@ -39,10 +40,10 @@ struct CopyScenarioTests {
 
     @Test func `a folder moves to another drive with everything in it`() throws {
         try self.run(quotaBytes: nil) { fixture in
-            #expect(try await fixture.transfer(isMove: true) == nil)
+            try await expectNil(fixture.transfer(isMove: true))
             let use = try await fixture.use(of: fixture.bob)
             #expect(use.root.sums?.files == 10 && use.root.bytes == 100_000)
-            #expect(try await fixture.children(of: ItemPath([]), in: fixture.ada) == [])
+            try await expectEqual(fixture.children(of: ItemPath([]), in: fixture.ada), [])
         }
     }
 

@@ -47,7 +47,7 @@ struct CrashTests {
 
     @Test func `runs with the same seed are identical up to the crash`() throws {
         let baseline = try CrashRun(.put, seed: 3, nil).run()
-        #expect(baseline.violations == [])
+        expectEqual(baseline.violations, [])
         // A kind of step that isn't counted would never be a crash point.
         for kind in [MachineStep.sync, .batch, .messageSent, .messageArrived] {
             #expect(baseline.stepsByKind[kind.rawValue] > 0)
@@ -55,21 +55,22 @@ struct CrashTests {
         let last = baseline.stepCount(of: .allPowerCut)
         let point = CrashPoint(.allPowerCut, step: last)
         let first = try CrashRun(.put, seed: 3, point).run()
-        #expect(first.violations == [])
+        expectEqual(first.violations, [])
         #expect(first.interrupted != nil)
-        #expect(first.stepsByMachine.reduce(0, +) == last)
+        expectEqual(first.stepsByMachine.reduce(0, +), last)
         let second = try CrashRun(.put, seed: 3, point).run()
-        #expect(first.traceHash == second.traceHash)
+        expectEqual(first.traceHash, second.traceHash)
     }
 
     private static let samplesPerMode = Tier.pick(1, long: 4)
     private static let modes = CrashPoint.Mode.all(nodeCount: CrashRun.nodeCount)
 
-    /// Runs a scenario with a crash at evenly spaced steps, in each mode.
+    /// Runs a scenario with a crash at evenly spaced steps, in each mode. The short tier has a
+    /// mode of each kind.
     private static func sweep(_ scenario: CrashScenario) throws {
         let baseline = try CrashRun(scenario, seed: 1, nil).run()
         try #require(baseline.passed, "\(baseline.violations)")
-        for (number, mode) in Self.modes.enumerated() {
+        for (number, mode) in Tier.sample(Self.modes.enumerated().reversed()) {
             let count = baseline.stepCount(of: mode)
             for sample in 0..<Self.samplesPerMode {
                 // Each mode starts at a different offset, so that together they cover more steps.

@@ -10,6 +10,7 @@ import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Telemetry
+import TestSupport
 import Testing
 
 /// Tests P1, P3 and P8 with damaged Raft logs and failing disks.
@@ -291,12 +292,12 @@ struct DamageScenarioTests {
                 let machine = try await testbed.leader()
                 machine.disk.failingSync = syncs
                 try await testbed.wait("the process exits") { _ in machine.terminations.count == 1 }
-                #expect(machine.terminations.map(\.status) == [MetaSettings.logFailureStatus])
+                expectEqual(machine.terminations.map(\.status), [MetaSettings.logFailureStatus])
                 try await load.awaitWrites(by: 5)
                 testbed.cluster.restart(machine)
                 try await testbed.wait("the node rejoins") { Self.hasRecovered(machine, in: $0) }
                 let node = try #require(testbed.cluster.node(on: machine))
-                #expect(node.diskFailureRecoveries.value == 1)
+                expectEqual(node.diskFailureRecoveries.value, 1)
                 // The recovered data must be durable.
                 machine.powerCut()
                 testbed.cluster.restart(machine)

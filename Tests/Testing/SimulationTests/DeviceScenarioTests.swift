@@ -4,13 +4,14 @@ import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Synchronization
+import TestSupport
 import Testing
 
 /// Tests the guarantees that sync clients and office programs rely on, while machines crash.
 struct DeviceScenarioTests {
     private static let notes = DeviceFixture.files + "/notes"
 
-    @Test(arguments: [341, 342, 343] as [UInt64])
+    @Test(arguments: Tier.sample([341, 342, 343] as [UInt64]))
     func `concurrent conditional edits of one file lose no line`(seed: UInt64) throws {
         try DeviceFixture.run(seed: seed) { devices in
             try await devices.sendWithRetries("PUT", Self.notes, body: Array("first".utf8))
@@ -31,7 +32,7 @@ struct DeviceScenarioTests {
         }
     }
 
-    @Test(arguments: [351, 352, 353] as [UInt64])
+    @Test(arguments: Tier.sample([351, 352, 353] as [UInt64]))
     func `a device that lists only folders with new ETags misses no change`(seed: UInt64) throws {
         try DeviceFixture.run(seed: seed) { devices in
             try await devices.whileMachinesCrash(devices: 1) { _ in
@@ -70,7 +71,7 @@ struct DeviceScenarioTests {
         }
     }
 
-    @Test(arguments: [361, 362] as [UInt64])
+    @Test(arguments: Tier.sample([361, 362] as [UInt64]))
     func `chunks uploaded through different edges assemble into the original file`(seed: UInt64)
         throws
     {
@@ -92,9 +93,8 @@ struct DeviceScenarioTests {
                     try await devices.sendWithRetries(
                         "MOVE", "\(folder)/.file",
                         [("Destination", file), ("OC-Total-Length", "60000")])
-                    #expect(
-                        try await devices.sendWithRetries("GET", file).body
-                            == Array(chunks.joined()))
+                    try await expectEqual(
+                        devices.sendWithRetries("GET", file).body, Array(chunks.joined()))
                 }
             }
         }
@@ -131,12 +131,12 @@ struct DeviceScenarioTests {
             try await devices.restart(machines[0])
 
             try await devices.pause(.seconds(2))
-            #expect(try await statusesOfWrites() == [.locked])
-            #expect(try await statusesOfWrites([("If", "(\(token))")]) == [.noContent])
+            try await expectEqual(statusesOfWrites(), [.locked])
+            try await expectEqual(statusesOfWrites([("If", "(\(token))")]), [.noContent])
             try await devices.pause(end - .seconds(2) - devices.testbed.simulator.now)
-            #expect(try await statusesOfWrites() == [.locked])
+            try await expectEqual(statusesOfWrites(), [.locked])
             try await devices.pause(.seconds(3))
-            #expect(try await statusesOfWrites() == [.noContent])
+            try await expectEqual(statusesOfWrites(), [.noContent])
         }
     }
 }
@@ -148,7 +148,7 @@ private final class Edits: Sendable {
 
     func noteRead(_ text: String, under etag: String) {
         let earlier = self.texts.withLock { $0.updateValue(text, forKey: etag) }
-        #expect(earlier ?? text == text, "\(etag) identifies two different contents")
+        expectEqual(earlier ?? text, text, "\(etag) identifies two different contents")
     }
 
     func noteWrite(of line: String, _ status: Status) {
@@ -159,7 +159,7 @@ private final class Edits: Sendable {
     func check(against text: String) {
         let lines = text.split(separator: "\n").map(String.init)
         let outcomes = self.outcomes.withLock { $0 }
-        #expect(Set(outcomes.values) == [.noContent, .preconditionFailed])
+        expectEqual(Set(outcomes.values), [.noContent, .preconditionFailed])
         for (line, status) in outcomes.sorted(by: { $0.key < $1.key }) {
             #expect(
                 lines.count { $0 == line } == (status == .noContent ? 1 : 0), "\(line): \(status)")

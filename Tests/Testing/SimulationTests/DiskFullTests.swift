@@ -9,6 +9,7 @@ import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Telemetry
+import TestSupport
 import Testing
 
 /// Tests full disks (P8): writes fail with a clear error, nothing is lost, and deletes still work.
@@ -32,7 +33,7 @@ struct DiskFullTests {
             // Reads and listings still work, and the S3 API reports the full disk.
             for key in [stored[0], stored[stored.count - 1]] {
                 let found = try await testbed.retry { await $0.get(key, through: testbed[2]) }
-                #expect(found.body == bodies[key])
+                expectEqual(found.body, bodies[key])
             }
             _ = try await testbed.retry { await $0.list(through: testbed[3]) }
             let refused = await testbed.client.s3Put(
@@ -59,7 +60,7 @@ struct DiskFullTests {
             for key in deleted { expected[key] = nil }
             expected[later] = bytes(3000, 99)
             try await testbed.expect(expected)
-            for machine in testbed.cluster.machines { #expect(machine.terminations == []) }
+            for machine in testbed.cluster.machines { expectEqual(machine.terminations, []) }
         }
     }
 
@@ -84,7 +85,7 @@ struct DiskFullTests {
             case let other: Issue.record("unexpected result of a put: \(other as Any)")
             }
         }
-        #expect(refusedInARow == 20, "the disks never filled")
+        expectEqual(refusedInARow, 20, "the disks never filled")
         return (stored, bodies)
     }
 
@@ -100,10 +101,10 @@ struct DiskFullTests {
                 try await testbed.retry { await $0.put(key, bytes(4000), through: edge) }
             }
             let meta = try #require(testbed.cluster.node(on: leader)?.meta)
-            #expect(meta.counters.diskSpace.value == Int64(DiskSpace.exhausted.rawValue))
+            expectEqual(meta.counters.diskSpace.value, Int64(DiskSpace.exhausted.rawValue))
             let after = try await testbed.leader()
             #expect(after !== leader)
-            #expect(leader.terminations == [])
+            expectEqual(leader.terminations, [])
             // With free space, the node catches up and serves reads again.
             leader.disk.capacityBytes = 64 << 30
             let last = try key("object-99")
@@ -111,7 +112,7 @@ struct DiskFullTests {
                 testbed.cluster.running.count == 5
             }
             let found = try await testbed.retry { await $0.get(last, through: leader) }
-            #expect(found.body == bytes(4000))
+            expectEqual(found.body, bytes(4000))
         }
     }
 
@@ -130,7 +131,7 @@ struct DiskFullTests {
             let small = try key("small")
             try await testbed.retry { await $0.put(small, bytes(3000), through: testbed[4]) }
             let found = try await testbed.retry { await $0.get(first, through: testbed[2]) }
-            #expect(found.body == bytes(600_000))
+            expectEqual(found.body, bytes(600_000))
             for machine in testbed.cluster.machines { machine.disk.capacityBytes = 64 << 30 }
             try await testbed.retry { await $0.put(large, bytes(600_000), through: testbed[4]) }
         }

@@ -48,7 +48,7 @@ struct DiskIncidentTests {
             _ = try #require(await testbed.client.put(name, body, through: edge)).get()
             objects[name] = body
             let read = try #require(await testbed.client.get(old, through: edge)).get()
-            #expect(read.body == objects[old])
+            expectEqual(read.body, objects[old])
             slowest = max(slowest, testbed.simulator.now - start)
             try await testbed.simulator.loop.sleep(for: .seconds(1))
         }
@@ -58,7 +58,7 @@ struct DiskIncidentTests {
     private static func expectIntact(_ testbed: Testbed, _ objects: Objects) async throws {
         let findings = try await StoreChecker(cluster: testbed.cluster, allowsDuplicates: false)
             .settle(testbed.cluster.machines, within: .seconds(120))
-        #expect(findings.violations + findings.leftover == [])
+        expectEqual(findings.violations + findings.leftover, [])
         #expect(!testbed.cluster.machines.contains { $0.hasWrittenToUnmountedPath })
         try await testbed.expect(objects)
     }
@@ -88,15 +88,15 @@ struct DiskIncidentTests {
             print("1 of \(diskCount) disks \(fault): the slowest write and read took \(slowest)")
             #expect(slowest < .seconds(5))
             let isNamed = try await Self.details(of: .diskOffline, testbed).contains("/disks/1")
-            #expect(isNamed == [.fails, .turnsReadOnly, .hangs, .vanishes].contains(fault))
+            expectEqual(isNamed, [.fails, .turnsReadOnly, .hangs, .vanishes].contains(fault))
             if diskCount > 1 {
                 let counts = try await testbed.inventories().map(\.count)
-                #expect(counts == [65, 65, 65], "the other disk has taken over")
+                expectEqual(counts, [65, 65, 65], "the other disk has taken over")
             }
             heal()
             try await Self.work(testbed, rounds: 10, &objects)
             try await Self.expectIntact(testbed, objects)
-            #expect(testbed.total { $0.meta?.counters.electionsWon.value ?? 0 } == elections)
+            expectEqual(testbed.total { $0.meta?.counters.electionsWon.value ?? 0 }, elections)
         }
     }
 
@@ -181,7 +181,7 @@ struct DiskIncidentTests {
 
     @Test(arguments: Tier.pick([CrashKind.powerCut], long: [.killed, .powerCut]))
     func `a drain loses nothing in a crash at any step`(kind: CrashKind) throws {
-        #expect(try Self.firstLoss(kind) == nil)
+        try expectNil(Self.firstLoss(kind))
     }
 
     @Test func `a drain that deletes first loses a chunk at some step`() throws {

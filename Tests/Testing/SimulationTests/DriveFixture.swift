@@ -10,6 +10,7 @@ import Primitives
 import SimulatedAPI
 import SimulatedRuntime
 import Simulation
+import TestSupport
 import Testing
 
 /// A user's drive, and the model that it must match.
@@ -184,12 +185,12 @@ final class DriveFixture {
     /// Checks that each uploaded file exists once, with the right content.
     func checkUploads(_ count: Int) async throws {
         let state = try await self.state()
-        #expect(state.sizes.count == count)
+        expectEqual(state.sizes.count, count)
         for round in 0..<count {
             let name = try #require(ItemName("file \(round)"))
             let size = UInt64(3 * Self.chunkBytes + round)
-            #expect(state.sizes[name.description] == size)
-            #expect(try await self.read(ItemPath([name])) == Self.content(size))
+            expectEqual(state.sizes[name.description], size)
+            try await expectEqual(self.read(ItemPath([name])), Self.content(size))
         }
     }
 
@@ -221,7 +222,7 @@ final class DriveFixture {
     func checkBatch(_ sizes: [UInt64]) async throws {
         for (place, size) in sizes.enumerated() {
             let path = ItemPath([try #require(ItemName("\(place)"))])
-            #expect(try await self.read(path) == Self.content(size), "\(place)")
+            try await expectEqual(self.read(path), Self.content(size), "\(place)")
         }
     }
 
@@ -268,7 +269,7 @@ final class DriveFixture {
                     }
                 }
             }
-            #expect(isFound == self.isShared(item), "item \(item)")
+            expectEqual(isFound, self.isShared(item), "item \(item)")
         }
     }
 
@@ -336,14 +337,14 @@ final class DriveFixture {
         // The leader finishes the purge of a deep folder in the background.
         try await self.testbed.simulator.loop.sleep(for: .seconds(10))
         let state = try await self.state()
-        #expect(state == State(self.model))
+        expectEqual(state, State(self.model))
     }
 
     /// Reads every file and checks its content.
     func readAll() async throws {
         for (path, size) in self.model.fileSizes {
             let names = path.split(separator: "/").compactMap { ItemName(String($0)) }
-            #expect(try await self.read(ItemPath(names)) == Self.content(size), "\(path)")
+            try await expectEqual(self.read(ItemPath(names)), Self.content(size), "\(path)")
         }
     }
 

@@ -22,7 +22,7 @@ struct FragmentRepairTests {
         try CodedObject.run(settings) { object in
             try object.damage(4)
             try await object.expectCoded()
-            #expect(object.testbed.sum(of: "holdfast_scrub_bad_chunks_total") == 1)
+            expectEqual(object.testbed.sum(of: "holdfast_scrub_bad_chunks_total"), 1)
         }
     }
 
@@ -56,8 +56,8 @@ struct FragmentRepairTests {
             try await cluster.remove(node, isLost: true, by: admin)
             if nodeCount == 5 {
                 try await object.sleep(10)
-                #expect(try await object.testbed.status().repairs.copiesPending == 1)
-                #expect(object.storedFragmentCount == 4)
+                try await expectEqual(object.testbed.status().repairs.copiesPending, 1)
+                expectEqual(object.storedFragmentCount, 4)
                 try await object.expectRead()
                 try await cluster.addNode(.store, zone: "a", by: admin)
             }
@@ -83,7 +83,7 @@ struct FragmentRepairTests {
                 try await object.row().fragments[0].holders == [node]
             }
             try await object.expectCoded()
-            #expect(object.cluster.node(on: away)?.maintenance?.counters.copiesMade.value == 0)
+            expectEqual(object.cluster.node(on: away)?.maintenance?.counters.copiesMade.value, 0)
         }
     }
 
@@ -123,8 +123,8 @@ struct FragmentRepairTests {
                 ])
             }
             try await object.testbed.awaitRepair { $0.descriptor(of: rest[2])?.zone == "c" }
-            #expect(
-                object.fragments.flatMap(object.machines).count { rack.contains($0.index) } == 2)
+            expectEqual(
+                object.fragments.flatMap(object.machines).count { rack.contains($0.index) }, 2)
             for index in rack { object.wipe(object.testbed[index]) }
             try await object.restart()
             try await object.expectCoded()
@@ -150,7 +150,7 @@ struct FragmentRepairTests {
             lost.wipe(victim)
             try await lost.restart()
             try await lost.wait("they are rebuilt") { names.flatMap(lost.machines).count == 3 }
-            #expect(DurableRecords(victim.disk).live.count == 3)
+            expectEqual(DurableRecords(victim.disk).live.count, 3)
         }
     }
 

@@ -10,6 +10,7 @@ import SimulatedRuntime
 import Simulation
 import Synchronization
 import Telemetry
+import TestSupport
 import Testing
 
 /// Tests the edges' caches under concurrent writes, crashes and partitions.
@@ -28,7 +29,7 @@ struct FreshnessScenarioTests {
         for seed in 81...100 as ClosedRange<UInt64> where completeRuns < 2 {
             if try Self.checkRun(seed: seed) { completeRuns += 1 }
         }
-        #expect(completeRuns == 2)
+        expectEqual(completeRuns, 2)
     }
 
     /// Runs and checks one seed, and returns whether an edge refused a fill.
@@ -45,8 +46,8 @@ struct FreshnessScenarioTests {
             try await Self.injectFaults(testbed, seed)
             for task in tasks { await task.finished() }
             for (key, operations) in work.history.operations {
-                #expect(
-                    LinearizabilityChecker.check(operations) == .linearizable,
+                expectEqual(
+                    LinearizabilityChecker.check(operations), .linearizable,
                     "\(key), seed \(seed)")
             }
             let nodes = testbed.cluster.machines.compactMap { testbed.cluster.node(on: $0) }
@@ -91,12 +92,12 @@ struct FreshnessScenarioTests {
             let key = try key("a")
             let edge = testbed[3]
             try await testbed.retry { await $0.put(key, bytes(300, 1), through: testbed[0]) }
-            #expect(try await Self.size(of: key, testbed, edge) == 300)
+            try await expectEqual(Self.size(of: key, testbed, edge), 300)
             // Repeat the read, so that the edge caches the object.
-            for _ in 0..<3 { #expect(try await Self.size(of: key, testbed, edge) == 300) }
+            for _ in 0..<3 { try await expectEqual(Self.size(of: key, testbed, edge), 300) }
             try await testbed.retry { await $0.put(key, bytes(400, 2), through: testbed[0]) }
             try await testbed.simulator.loop.sleep(for: .milliseconds(150))
-            #expect(try await Self.size(of: key, testbed, edge) == 400)
+            try await expectEqual(Self.size(of: key, testbed, edge), 400)
 
             testbed.simulator.network.isolate(edge)
             let others = testbed.others(than: edge)

@@ -10,11 +10,12 @@ import Simulation
 import StoreNode
 import Synchronization
 import Telemetry
+import TestSupport
 import Testing
 
 /// Tests garbage collection from the client's request to the stores' disks, while machines crash.
 struct GarbageScenarioTests {
-    @Test(arguments: 1...3 as ClosedRange<UInt64>)
+    @Test(arguments: Tier.sample(1...3 as ClosedRange<UInt64>))
     func `overwritten and deleted chunks are collected, and live ones stay`(
         seed: UInt64
     ) throws {
@@ -36,12 +37,12 @@ struct GarbageScenarioTests {
             try await testbed.wait("a recount") {
                 $0.total { $0.meta?.dutyReports.recount.recounts.value ?? 0 } > 2
             }
-            #expect(testbed.total { $0.meta?.dutyReports.recount.corrected.value ?? 0 } == 0)
-            #expect(testbed.total { $0.meta?.dutyReports.recount.lost.value ?? 0 } == 0)
+            expectEqual(testbed.total { $0.meta?.dutyReports.recount.corrected.value ?? 0 }, 0)
+            expectEqual(testbed.total { $0.meta?.dutyReports.recount.lost.value ?? 0 }, 0)
         }
     }
 
-    @Test(arguments: 1...2 as ClosedRange<UInt64>)
+    @Test(arguments: Tier.sample(1...2 as ClosedRange<UInt64>))
     func `expired versions are collected, and current ones stay`(
         seed: UInt64
     ) throws {
@@ -64,7 +65,7 @@ struct GarbageScenarioTests {
             let kept = try await testbed.retry {
                 await $0.get(changed, version: version, through: testbed[2])
             }
-            #expect(kept.body == bytes(600_000, 1))
+            expectEqual(kept.body, bytes(600_000, 1))
 
             let leader = try await testbed.leader()
             leader.crash()
@@ -79,11 +80,11 @@ struct GarbageScenarioTests {
                     try await access.list(list, deadline: deadline)
                 }
             }
-            #expect(left.entries.map(\.key) == [changed])
+            expectEqual(left.entries.map(\.key), [changed])
         }
     }
 
-    @Test(arguments: 1...2 as ClosedRange<UInt64>)
+    @Test(arguments: Tier.sample(1...2 as ClosedRange<UInt64>))
     func `the chunks of an upload whose edge crashed before the commit are collected`(seed: UInt64)
         throws
     {
@@ -125,7 +126,7 @@ struct GarbageScenarioTests {
                 testbed[0].crash()
                 testbed.cluster.restart(testbed[0])
                 try await testbed.simulator.loop.sleep(for: .seconds(90))
-                #expect(testbed.total { $0.maintenance?.counters.scans.value ?? 0 } == scans)
+                expectEqual(testbed.total { $0.maintenance?.counters.scans.value ?? 0 }, scans)
             }
         }
     }
@@ -138,11 +139,11 @@ struct GarbageScenarioTests {
                 Issue.record("\(String(describing: result.value))")
                 return
             }
-            #expect(try testbed.node(2).access.counters.writes.uploadsOverdue.value == 1)
+            try expectEqual(testbed.node(2).access.counters.writes.uploadsOverdue.value, 1)
         }
     }
 
-    @Test(arguments: 1...6 as ClosedRange<UInt64>)
+    @Test(arguments: Tier.sample(1...6 as ClosedRange<UInt64>))
     func `stores hold exactly the live chunks after random crashes`(seed: UInt64) throws {
         try Testbed.withShortGracePeriods(seed: 80 + seed).run { testbed in
             var random = SeededGenerator(seed: seed)
@@ -171,7 +172,7 @@ struct GarbageScenarioTests {
             try await testbed.wait("all are back") { $0.cluster.running.count == 5 }
             try await testbed.expectOnlyLiveChunks(of: keys)
             try await testbed.expect(model)
-            #expect(testbed.total { $0.meta?.dutyReports.recount.lost.value ?? 0 } == 0)
+            expectEqual(testbed.total { $0.meta?.dutyReports.recount.lost.value ?? 0 }, 0)
         }
     }
 }

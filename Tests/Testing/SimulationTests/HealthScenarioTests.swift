@@ -12,6 +12,7 @@ import SimulatedRuntime
 import Simulation
 import StoreNode
 import Telemetry
+import TestSupport
 import Testing
 
 /// Tests that outages reach the status and the files API in time.
@@ -34,22 +35,22 @@ struct HealthScenarioTests {
         try Testbed(Self.settings).run { testbed in
             let token = try await testbed.signIn(try #require(UserName("ada")))
             try await testbed.simulator.loop.sleep(for: .seconds(6))
-            #expect(try Self.failing(testbed) == [])
+            try expectEqual(Self.failing(testbed), [])
 
             for index in 2...4 {
                 if kind == .powerCut { testbed[index].powerCut() } else { testbed[index].crash() }
             }
             try await testbed.simulator.loop.sleep(for: .seconds(7))
-            #expect(try Self.failing(testbed) == [.noQuorum, .nodeDown])
+            try expectEqual(Self.failing(testbed), [.noQuorum, .nodeDown])
             let response = await testbed.send(.get, "/v1/cluster", [], token: token, at: testbed[0])
-            #expect(response?.text.contains("no-quorum") == true)
+            expectEqual(response?.text.contains("no-quorum"), true)
             let status = try await testbed.status()
-            #expect(
-                status.nodes.map { $0.staleSeconds != nil } == [false, false, true, true, true])
+            expectEqual(
+                status.nodes.map { $0.staleSeconds != nil }, [false, false, true, true, true])
 
             for index in 2...4 { testbed.cluster.restart(testbed[index]) }
             try await testbed.simulator.loop.sleep(for: .seconds(7))
-            #expect(try Self.failing(testbed) == [])
+            try expectEqual(Self.failing(testbed), [])
         }
     }
 
@@ -76,7 +77,7 @@ struct HealthScenarioTests {
                 try await ada.wait(.milliseconds(100))
             }
             #expect(chunks > 0)
-            #expect(try testbed.node(4).maintenance?.counters.lost.value == chunks)
+            try expectEqual(testbed.node(4).maintenance?.counters.lost.value, chunks)
         }
     }
 
@@ -103,7 +104,7 @@ struct HealthScenarioTests {
             }
             testbed.cluster.restart(testbed[2])
             try await ada.wait(.seconds(30))
-            #expect(try Self.failing(testbed) == [])
+            try expectEqual(Self.failing(testbed), [])
         }
     }
 
@@ -116,7 +117,7 @@ struct HealthScenarioTests {
                 try await testbed.simulator.loop.sleep(for: .seconds(40))
                 if isChecking { try testbed.node(4).maintenance?.checkHoldingsSoon() }
                 let sent = await testbed.send(.get, "/v1/cluster", [], token: token, at: testbed[0])
-                #expect(sent?.text.contains(#""uncounted_groups":0"#) == !isChecking)
+                expectEqual(sent?.text.contains(#""uncounted_groups":0"#), !isChecking)
             }
         }
     }
@@ -169,8 +170,8 @@ struct HealthScenarioTests {
         try Testbed(settings).run { testbed in
             let token = try await testbed.signIn(try #require(UserName("ada")))
             let response = await testbed.send(.get, "/v1/cluster", [], token: token, at: testbed[0])
-            #expect(response?.text.contains("node 1 is full, and refuses uploads") == true)
-            #expect(response?.text.contains(#""free":0,"#) == true)
+            expectEqual(response?.text.contains("node 1 is full, and refuses uploads"), true)
+            expectEqual(response?.text.contains(#""free":0,"#), true)
         }
     }
 
@@ -196,10 +197,10 @@ struct HealthScenarioTests {
         settings.nodeCount = 3
         try Testbed(settings).run { testbed in
             try await testbed.simulator.loop.sleep(for: .seconds(12))
-            #expect(try await testbed.status().reasonsNotToStop(2) == [])
+            try await expectEqual(testbed.status().reasonsNotToStop(2), [])
             testbed[2].jumpWallClock(by: .seconds(3))
             try await testbed.simulator.loop.sleep(for: .seconds(5))
-            #expect(try Self.failing(testbed) == [.clockSkew])
+            try expectEqual(Self.failing(testbed), [.clockSkew])
             testbed[2].powerCut()
             #expect(try await testbed.status().reasonsNotToStop(2) != [])
         }

@@ -1,4 +1,5 @@
 import Linearizability
+import TestSupport
 import Testing
 
 struct HistoryFileTests {
@@ -25,7 +26,7 @@ struct HistoryFileTests {
         write + #""nemesis" info start null;1 invoke read null;1 ok read 1"#,
     ])
     func `a history that some order explains is linearizable`(events: String) throws {
-        #expect(try Self.file(events).check() == .linearizable)
+        try expectEqual(Self.file(events).check(), .linearizable)
     }
 
     @Test(arguments: [
@@ -40,7 +41,7 @@ struct HistoryFileTests {
         (#"1 invoke write "\u00e9";2 invoke read null;2 ok read "e\u0301""#, [2, 3]),
     ])
     func `a violation is reduced to the lines that prove it`(events: String, lines: [Int]) throws {
-        #expect(try Self.file(events).check() == .notLinearizable(lines: lines))
+        try expectEqual(Self.file(events).check(), .notLinearizable(lines: lines))
     }
 
     @Test(arguments: [
@@ -49,7 +50,7 @@ struct HistoryFileTests {
     ])
     func `an invalid line is an error`(events: String) {
         let error = #expect(throws: HistoryFile.ParseError.self) { try Self.file(events) }
-        #expect(error?.line == events.split(separator: ";").count)
+        expectEqual(error?.line, events.split(separator: ";").count)
     }
 
     @Test(arguments: [
@@ -61,6 +62,6 @@ struct HistoryFileTests {
         let error = #expect(throws: HistoryFile.ParseError.self) {
             try HistoryFile(lines.map { ArraySlice($0.utf8) })
         }
-        #expect(error?.line == lines.count)
+        expectEqual(error?.line, lines.count)
     }
 }

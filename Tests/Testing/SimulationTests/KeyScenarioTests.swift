@@ -9,6 +9,7 @@ import Primitives
 import SimulatedAPI
 import SimulatedRuntime
 import Simulation
+import TestSupport
 import Testing
 
 /// Tests how quickly removed and disabled keys stop working.
@@ -37,9 +38,9 @@ struct KeyScenarioTests {
                 id: "K-PHOTOS", algorithm: .ecdsaP256,
                 publicKey: try #require(Hex.decode(Self.publicKey)), wrappedPrivateKey: [],
                 grant: URLKeyGrant(owner: owner))
-            #expect(
-                try await testbed.submit(AnyCommand(AddURLKey(signer)), in: .system)
-                    == CommandResult(AddURLKey.Outcome.urlKeyAdded))
+            try await expectEqual(
+                testbed.submit(AnyCommand(AddURLKey(signer)), in: .system),
+                CommandResult(AddURLKey.Outcome.urlKeyAdded))
             for machine in testbed.cluster.machines {
                 try await testbed.waitForStatus(.ok, to: Self.signedTarget, at: machine)
             }
@@ -50,10 +51,11 @@ struct KeyScenarioTests {
             let cutOff = testbed.simulator.now
             let removed = try await testbed.submit(
                 AnyCommand(RemoveURLKey(id: signer.id)), in: .system)
-            #expect(removed == CommandResult(RemoveURLKey.Outcome.urlKeyRemoved))
+            expectEqual(removed, CommandResult(RemoveURLKey.Outcome.urlKeyRemoved))
             try await testbed.simulator.loop.sleep(for: .milliseconds(1_100))
             for machine in testbed.others(than: edge) {
-                #expect(try await testbed.status(of: Self.signedTarget, at: machine) == .forbidden)
+                try await expectEqual(
+                    testbed.status(of: Self.signedTarget, at: machine), .forbidden)
             }
             var lastSuccess = cutOff
             while testbed.simulator.now - cutOff < .seconds(12) {
@@ -80,7 +82,7 @@ struct KeyScenarioTests {
             }
             let disabled = try await testbed.submit(
                 AnyCommand(SetAccessKeyState(id: id, state: .disabled)), in: group)
-            #expect(disabled == CommandResult(SetAccessKeyState.Outcome.accessKeyStateSet))
+            expectEqual(disabled, CommandResult(SetAccessKeyState.Outcome.accessKeyStateSet))
             try await testbed.simulator.loop.sleep(for: .milliseconds(1_100))
             for machine in testbed.cluster.machines {
                 #expect(try await !testbed.acceptsAccessKey(at: machine))

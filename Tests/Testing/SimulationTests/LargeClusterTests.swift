@@ -70,7 +70,7 @@ struct LargeClusterTests {
             let received = Double(network.receivedBytes(of: testbed[0]) - voterBytes) / minutes
             print("\(network.connectionCount) connections; a voter receives \(received) bytes")
             #expect(network.connectionCount <= 10 * nodes)
-            #expect(try Self.failing(at: nodes - 1, testbed) == [])
+            try expectEqual(Self.failing(at: nodes - 1, testbed), [])
 
             _ = try await Self.write("warm", testbed)
             let plain = try await Self.write("plain", testbed)
@@ -123,7 +123,7 @@ struct LargeClusterTests {
                 }
                 let began = testbed.simulator.now
                 let found = try await testbed.retry { await $0.get(name, through: testbed[9]) }
-                #expect(found.body == bytes(100, seed))
+                expectEqual(found.body, bytes(100, seed))
                 #expect(testbed.simulator.now - began < .milliseconds(50))
             }
         }
@@ -137,8 +137,8 @@ struct LargeClusterTests {
             for machine in cluster.machines { machine.powerCut() }
             for machine in cluster.machines.dropFirst(5) { cluster.restart(machine) }
             try await loop.sleep(for: .seconds(8))
-            #expect(testbed.simulator.network.connectionCount == 0)
-            #expect(try Self.failing(at: nodes - 1, testbed) == [.noQuorum, .nodeDown])
+            expectEqual(testbed.simulator.network.connectionCount, 0)
+            try expectEqual(Self.failing(at: nodes - 1, testbed), [.noQuorum, .nodeDown])
             for machine in cluster.machines.prefix(5) { cluster.restart(machine) }
             #expect(await cluster.awaitJoin(cluster.machines, within: .seconds(10)))
             #expect(testbed.simulator.network.connectionCount <= 10 * nodes)
@@ -153,10 +153,10 @@ struct LargeClusterTests {
             }
             try await loop.sleep(for: .seconds(8))
             try await testbed.leader().crash()
-            #expect(await status()?.groups.filter { !$0.hasQuorum } == [])
+            await expectEqual(status()?.groups.filter { !$0.hasQuorum }, [])
             _ = await testbed.cluster.run(on: testbed[6]) { await HealthMonitor(client).follow() }
             testbed.simulator.network.partition([testbed[6]], from: [testbed[5]])
-            #expect(await status()?.nodes[5].state == .up)
+            await expectEqual(status()?.nodes[5].state, .up)
         }
     }
 
@@ -171,20 +171,20 @@ struct LargeClusterTests {
             }
             testbed.simulator.network.partition([testbed[11]], from: [testbed[10]])
             try await loop.sleep(for: .seconds(4))
-            #expect(try await status().nodes[10].state == .unreachable)
+            try await expectEqual(status().nodes[10].state, .unreachable)
             try await loop.sleep(for: .seconds(8))
-            #expect(try Self.failing(at: 8, testbed) == [.linkBroken])
+            try expectEqual(Self.failing(at: 8, testbed), [.linkBroken])
 
             testbed[10].powerCut()
             try await loop.sleep(for: .seconds(12))
-            #expect(try Self.failing(at: 8, testbed) == [.nodeDown])
-            #expect(try testbed.node(8).cluster.runningEdges.count == 11)
+            try expectEqual(Self.failing(at: 8, testbed), [.nodeDown])
+            try expectEqual(testbed.node(8).cluster.runningEdges.count, 11)
 
             for lost in [0..<3, 3..<5] {
                 for index in lost { testbed[index].powerCut() }
                 try await loop.sleep(for: .seconds(12))
-                #expect(try Self.failing(at: 8, testbed) == [.noQuorum, .nodeDown])
-                #expect(try await status().reports.count == 11 - lost.upperBound)
+                try expectEqual(Self.failing(at: 8, testbed), [.noQuorum, .nodeDown])
+                try await expectEqual(status().reports.count, 11 - lost.upperBound)
             }
         }
     }

@@ -1,6 +1,7 @@
 import Linearizability
 import Primitives
 import SimulatedRuntime
+import TestSupport
 import Testing
 
 struct LinearizabilityCheckerTests {
@@ -11,7 +12,7 @@ struct LinearizabilityCheckerTests {
     }
 
     @Test func `a sequential history is linearizable`() {
-        #expect(
+        expectEqual(
             Self.check([
                 Operation(.get, .read(nil), call: 1, end: 2),
                 Operation(.put(1, .absent), .done, call: 3, end: 4),
@@ -20,7 +21,7 @@ struct LinearizabilityCheckerTests {
                 Operation(.get, .read(3), call: 9, end: 10),
                 Operation(.delete, .done, call: 11, end: 12),
                 Operation(.get, .read(nil), call: 13, end: 14),
-            ]) == .linearizable)
+            ]), .linearizable)
     }
 
     @Test func `a stale read is not linearizable`() {
@@ -29,7 +30,7 @@ struct LinearizabilityCheckerTests {
             Operation(.put(2, .none), .done, call: 3, end: 4),
             Operation(.get, .read(1), call: 5, end: 6),
         ])
-        #expect(verdict == .notLinearizable)
+        expectEqual(verdict, .notLinearizable)
     }
 
     @Test func `a lost acknowledged put is not linearizable`() {
@@ -37,45 +38,45 @@ struct LinearizabilityCheckerTests {
             Operation(.put(1, .none), .done, call: 1, end: 2),
             Operation(.get, .read(nil), call: 3, end: 4),
         ])
-        #expect(verdict == .notLinearizable)
+        expectEqual(verdict, .notLinearizable)
     }
 
     @Test func `concurrent operations may take effect in either order`() {
         for seen: UInt64 in [1, 2] {
-            #expect(
+            expectEqual(
                 Self.check([
                     Operation(.put(1, .none), .done, call: 1, end: 10),
                     Operation(.put(2, .none), .done, call: 2, end: 9),
                     Operation(.get, .read(seen), call: 11, end: 12),
-                ]) == .linearizable)
+                ]), .linearizable)
         }
     }
 
     @Test func `a put of unknown outcome may take effect late or never, but at most once`() {
         let put = Operation(.put(1, .none), .unknown, call: 1, end: 2)
         let other = Operation(.put(2, .none), .done, call: 3, end: 4)
-        #expect(
-            Self.check([put, other, Operation(.get, .read(2), call: 5, end: 6)]) == .linearizable)
-        #expect(
-            Self.check([put, other, Operation(.get, .read(1), call: 5, end: 6)]) == .linearizable)
-        #expect(
+        expectEqual(
+            Self.check([put, other, Operation(.get, .read(2), call: 5, end: 6)]), .linearizable)
+        expectEqual(
+            Self.check([put, other, Operation(.get, .read(1), call: 5, end: 6)]), .linearizable)
+        expectEqual(
             Self.check([
                 put, other, Operation(.get, .read(1), call: 5, end: 6),
                 Operation(.get, .read(2), call: 7, end: 8),
-            ]) == .notLinearizable)
+            ]), .notLinearizable)
     }
 
     @Test func `the outcome of a conditional put must match its condition`() {
-        #expect(
+        expectEqual(
             Self.check([
                 Operation(.put(1, .none), .done, call: 1, end: 2),
                 Operation(.put(2, .absent), .done, call: 3, end: 4),
-            ]) == .notLinearizable)
-        #expect(
+            ]), .notLinearizable)
+        expectEqual(
             Self.check([
                 Operation(.put(1, .none), .done, call: 1, end: 2),
                 Operation(.put(2, .matches(1)), .refused, call: 3, end: 4),
-            ]) == .notLinearizable)
+            ]), .notLinearizable)
     }
 
     /// A history of a real register passes, and fails once a read of an unwritten value is added.
@@ -101,9 +102,9 @@ struct LinearizabilityCheckerTests {
                 operations.append(Operation(.delete, .done, call: call, end: end))
             }
         }
-        #expect(Self.check(operations) == .linearizable)
+        expectEqual(Self.check(operations), .linearizable)
         operations.append(Operation(.get, .read(10_000), call: time + 100, end: time + 101))
-        #expect(Self.check(operations) == .notLinearizable)
+        expectEqual(Self.check(operations), .notLinearizable)
     }
 
     private static func randomOperation(_ generator: inout SeededGenerator) -> Operation {
@@ -146,7 +147,7 @@ struct LinearizabilityCheckerTests {
             let isValid = Self.hasOrder(history, from: nil)
             #expect(Self.check(history) == (isValid ? .linearizable : .notLinearizable))
             let part = LinearizabilityChecker.offendingPart(of: history)
-            #expect(Self.hasOrder(part, from: nil) == isValid)
+            expectEqual(Self.hasOrder(part, from: nil), isValid)
             if !isValid { violations += 1 }
         }
         #expect((1_000...4_000).contains(violations))
@@ -163,6 +164,6 @@ struct LinearizabilityCheckerTests {
         }
         let wrong = Operation(.get, .read(5), call: 1_000, end: 1_010)
         operations.append(wrong)
-        #expect(LinearizabilityChecker.offendingPart(of: operations) == [wrong])
+        expectEqual(LinearizabilityChecker.offendingPart(of: operations), [wrong])
     }
 }

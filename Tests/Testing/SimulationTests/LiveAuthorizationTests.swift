@@ -4,6 +4,7 @@ import ObjectAccess
 import Primitives
 import SimulatedRuntime
 import Synchronization
+import TestSupport
 import Testing
 
 @Suite struct LiveAuthorizationTests {
@@ -31,7 +32,7 @@ import Testing
             }
             do { try await test(authorization, credential, loop) } catch { Issue.record(error) }
         }
-        #expect(simulator.run(for: .seconds(600)).ending == .finished)
+        expectEqual(simulator.run(for: .seconds(600)).ending, .finished)
         simulator.discard()
     }
 
@@ -43,7 +44,7 @@ import Testing
                 try await authorization.validate()
                 checks.append(credential.state.withLock { $0.checks })
             }
-            #expect(checks == [0, 1, 1, 2, 2, 3])
+            expectEqual(checks, [0, 1, 1, 2, 2, 3])
         }
     }
 
@@ -62,7 +63,7 @@ import Testing
             authorization.require(.readPermission) { _ in throw DriveRefusal.noSuchItem }
             try await loop.sleep(for: LiveAuthorization.period)
             await #expect(throws: AccessError.forbidden) { try await authorization.validate() }
-            #expect(authorization.refusal == .noSuchItem)
+            expectEqual(authorization.refusal, .noSuchItem)
         }
     }
 

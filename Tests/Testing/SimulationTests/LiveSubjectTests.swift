@@ -8,6 +8,7 @@ import Primitives
 import SimulatedAPI
 import SimulatedRuntime
 import Simulation
+import TestSupport
 import Testing
 
 struct LiveSubjectTests {
@@ -44,16 +45,16 @@ struct LiveSubjectTests {
                 }
             }
             try await testbed.simulator.loop.sleep(for: .seconds(1))
-            #expect(try await teams() == subject.teams)
+            try await expectEqual(teams(), subject.teams)
             let leave = SetMembership(of: bob, in: crew, as: nil)
             _ = try await testbed.submit(AnyCommand(leave), in: group)
             try await testbed.simulator.loop.sleep(for: .seconds(1))
-            #expect(try await teams() == [])
+            try await expectEqual(teams(), [])
             var changes = UserChanges()
             changes.isDisabled = true
             _ = try await testbed.submit(AnyCommand(ChangeUser(bob, changes)), in: group)
             try await testbed.simulator.loop.sleep(for: .seconds(1))
-            #expect(try await teams() == nil)
+            try await expectNil(teams())
         }
     }
 }

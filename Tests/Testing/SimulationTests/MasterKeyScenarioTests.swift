@@ -8,6 +8,7 @@ import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Telemetry
+import TestSupport
 import Testing
 
 /// Tests master key rotation on five nodes, with crashes between its steps.
@@ -16,7 +17,7 @@ struct MasterKeyScenarioTests {
         MasterKey(try #require(SymmetricKey(bytes: [UInt8](repeating: byte, count: 32))))
     }
 
-    @Test(arguments: [1, 2, 3] as [UInt64])
+    @Test(arguments: Tier.sample([1, 2, 3] as [UInt64]))
     func `a rotation activates the new key and retires the old one despite crashes`(
         seed: UInt64
     ) throws {
@@ -39,7 +40,7 @@ struct MasterKeyScenarioTests {
             for machine in testbed.cluster.machines { testbed.cluster.restart(machine) }
             try await testbed.allJoin()
             try await testbed.simulator.loop.sleep(for: .seconds(12))
-            #expect(try await testbed.report(0).system.wrapping == old)
+            try await expectEqual(testbed.report(0).system.wrapping, old)
 
             // Once the fifth has it, group 0 activates it and the others follow, despite another
             // crash.
@@ -52,8 +53,8 @@ struct MasterKeyScenarioTests {
             try await testbed.allJoin()
             try await testbed.until("the old key is retired") { $0.system.retired == [old] }
             let report = try await testbed.report(1)
-            #expect(report.secretsWaiting == 0)
-            #expect(report.system.former == [])
+            expectEqual(report.secretsWaiting, 0)
+            expectEqual(report.system.former, [])
 
             // Signatures, buckets and objects all work after a restart without the old key.
             let alone = try #require(both.dropping(old))
@@ -67,7 +68,7 @@ struct MasterKeyScenarioTests {
             let late = try key("late")
             try await testbed.retry { await $0.s3Put(late, bytes(100), through: testbed[3]) }
             let found = try await testbed.retry { await $0.s3Get(late, through: testbed[2]) }
-            #expect(found == bytes(100))
+            expectEqual(found, bytes(100))
         }
     }
 
@@ -80,7 +81,7 @@ struct MasterKeyScenarioTests {
             try await testbed.until("the old key is retired") { $0.system.retired == [old] }
             // The bucket's key, the access key's secret, and the private URL signing key.
             let counts = (0..<5).compactMap { testbed.meta($0)?.counters.secretsRewrapped.value }
-            #expect(counts.reduce(0, +) == 3)
+            expectEqual(counts.reduce(0, +), 3)
         }
     }
 

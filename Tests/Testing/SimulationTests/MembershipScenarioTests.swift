@@ -11,6 +11,7 @@ import SimulatedRuntime
 import Simulation
 import Synchronization
 import Telemetry
+import TestSupport
 import Testing
 
 /// Tests adding, draining and removing nodes under client load.
@@ -58,15 +59,15 @@ struct MembershipScenarioTests {
             gone.crash()
             // A node that might only be rebooting is not replaced yet.
             try await testbed.simulator.loop.sleep(for: .seconds(290))
-            #expect(cluster.node(on: spare)?.meta?.states.groups == [])
+            expectEqual(cluster.node(on: spare)?.meta?.states.groups, [])
             try await cluster.awaitVotes(of: spare, by: admin)
             try await testbed.simulator.loop.sleep(for: .seconds(10))
             // The returning node becomes the spare. Its stale replica gets no heartbeats, and its
             // edge would answer 503 unless it checked the clock in another way.
             cluster.restart(gone)
             try await testbed.simulator.loop.sleep(for: .seconds(15))
-            #expect(cluster.node(on: gone)?.meta?.hasReplica(of: .system) == true)
-            #expect(cluster.node(on: gone)?.cluster.clock.isSynchronized == true)
+            expectEqual(cluster.node(on: gone)?.meta?.hasReplica(of: .system), true)
+            expectEqual(cluster.node(on: gone)?.cluster.clock.isSynchronized, true)
             try await testbed.simulator.loop.sleep(for: .seconds(45))
             try await testbed.wait("its replicas go") { testbed in
                 testbed.cluster.node(on: gone)?.meta?.states.groups == []
@@ -89,7 +90,7 @@ struct MembershipScenarioTests {
             try await testbed.simulator.loop.sleep(for: .seconds(5))
             for machine in others[2...] { machine.resume() }
             try await testbed.simulator.loop.sleep(for: .seconds(20))
-            #expect(await cluster.groupTable() == table)
+            await expectEqual(cluster.groupTable(), table)
         }
     }
 
@@ -111,7 +112,7 @@ struct MembershipScenarioTests {
                 try await testbed.expect([name: body])
             }
             #expect(cluster.machines.count == 6 && cluster.machines[0] === pure)
-            #expect(cluster.running.count == 6)
+            expectEqual(cluster.running.count, 6)
             let edges = try cluster.machines.map { try #require(cluster.node(on: $0)) }
             let group = try #require(edges[0].cluster.group(owning: testbed.client.bucket.slot))
             try await testbed.wait("every edge knows the new voters") { _ in
@@ -145,7 +146,7 @@ struct MembershipScenarioTests {
             }
             // Two machines share a zone, which holds one copy of everything.
             let before = try copies()
-            #expect(before[0] == before[1])
+            expectEqual(before[0], before[1])
             testbed[0].disk.sizeBytes *= 2
             // Wait until the leader polls the disk sizes again.
             try await testbed.simulator.loop.sleep(for: .seconds(660))
@@ -183,7 +184,7 @@ struct MembershipScenarioTests {
         func read(_ body: [UInt8]) async throws {
             for machine in testbed.cluster.machines {
                 let found = try await testbed.retry { await $0.get(name, through: machine) }
-                #expect(found.body == body, "through \(machine.name)")
+                expectEqual(found.body, body, "through \(machine.name)")
             }
         }
         let (changes, reads) = (5, 10)
@@ -206,7 +207,7 @@ struct MembershipScenarioTests {
         for (edge, known) in zip(edges, before) {
             let hits = edge.access.counters.heads.hits.value - known.0
             #expect(hits >= UInt64(changes * (reads - 1)), "node \(edge.cluster.node): \(hits)")
-            #expect(edge.access.counters.heads.streamsLagging.value == known.1)
+            expectEqual(edge.access.counters.heads.streamsLagging.value, known.1)
             // Drained nodes, spares and pure edges also have synchronized clocks.
             #expect(edge.cluster.clock.isSynchronized)
         }

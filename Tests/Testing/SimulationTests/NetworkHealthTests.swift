@@ -44,7 +44,7 @@ struct NetworkHealthTests {
             #expect(slow[1] <= after.count / 100)
             // The node's store doesn't make reads and writes wait for retransmissions either.
             #expect(after.count { $0 > .milliseconds(200) } <= after.count / 20)
-            #expect(try testbed.electionsWon(by: lossy) == elections)
+            try expectEqual(testbed.electionsWon(by: lossy), elections)
             #expect(try await testbed.status().isDegraded)
         }
     }
@@ -70,7 +70,7 @@ struct NetworkHealthTests {
             slow.disk.conditions.syncTime = .seconds(3)...(.seconds(3))
             _ = try await testbed.latencies(through: edges, for: .seconds(25))
             #expect(try await testbed.leader() !== slow)
-            #expect(try testbed.electionsWon(by: slow) == elections)
+            try expectEqual(testbed.electionsWon(by: slow), elections)
         }
     }
 
@@ -84,8 +84,8 @@ struct NetworkHealthTests {
             let status = try await testbed.status()
             #expect(status.problems.contains { $0.check == .metadataDiskSlow })
             #expect(status.groups.allSatisfy { $0.leader == 1 || $0.leader == 2 })
-            #expect(
-                status.reasonsNotToStop(1).first?.hasSuffix("1 of 3 voters, and needs 2") == true)
+            expectEqual(
+                status.reasonsNotToStop(1).first?.hasSuffix("1 of 3 voters, and needs 2"), true)
             for limit in [4, 1, 1] {
                 let (name, begun) = (try key("file"), testbed.simulator.now)
                 try await testbed.retry {
@@ -113,7 +113,7 @@ struct NetworkHealthTests {
             try await write(through: testbed[0], seconds: 15)
             let elections = try machines.map { try testbed.electionsWon(by: $0) }
             try await write(through: testbed[0], seconds: 30)
-            #expect(try machines.map { try testbed.electionsWon(by: $0) } == elections)
+            try expectEqual(machines.map { try testbed.electionsWon(by: $0) }, elections)
 
             let hung = try await testbed.leader()
             hung.disk.conditions.syncTime = .seconds(90)...(.seconds(90))
@@ -145,7 +145,7 @@ struct NetworkHealthTests {
             #expect(try await testbed.leader() === leader)
             // A lossy follower hands over the groups that it leads, perhaps to this leader.
             if trouble != .lossyFollower {
-                #expect(try testbed.electionsWon(by: leader) == elections)
+                try expectEqual(testbed.electionsWon(by: leader), elections)
             }
         }
     }
@@ -158,17 +158,17 @@ struct NetworkHealthTests {
                 return try await testbed.status().problems.flatMap(\.details)
             }
             let initial = try await problems(after: 3)
-            #expect(initial == [])
+            expectEqual(initial, [])
 
             network.partition([testbed[1]], from: [testbed[2]])
-            #expect(try await problems(after: 4) == ["the link between nodes 2 and 3 is down"])
+            try await expectEqual(problems(after: 4), ["the link between nodes 2 and 3 is down"])
 
             network.heal()
             network.partition([testbed[4]], from: testbed.others(than: testbed[4]))
-            #expect(try await problems(after: 6) == ["node 5 is down"])
+            try await expectEqual(problems(after: 6), ["node 5 is down"])
 
             network.heal()
-            #expect(try await problems(after: 6) == [])
+            try await expectEqual(problems(after: 6), [])
         }
     }
 }

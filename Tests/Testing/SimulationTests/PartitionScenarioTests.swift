@@ -47,18 +47,18 @@ struct PartitionScenarioTests {
                 try await client.expect(503, "GET /v1/content/ada/a")
             }
             #expect(await testbed.health("/readyz", of: edge).hasPrefix("503 cut off"))
-            #expect(await testbed.health("/healthz", of: edge) == "200 ok\n")
+            await expectEqual(testbed.health("/healthz", of: edge), "200 ok\n")
             try await ada.wait(.seconds(1))
             try await testbed.expect(within: Self.atOnce) {
                 try await client.expect(503, "PUT /v1/content/ada/a", text: "second")
             }
-            #expect(await testbed.health("/readyz", of: others[3]) == "200 ok\n")
+            await expectEqual(testbed.health("/readyz", of: others[3]), "200 ok\n")
 
             network.heal()
             try await testbed.expect(within: .seconds(3)) {
                 try await ada.eventually { await testbed.health("/readyz", of: edge) == "200 ok\n" }
             }
-            #expect(try await client.get("/v1/content/ada/a").text == "first")
+            try await expectEqual(client.get("/v1/content/ada/a").text, "first")
         }
     }
 
@@ -86,7 +86,7 @@ struct PartitionScenarioTests {
                 try await testbed.expect(within: Self.atOnce) {
                     let response = try await ada.send(
                         method, target, headers, body: Array(body.utf8), edge: 4)
-                    #expect(response.status == .unavailable, "\(method) \(target)")
+                    expectEqual(response.status, .unavailable, "\(method) \(target)")
                     #expect(response.headers.contains("retry-after"), "\(method) \(target)")
                 }
             }
@@ -109,7 +109,7 @@ struct PartitionScenarioTests {
                 while testbed.simulator.now < end {
                     try await testbed.expect(within: Self.atOnce) {
                         let found = try await testbed.status(of: link.target, at: edge)
-                        #expect(found == status)
+                        expectEqual(found, status)
                     }
                     try await loop.sleep(for: .milliseconds(50))
                 }
@@ -167,7 +167,7 @@ struct PartitionScenarioTests {
             cut.apply(to: nodes, testbed.simulator.network)
             try await Self.load(ada, for: span)
             for machine in nodes {
-                #expect(await testbed.health("/readyz", of: machine) == "200 ok\n")
+                await expectEqual(testbed.health("/readyz", of: machine), "200 ok\n")
             }
 
             testbed.simulator.network.heal()
@@ -175,7 +175,7 @@ struct PartitionScenarioTests {
             let forwarded = testbed.sum(of: "holdfast_cluster_forwarded_calls_total")
             #expect(forwarded > 0)
             try await Self.load(ada, for: .milliseconds(100))
-            #expect(testbed.sum(of: "holdfast_cluster_forwarded_calls_total") == forwarded)
+            expectEqual(testbed.sum(of: "holdfast_cluster_forwarded_calls_total"), forwarded)
         }
     }
 
@@ -195,12 +195,12 @@ struct PartitionScenarioTests {
                         }
                         try await testbed.expect(within: .seconds(3)) {
                             let found = try await next.get("/v1/content/\(path)").text
-                            #expect(found == text)
+                            expectEqual(found, text)
                         }
                         try await testbed.expect(within: .seconds(3)) {
                             let reply = await testbed.client.s3Get(
                                 object, through: testbed[client.edge])
-                            #expect(reply == .success(nil))
+                            expectEqual(reply, .success(nil))
                         }
                         try await ada.wait(.milliseconds(700))
                     } while testbed.simulator.now < end
@@ -268,15 +268,15 @@ struct PartitionScenarioTests {
             let anyones = proposal(OpenCommandStream(CommandStreamID(1)))
             let voters = proposal(SetEdgePorts(EdgePorts(http: 1, https: nil), of: voter))
 
-            #expect(await isForbidden(wrap(anyones, forward, target), at: voter) == false)
+            await expectEqual(isForbidden(wrap(anyones, forward, target), at: voter), false)
             // A caller doesn't gain the forwarder's rights.
-            #expect(await isForbidden(wrap(voters, forward, target), at: voter) == true)
+            await expectEqual(isForbidden(wrap(voters, forward, target), at: voter), true)
             // A forwarder doesn't gain the rights of the caller that it names.
-            #expect(await isForbidden(wrap(voters, forwarded, voter), at: target) == true)
+            await expectEqual(isForbidden(wrap(voters, forwarded, voter), at: target), true)
             let twoHops = wrap(wrap(anyones, forward, voter), forward, target)
-            #expect(await isForbidden(twoHops, at: voter) == true)
+            await expectEqual(isForbidden(twoHops, at: voter), true)
             let claimed = wrap(anyones, forwarded, voter)
-            #expect(await isForbidden(claimed, at: target, from: outsider) == true)
+            await expectEqual(isForbidden(claimed, at: target, from: outsider), true)
         }
     }
 
@@ -300,9 +300,9 @@ struct PartitionScenarioTests {
             let end = testbed.simulator.now + .seconds(8)
             while testbed.simulator.now < end {
                 try await ada.put("ada/a", "text")
-                #expect(await testbed.health("/readyz", of: testbed[0]) == "200 ok\n")
+                await expectEqual(testbed.health("/readyz", of: testbed[0]), "200 ok\n")
             }
-            #expect(testbed.sum(of: "holdfast_cluster_cut_off_calls_total") == 0)
+            expectEqual(testbed.sum(of: "holdfast_cluster_cut_off_calls_total"), 0)
         }
     }
 
@@ -343,8 +343,8 @@ struct PartitionScenarioTests {
             testbed[2].crash()
             testbed.cluster.restart(testbed[2])
             try await testbed.wait("it listens") { $0.cluster.node(on: $0[2]) != nil }
-            #expect(await testbed.health("/healthz", of: testbed[2]) == "200 ok\n")
-            #expect(await testbed.health("/readyz", of: testbed[2]) == "503 starting\n")
+            await expectEqual(testbed.health("/healthz", of: testbed[2]), "200 ok\n")
+            await expectEqual(testbed.health("/readyz", of: testbed[2]), "503 starting\n")
         }
     }
 
@@ -356,7 +356,7 @@ struct PartitionScenarioTests {
                 try await nobody.request("GET /readyz", headers: ["Host": "lb.example.com"]),
                 try await nobody.request("HEAD /healthz"),
             ]
-            #expect(checks.map(\.status) == [.ok, .ok])
+            expectEqual(checks.map(\.status), [.ok, .ok])
             let forBuckets = [
                 try await nobody.request("GET /readyz", headers: ["Host": "photos.localhost"]),
                 try await nobody.request("GET /readyz?list-type=2"),

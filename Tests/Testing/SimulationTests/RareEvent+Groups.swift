@@ -9,6 +9,7 @@ import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Telemetry
+import TestSupport
 import Testing
 import Wire
 
@@ -34,7 +35,7 @@ extension RareEvent {
             $0.sum(of: "holdfast_snapshots_installed_total") > 0
         }
         let found = try await testbed.retry { await $0.get(early, through: away) }
-        #expect(found.body == bytes(100, 2))
+        expectEqual(found.body, bytes(100, 2))
         try await testbed.wait("the edge resets its stream") {
             $0.sum(of: "holdfast_stream_resets_total") > 0
         }

@@ -13,6 +13,7 @@ import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Telemetry
+import TestSupport
 import Testing
 import Wire
 
@@ -81,7 +82,7 @@ extension RareEvent {
         // An edge tries its local store first, and this one takes seconds.
         let begun = testbed.simulator.now
         let found = try await testbed.retry { await $0.get(large, through: holder) }
-        #expect(found.body == bytes(200_000))
+        expectEqual(found.body, bytes(200_000))
         #expect(testbed.simulator.now - begun < .seconds(5))
         holder.disk.conditions.slowdown = 1
     }
@@ -96,7 +97,7 @@ extension RareEvent {
             testbed.others(than: testbed[0]).first { StoredSegment.path(on: $0) != nil })
         try await StoredSegment.forge(on: holder)
         let found = try await testbed.retry { await $0.get(large, through: holder) }
-        #expect(found.body == bytes(200_000))
+        expectEqual(found.body, bytes(200_000))
     }
 }
 
@@ -123,13 +124,13 @@ extension RareEvent {
                 } catch { return error }
             }
         }
-        #expect(error == .some(nil))
+        expectEqual(error, .some(nil))
         testbed.cluster.start(holder)
         try await testbed.wait("the node joins again") { $0.cluster.running.count == 5 }
         let store = try #require(testbed.cluster.node(on: holder)?.store)
         #expect(store.counters.recordsRecovered.value > 0)
         let found = try await testbed.retry { await $0.get(large, through: holder) }
-        #expect(found.body == bytes(700_000))
+        expectEqual(found.body, bytes(700_000))
         #expect(store.counters.framesRead.value > 0)
     }
 
@@ -183,7 +184,7 @@ extension RareEvent {
                 return true
             } catch { return false }
         }
-        #expect(wasAnswered == false)
+        expectEqual(wasAnswered, false)
     }
 
     static let forbiddenCall = RareEvent(
@@ -192,7 +193,7 @@ extension RareEvent {
     ) { testbed in
         let thief = try Thief(testbed, as: NodeID(9), roles: .store)
         let request = PeerRequest(kind: MetaCallKind.bucketKey, head: [])
-        #expect(await thief.send(request, to: NodeID(1)) == .forbidden)
+        await expectEqual(thief.send(request, to: NodeID(1)), .forbidden)
     }
 }
 

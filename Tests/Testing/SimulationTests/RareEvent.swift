@@ -5,6 +5,7 @@ import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Telemetry
+import TestSupport
 import Testing
 
 /// An event too rare for a regression to be noticed. Each has a counter, and a scenario that
@@ -41,8 +42,8 @@ struct RareEventTests {
     @Test(arguments: RareEvent.all)
     func `each rare event increments its counter`(_ event: RareEvent) throws {
         try event.makeTestbed().run { testbed in
-            #expect(
-                testbed.sum(of: event.metric) == 0, "the event must not occur in a healthy cluster")
+            expectEqual(
+                testbed.sum(of: event.metric), 0, "the event must not occur in a healthy cluster")
             try await event.scenario(testbed)
             #expect(testbed.sum(of: event.metric) > 0)
         }
@@ -50,7 +51,7 @@ struct RareEventTests {
 
     @Test func `the counters of rare events are documented, and every node exports them`() throws {
         let documented = try DocumentedMetrics().metrics
-        #expect(documented == RareEvent.all.map(\.metric).sorted())
+        expectEqual(documented, RareEvent.all.map(\.metric).sorted())
         try Testbed(seed: 10).run { testbed in
             for machine in testbed.cluster.machines {
                 let shown = try await testbed.metrics(of: machine)

@@ -8,6 +8,7 @@ import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Telemetry
+import TestSupport
 import Testing
 
 /// Tests reads with corrupt copies, slow stores and slow clients.
@@ -58,7 +59,7 @@ struct ReadScenarioTests {
             try await testbed.wait("the bad copies are reported") { testbed in
                 (try? testbed.node(0).access.counters.stores.badCopiesReported.value) ?? 0 > 0
             }
-            #expect(counters.badCopiesNotReported.value == 0)
+            expectEqual(counters.badCopiesNotReported.value, 0)
         }
     }
 
@@ -120,12 +121,12 @@ struct ReadScenarioTests {
                     while let part = try await reader.next() { found += part }
                     let isSame = found == body
                     #expect(isSame)
-                    #expect(stalled.count == 1000)
+                    expectEqual(stalled.count, 1000)
                     return .success(heldBytes)
                 } catch { return .failure(AccessError(of: error)) }
             }
             #expect(try #require(heldBytes).get() <= 2 << 20)
-            #expect(access.blocks.budget.held == 0)
+            expectEqual(access.blocks.budget.held, 0)
         }
     }
 }

@@ -7,6 +7,7 @@ import Primitives
 import SimulatedAPI
 import SimulatedRuntime
 import Simulation
+import TestSupport
 import Testing
 
 @Suite struct RemovalGuardTests {
@@ -60,7 +61,7 @@ import Testing
                 #expect(await refusal(node).hasPrefix("node \(node) is running"))
                 cluster.lose(
                     try #require(cluster.machines.first { cluster.nodeID(of: $0) == NodeID(node) }))
-                #expect(await refusal(node) == "removed")
+                await expectEqual(refusal(node), "removed")
                 try await testbed.simulator.loop.sleep(for: .seconds(10))
             }
 
@@ -68,8 +69,8 @@ import Testing
             let message = await refusal(1)
             try #require(message.hasPrefix("node 1 holds the last copy of "), "\(message)")
             let loss = try #require(message.split(separator: " ").last.flatMap { Int($0) })
-            #expect(await refusal(1, accepting: loss + 1) == message)
-            #expect(await refusal(1, accepting: loss) == "removed")
+            await expectEqual(refusal(1, accepting: loss + 1), message)
+            await expectEqual(refusal(1, accepting: loss), "removed")
         }
     }
 }

@@ -13,6 +13,7 @@ import SimulatedRuntime
 import Simulation
 import StoreNode
 import Telemetry
+import TestSupport
 import Testing
 
 /// Tests automatic repair and rebalancing (P5), during which all acknowledged objects stay
@@ -79,7 +80,7 @@ struct RepairScenarioTests {
             away.crash()
             // The store stays in the layout for longer than a reboot takes.
             try await testbed.simulator.loop.sleep(for: .seconds(570))
-            #expect(try testbed.node(0).cluster.layout?.version == LayoutVersion(1))
+            try expectEqual(testbed.node(0).cluster.layout?.version, LayoutVersion(1))
             try await testbed.simulator.loop.sleep(for: .seconds(60))
             try await testbed.awaitRepair { $0.descriptor(of: number)?.state == .silent }
             try await testbed.expect(objects)
@@ -88,8 +89,8 @@ struct RepairScenarioTests {
                 layout.homeSets == former.homeSets && layout.assignment == former.assignment
             }
             let counters = try #require(testbed.cluster.node(on: away)?.maintenance?.counters)
-            #expect(counters.copiesMade.value == 0, "it fetches nothing that it had")
-            #expect(counters.copiesVerified.value == 0, "and reads nothing again")
+            expectEqual(counters.copiesMade.value, 0, "it fetches nothing that it had")
+            expectEqual(counters.copiesVerified.value, 0, "and reads nothing again")
             try await testbed.expect(objects)
         }
     }
@@ -100,7 +101,7 @@ struct RepairScenarioTests {
             try await testbed.retry { await $0.put(large, bytes(200_000), through: testbed[0]) }
             let holder = try testbed.damageOneCopy()
             let found = try await testbed.retry { await $0.get(large, through: holder) }
-            #expect(found.body == bytes(200_000))
+            expectEqual(found.body, bytes(200_000))
             // The counter only includes copies that were read back.
             try await testbed.wait("the copy is repaired") { testbed in
                 testbed.total { $0.maintenance?.counters.copiesMade.value ?? 0 } == 1
@@ -127,7 +128,7 @@ extension RepairScenarioTests {
             try await testbed.retry { await $0.put(late, bytes(300_000), through: testbed[0]) }
             try await cluster.addNode(zone: "c", by: admin)
             try await testbed.awaitRepair { $0.homeSets.joined().contains(NodeID(4)) }
-            #expect(testbed.pendingCopies == 0)
+            expectEqual(testbed.pendingCopies, 0)
             testbed[0].crash()
             cluster.restart(testbed[0])
             try await testbed.expect(objects.merging([late: bytes(300_000)]) { $1 })
@@ -271,8 +272,8 @@ extension Testbed {
             throw Timeout(reason: "\(name) cannot be read")
         }
         let put = PutChunkRequest(name: name, slot: slot, frames: frames)
-        #expect(
-            await self.cluster.run(on: target) { await targetStore.put(put, [body]) } == .stored)
+        await expectEqual(
+            self.cluster.run(on: target) { await targetStore.put(put, [body]) }, .stored)
     }
 
     /// Corrupts the second frame of the only chunk on one of its holders, and returns that holder.

@@ -10,6 +10,7 @@ import SimulatedRuntime
 import Simulation
 import Synchronization
 import Telemetry
+import TestSupport
 import Testing
 import Wire
 
@@ -179,13 +180,13 @@ struct ReplicationCostTests {
                 edge.cluster.loop.spawn(for: TenantContext(.user(name))) {
                     let deadline = edge.cluster.loop.now + .seconds(10)
                     let outcome = try? await edge.cluster.submit(delete, deadline: deadline)
-                    #expect(outcome == .objectDeleted(existed: false))
+                    expectEqual(outcome, .objectDeleted(existed: false))
                     backlogs.value.withLock { $0[name] = waiting.value.withLock { $0 } }
                 }
             }
             try await testbed.wait("both results") { _ in backlogs.value.withLock { $0.count == 2 }
             }
-            #expect(edge.cluster.counters.commandCalls.value == calls + 1)
+            expectEqual(edge.cluster.counters.commandCalls.value, calls + 1)
             return backlogs.value.withLock { $0["ada"] ?? 0 }
         }
         #expect((backlog > 30) == (bug == nil), "\(backlog) of eve's proposals were left")

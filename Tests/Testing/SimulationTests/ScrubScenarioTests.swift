@@ -8,6 +8,7 @@ import SimulatedRuntime
 import Simulation
 import StoreNode
 import Telemetry
+import TestSupport
 import Testing
 
 @Suite struct ScrubScenarioTests {
@@ -56,14 +57,14 @@ import Testing
         try Self.run { testbed in
             try Self.corrupt(testbed[1])
             let first = try await Self.scrub(testbed)
-            #expect(first.map { $0.status?.badChunks } == [0, 1, 0])
+            expectEqual(first.map { $0.status?.badChunks }, [0, 1, 0])
             try await testbed.wait("the repair is logged") { testbed in
                 testbed.total { $0.maintenance?.counters.copiesMade.value ?? 0 } > 0
             }
-            #expect(
-                testbed.simulator.trace.lines.count { $0.contains("repaired a bad chunk") } == 1)
+            expectEqual(
+                testbed.simulator.trace.lines.count { $0.contains("repaired a bad chunk") }, 1)
             let second = try await Self.scrub(testbed)
-            #expect(second.map { $0.status?.badChunks } == [0, 0, 0])
+            expectEqual(second.map { $0.status?.badChunks }, [0, 0, 0])
         }
     }
 
@@ -80,8 +81,8 @@ import Testing
             try await testbed.copy(chunk, from: testbed[holder], to: testbed[other])
             try Self.corrupt(testbed[other])
             let reports = try await Self.scrub(testbed)
-            #expect(reports.map { $0.status?.badChunks } == [0, 0, 0, 0, 0])
-            #expect(try testbed.node(other).maintenance?.counters.corrupt.value == 1)
+            expectEqual(reports.map { $0.status?.badChunks }, [0, 0, 0, 0, 0])
+            try expectEqual(testbed.node(other).maintenance?.counters.corrupt.value, 1)
         }
     }
 
@@ -95,7 +96,7 @@ import Testing
             try await testbed.retry { await $0.delete(name, through: testbed[0]) }
             try await testbed.simulator.loop.sleep(for: .seconds(61))
             try Self.corrupt(testbed[0])
-            #expect(try await Self.scrub(testbed).map { $0.status?.badChunks } == [1])
+            try await expectEqual(Self.scrub(testbed).map { $0.status?.badChunks }, [1])
         }
     }
 
@@ -103,7 +104,7 @@ import Testing
         try Self.run { testbed in
             testbed[2].crash()
             let reports = try await Self.scrub(testbed)
-            #expect(reports.map { $0.pass?.percent } == [100, 100, nil])
+            expectEqual(reports.map { $0.pass?.percent }, [100, 100, nil])
         }
     }
 
@@ -127,7 +128,7 @@ import Testing
         try Testbed(seed: 76, settings).run { testbed in
             _ = try await testbed.putLarge(16)
             let (loop, start) = (testbed.simulator.loop, testbed.simulator.now)
-            #expect(try await Self.scrub(testbed).map { $0.pass?.checkedChunks } == [32])
+            try await expectEqual(Self.scrub(testbed).map { $0.pass?.checkedChunks }, [32])
             let slow = testbed.simulator.now - start
             // One disk after another would take 48 s.
             #expect(slow > .seconds(13) && slow < .seconds(32))
@@ -136,12 +137,12 @@ import Testing
                 try? await loop.sleep(for: .seconds(3))
                 _ = maintenance.throttle(MaintenanceRates(repair: 0, scrub: 1 << 30))
             }
-            #expect(try await Self.scrub(testbed).map { $0.pass?.checkedChunks } == [32])
+            try await expectEqual(Self.scrub(testbed).map { $0.pass?.checkedChunks }, [32])
             #expect(testbed.simulator.now - start - slow < .seconds(10))
 
             testbed[0].chunkDisks[1].state = .failed
             try await loop.sleep(for: .seconds(30))
-            #expect(try await Self.scrub(testbed).map { $0.pass?.skippedDisks } == [1])
+            try await expectEqual(Self.scrub(testbed).map { $0.pass?.skippedDisks }, [1])
         }
     }
 
@@ -159,7 +160,7 @@ import Testing
                 Self.status(1, $0)?.last?.started == stopped.started
             }
             let read = try testbed.node(1).maintenance?.counters.scrubbed.value
-            #expect(read == stopped.totalChunks - stopped.checkedChunks)
+            expectEqual(read, stopped.totalChunks - stopped.checkedChunks)
         }
     }
 }

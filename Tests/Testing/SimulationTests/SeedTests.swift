@@ -10,7 +10,7 @@ struct SeedTests {
     @Test(arguments: Self.seeds)
     func `a seed passes every check`(seed: UInt64) throws {
         let report = try SimulationRun(seed: seed).run()
-        #expect(report.violations == [])
+        expectEqual(report.violations, [])
         #expect(report.checkedOperations > 40)
         #expect(report.stateComparisons > 0)
     }
@@ -20,7 +20,7 @@ struct SeedTests {
         let first = try await Self.runInChild()
         let second = try await Self.runInChild()
         #expect(first.run.hasPrefix("seed 5: ok"))
-        #expect(first.run == second.run)
+        expectEqual(first.run, second.run)
         #expect(first.hash != second.hash)
     }
 

@@ -7,6 +7,7 @@ import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Synchronization
+import TestSupport
 import Testing
 
 /// Tests how quickly revoked URLs stop working.
@@ -19,13 +20,13 @@ struct SignedURLScenarioTests {
                 try await testbed.waitForStatus(.ok, to: revoked.target, at: machine)
             }
             try await testbed.revoke(revoked, through: testbed[1])
-            #expect(try await testbed.status(of: revoked.target, at: testbed[1]) == .forbidden)
+            try await expectEqual(testbed.status(of: revoked.target, at: testbed[1]), .forbidden)
             try await testbed.simulator.loop.sleep(for: .seconds(1))
             for machine in testbed.cluster.machines {
-                #expect(try await testbed.status(of: revoked.target, at: machine) == .forbidden)
-                #expect(try await testbed.status(of: kept.target, at: machine) == .ok)
+                try await expectEqual(testbed.status(of: revoked.target, at: machine), .forbidden)
+                try await expectEqual(testbed.status(of: kept.target, at: machine), .ok)
             }
-            #expect(testbed.sum(of: "holdfast_signed_urls_refused_revoked_total") == 6)
+            expectEqual(testbed.sum(of: "holdfast_signed_urls_refused_revoked_total"), 6)
         }
     }
 
@@ -43,9 +44,9 @@ struct SignedURLScenarioTests {
             try await testbed.simulator.loop.sleep(for: .seconds(1))
             for machine in testbed.cluster.machines {
                 for link in [first, second] {
-                    #expect(try await testbed.status(of: link.target, at: machine) == .forbidden)
+                    try await expectEqual(testbed.status(of: link.target, at: machine), .forbidden)
                 }
-                #expect(try await testbed.status(of: later.target, at: machine) == .ok)
+                try await expectEqual(testbed.status(of: later.target, at: machine), .ok)
             }
         }
     }

@@ -10,6 +10,7 @@ import SimulatedRuntime
 import Simulation
 import Synchronization
 import Telemetry
+import TestSupport
 import Testing
 
 /// Tests moving a busy bucket's slot between groups while clients put, get, delete, list and upload
@@ -22,9 +23,10 @@ struct SlotScenarioTests {
             for _ in 0..<3 { try await testbed.moveBucket() }
             try await clients.finish()
             #expect(clients.requests > 60)
-            #expect(testbed.total { $0.meta?.dutyReports.slotMoves.moves.value ?? 0 } == 3)
-            #expect(testbed.total { $0.meta?.dutyReports.slotMoves.attemptsFailed.value ?? 0 } == 0)
-            #expect(testbed.total { $0.cluster.counters.outcomesUnknown.value } == 0)
+            expectEqual(testbed.total { $0.meta?.dutyReports.slotMoves.moves.value ?? 0 }, 3)
+            expectEqual(
+                testbed.total { $0.meta?.dutyReports.slotMoves.attemptsFailed.value ?? 0 }, 0)
+            expectEqual(testbed.total { $0.cluster.counters.outcomesUnknown.value }, 0)
             try await clients.expectAll()
         }
     }
@@ -51,7 +53,7 @@ struct SlotScenarioTests {
                 #expect(didFinish, "the move did not finish")
             }
             try await clients.finish()
-            #expect(testbed.total { $0.meta?.dutyReports.recount.lost.value ?? 0 } == 0)
+            expectEqual(testbed.total { $0.meta?.dutyReports.recount.lost.value ?? 0 }, 0)
             try await clients.expectAll()
         }
     }
@@ -134,7 +136,7 @@ final class BucketClients: Sendable {
         let listed = try await self.testbed.retry { await $0.list(through: self.testbed[3]) }
         for (key, body) in bodies.sorted(by: { $0.key < $1.key }) {
             guard let body else { continue }
-            #expect(listed.contains(key) == !body.isEmpty, "\(key)")
+            expectEqual(listed.contains(key), !body.isEmpty, "\(key)")
         }
         // Deleting a multipart object must release its parts and their chunks.
         for key in self.state.withLock({ $0.uploaded }).sorted() {
@@ -248,7 +250,7 @@ final class BucketClients: Sendable {
             let listed = Set(keys)
             for (key, body) in before where key.utf8.starts(with: "\(number)/".utf8) {
                 guard let body else { continue }
-                #expect(listed.contains(key) == !body.isEmpty, "\(key) in a listing")
+                expectEqual(listed.contains(key), !body.isEmpty, "\(key) in a listing")
             }
         case .failure(let error): self.failed("list", error)
         case nil: self.failed("list", nil)

@@ -23,16 +23,16 @@ struct SplitScenarioTests {
             let clients = BucketClients(testbed, count: 2, mayFail: false, seed: 1)
             let objects = try await testbed.overfill()
             for _ in 0..<30 {
-                #expect(try await testbed.clusterStatus().problems.map(\.check) == [])
+                try await expectEqual(testbed.clusterStatus().problems.map(\.check), [])
                 try await testbed.listBuckets(expecting: 2)
                 try await testbed.simulator.loop.sleep(for: .milliseconds(500))
             }
-            #expect(try await testbed.awaitSplit().id == GroupID(2))
+            try await expectEqual(testbed.awaitSplit().id, GroupID(2))
             try await clients.finish()
             try await testbed.expect(objects)
             try await clients.expectAll()
             // Group 1 is still too large, but is a single slot now.
-            #expect(await testbed.cluster.groupTable()?.lastFounded == GroupID(2))
+            await expectEqual(testbed.cluster.groupTable()?.lastFounded, GroupID(2))
         }
     }
 
@@ -61,7 +61,7 @@ struct SplitScenarioTests {
             try await testbed.awaitSplit()
             try await clients.finish()
             #expect(await testbed.cluster.awaitVoterChanges(within: .seconds(60)))
-            #expect(await testbed.cluster.groupTable()?.groups.count == 3)
+            await expectEqual(testbed.cluster.groupTable()?.groups.count, 3)
             try await testbed.expect(objects)
             try await clients.expectAll()
         }
@@ -89,7 +89,7 @@ struct SplitScenarioTests {
             try await testbed.simulator.loop.sleep(for: .seconds(20))
             #expect(
                 try (2..<5).allSatisfy { try testbed.node($0).meta?.hasReplica(of: group) == true })
-            #expect(await testbed.cluster.leader(of: group) == nil)
+            await expectNil(testbed.cluster.leader(of: group))
 
             for index in 0..<2 { testbed.cluster.restart(testbed[index]) }
             #expect(await testbed.cluster.awaitVoterChanges(within: .seconds(60)))
@@ -105,11 +105,11 @@ struct SplitScenarioTests {
             let table = try await testbed.awaitTable("the data group moves") {
                 $0.voterSets.count == 2 && $0.groups[1].formerVoters.isEmpty
             }
-            #expect(Set(table.voterSets.joined()).count == 10)
+            expectEqual(Set(table.voterSets.joined()).count, 10)
             let objects = try await testbed.overfill()
-            #expect(try await testbed.awaitSplit().voters == table.voterSets[0])
+            try await expectEqual(testbed.awaitSplit().voters, table.voterSets[0])
             try await clients.finish()
-            #expect(try await testbed.clusterStatus().problems.map(\.check) == [])
+            try await expectEqual(testbed.clusterStatus().problems.map(\.check), [])
             let leader = try #require(await testbed.cluster.leader(of: GroupID(1)))
             #expect(table.voterSets[1].contains(testbed.cluster.nodeID(of: leader)))
             try await testbed.awaitRetirement(before: testbed.addMasterKey())
@@ -142,7 +142,7 @@ struct SplitScenarioTests {
             try await testbed.overfill()
             try await testbed.simulator.loop.sleep(for: .seconds(6))
             let details = ["node 1 lacks memory or open files to split group 1"]
-            #expect(try await testbed.clusterStatus().problems == [.init(.splitBlocked, details)])
+            try await expectEqual(testbed.clusterStatus().problems, [.init(.splitBlocked, details)])
         }
     }
 
@@ -154,15 +154,15 @@ struct SplitScenarioTests {
             _ = try await testbed.cluster.operate { () async throws(OperatorError) in
                 try await admin.memberships()
             }
-            #expect(admin.cluster.groupTable?.voterSets.count == 1)
+            expectEqual(admin.cluster.groupTable?.voterSets.count, 1)
             try await testbed.simulator.loop.sleep(for: .seconds(150))
-            #expect(try testbed.node(0).meta?.hasReplica(of: GroupID(1)) == false)
+            try expectEqual(testbed.node(0).meta?.hasReplica(of: GroupID(1)), false)
             let machine = testbed.cluster.clientMachine
             let isFound = await testbed.cluster.run(on: machine) {
                 let deadline = machine.environment.now + .seconds(10)
                 return (try? await admin.cluster.config(deadline: deadline)) != nil
             }
-            #expect(isFound == true)
+            expectEqual(isFound, true)
         }
     }
 
@@ -205,7 +205,7 @@ struct SplitScenarioTests {
                 try await testbed.cluster.drain(
                     testbed[Int(node.rawValue) - 1], by: admin, force: true)
             }
-            #expect(await testbed.cluster.groupTable()?.voterSets == [sets[0]])
+            await expectEqual(testbed.cluster.groupTable()?.voterSets, [sets[0]])
             try await testbed.expect(objects)
         }
     }
@@ -228,7 +228,7 @@ struct SplitScenarioTests {
             let objects = try await testbed.overfill(beside: neighbor.text)
             let clients = BucketClients(testbed, count: 2, mayFail: false, seed: 1)
             for bucket in buckets { try await testbed.fill(bucket.text, count: 1) }
-            #expect(try await testbed.awaitSplit().id == GroupID(401))
+            try await expectEqual(testbed.awaitSplit().id, GroupID(401))
             try await testbed.awaitTable("groups move to the second set") { table in
                 table.groups.count { $0.voters != table.groups[0].voters } > 2
             }
@@ -237,7 +237,7 @@ struct SplitScenarioTests {
             try await testbed.awaitRetirement(before: testbed.addMasterKey())
             try await testbed.expect(objects)
             try await testbed.listBuckets(expecting: 401)
-            #expect(try await testbed.clusterStatus().groups.count(where: \.hasQuorum) == 402)
+            try await expectEqual(testbed.clusterStatus().groups.count(where: \.hasQuorum), 402)
         }
     }
 }
@@ -255,7 +255,7 @@ extension Testbed {
         let listed = await self.client.withAccess(on: self[1]) { access, _, deadline in
             try await access.metadata.cluster.buckets(of: owner, deadline: deadline).count
         }
-        #expect(try listed?.get() == count)
+        try expectEqual(listed?.get(), count)
     }
 
     fileprivate func powerCycle(_ machines: [SimulatedNode]) async throws {

@@ -11,6 +11,7 @@ import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import StoreNode
+import TestSupport
 import Testing
 import Wire
 
@@ -82,10 +83,10 @@ struct StolenIdentityTests {
                 return [direct, forwarded]
             }
             for request in attempts {
-                #expect(await outcomes(request) == [.forbidden, .forbidden], "\(request)")
+                await expectEqual(outcomes(request), [.forbidden, .forbidden], "\(request)")
             }
             let allowed = Self.request(ChunkStatesQuery([]), in: group)
-            #expect(await outcomes(allowed) == [.admitted, .admitted])
+            await expectEqual(outcomes(allowed), [.admitted, .admitted])
 
             let before = testbed.sum(of: Self.forbidden)
             for kind in kinds { await thief.post(kind: kind, to: meta) }
@@ -121,7 +122,7 @@ struct StolenIdentityTests {
                 }
                 return served.sorted()
             }
-            #expect(served == CallTable.kinds)
+            expectEqual(served, CallTable.kinds)
         }
     }
 
@@ -134,16 +135,16 @@ struct StolenIdentityTests {
             let admin = testbed.cluster.makeOperator()
             try await testbed.cluster.drain(testbed[0], by: admin)
             try await testbed.cluster.awaitVotes(of: testbed[5], by: admin)
-            #expect(try await testbed.retry { await $0.get(name, through: edge) }.body == body)
+            try await expectEqual(testbed.retry { await $0.get(name, through: edge) }.body, body)
 
             let chunks = try #require(try testbed.node(3).store)
             func count() async -> UInt64? {
                 await testbed.cluster.run(on: store) { await chunks.status().chunks }
             }
-            #expect(await count() == 3)
+            await expectEqual(count(), 3)
             try await testbed.retry { await $0.delete(name, through: edge) }
             while await count() != 0 { try await testbed.simulator.loop.sleep(for: .seconds(1)) }
-            #expect(testbed.sum(of: Self.forbidden) == 0)
+            expectEqual(testbed.sum(of: Self.forbidden), 0)
         }
     }
 

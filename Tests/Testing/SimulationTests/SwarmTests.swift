@@ -28,14 +28,14 @@ struct SwarmTests {
         #expect(plans.contains { $0.lostDisk != nil } && plans.contains { $0.lostDisk == nil })
         #expect(plans.contains { $0.powerCut != nil } && plans.contains { $0.powerCut == nil })
         #expect(Set(plans.map(\.cluster.nodeCount)).isSuperset(of: [1, 3, 5, 7]))
-        #expect(Set(plans.map(\.cluster.chunkDisks.count)) == [0, 1, 2, 3])
-        #expect(
-            Set(plans.flatMap { $0.chunkDiskFaults.map(\.fault) }) == Set(DiskIncident.allCases))
+        expectEqual(Set(plans.map(\.cluster.chunkDisks.count)), [0, 1, 2, 3])
+        expectEqual(
+            Set(plans.flatMap { $0.chunkDiskFaults.map(\.fault) }), Set(DiskIncident.allCases))
         #expect(plans.contains { $0.changesCoding && $0.movesSlots && $0.changesVoters })
-        #expect(Set(plans.map(\.cacheCount)) == [0, 1, 2])
-        #expect(
-            Set(plans.flatMap { $0.permanentFailures.map(\.fault) })
-                == Set(PermanentFailure.allCases))
+        expectEqual(Set(plans.map(\.cacheCount)), [0, 1, 2])
+        expectEqual(
+            Set(plans.flatMap { $0.permanentFailures.map(\.fault) }), Set(PermanentFailure.allCases)
+        )
     }
 
     @Test(arguments: DiskError.allCases)
@@ -85,7 +85,7 @@ struct SwarmTests {
                     && plan.changesVoters == kind.changesVoters
             })
         let report = try SimulationRun(seed: seed, settings).run()
-        #expect(report.violations == [], "seed \(seed)")
+        expectEqual(report.violations, [], "seed \(seed)")
         #expect(report.groupTableVersion > 1, "seed \(seed)")
     }
 }

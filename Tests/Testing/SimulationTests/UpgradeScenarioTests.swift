@@ -7,6 +7,7 @@ import Primitives
 import SimulatedAPI
 import SimulatedRuntime
 import Simulation
+import TestSupport
 import Testing
 
 /// Tests nodes of two releases side by side.
@@ -31,13 +32,13 @@ struct UpgradeScenarioTests {
                     try await testbed.retry { await $0.put(name, body, through: machine) }
                     objects[name] = body
                     try await testbed.expect([name: body])
-                    #expect(try await testbed.setNewSetting(through: machine) == false)
+                    try await expectEqual(testbed.setNewSetting(through: machine), false)
                     if release == Self.old || machine !== testbed[4] {
                         #expect(await testbed.refusal(of: admin) != nil)
                     }
                 }
             }
-            #expect(await testbed.refusal(of: admin) == nil)
+            await expectNil(testbed.refusal(of: admin))
             for machine in cluster.machines {
                 #expect(try await testbed.setNewSetting(through: machine))
             }
@@ -47,9 +48,9 @@ struct UpgradeScenarioTests {
             cluster.install(Self.old, on: testbed[1])
             cluster.restart(testbed[1])
             try await testbed.wait("it refuses") { $0.cluster.startError(on: $0[1]) != nil }
-            #expect(
-                cluster.startError(on: testbed[1])
-                    == .unsupportedVersion(Self.new, supported: Self.old...Self.old))
+            expectEqual(
+                cluster.startError(on: testbed[1]),
+                .unsupportedVersion(Self.new, supported: Self.old...Self.old))
             try await testbed.replace(testbed[1], with: Self.new)
             try await testbed.expect(objects)
         }
@@ -66,18 +67,18 @@ struct UpgradeScenarioTests {
                 try await testbed.replace(machine, with: Self.new)
             }
             last.crash()
-            #expect(await testbed.refusal(of: admin)?.contains("by node 5;") == true)
+            await expectEqual(testbed.refusal(of: admin)?.contains("by node 5;"), true)
 
             try await testbed.replace(last, with: Self.new)
             last.crash()
-            #expect(await testbed.refusal(of: admin) == nil)
+            await expectNil(testbed.refusal(of: admin))
             cluster.install(Self.old, on: last)
             cluster.restart(last)
             try await testbed.wait("it stops") { testbed in
                 #expect(testbed.cluster.node(on: last)?.cluster.isStarted != true)
                 return !last.isRunning
             }
-            #expect(last.terminations.last?.reason.contains("supports only") == true)
+            expectEqual(last.terminations.last?.reason.contains("supports only"), true)
             try await testbed.replace(last, with: Self.new)
         }
     }

@@ -9,6 +9,7 @@ import Primitives
 import SimulatedAPI
 import SimulatedRuntime
 import Simulation
+import TestSupport
 import Testing
 
 struct ZoneScenarioTests {
@@ -49,13 +50,13 @@ struct ZoneScenarioTests {
             let reply = await testbed.client.put(late, bytes(100_000), through: testbed[3])
             guard case .success = reply else { throw Testbed.Timeout(reason: "\(reply as Any)") }
             objects[late] = bytes(100_000)
-            #expect(edge.nodes.filter(\.isZoneDown).map(\.id.rawValue) == [1, 2, 3])
+            expectEqual(edge.nodes.filter(\.isZoneDown).map(\.id.rawValue), [1, 2, 3])
             try await testbed.wait("the chunk is reported") { _ in
                 HealthMonitor(edge).latest?.repairs.chunksInOneZone == 1
             }
             try await testbed.simulator.loop.sleep(for: .seconds(12))
-            #expect(
-                HealthMonitor(edge).latest?.problems.contains { $0.check == .dataLost } == false)
+            expectEqual(
+                HealthMonitor(edge).latest?.problems.contains { $0.check == .dataLost }, false)
 
             for machine in first {
                 if isFrozen { machine.resume() } else { cluster.restart(machine) }
@@ -64,7 +65,7 @@ struct ZoneScenarioTests {
             try await testbed.wait("writes wait again") { _ in
                 !edge.nodes.contains(where: \.isZoneDown)
             }
-            #expect(edge.layout?.version == LayoutVersion(1))
+            expectEqual(edge.layout?.version, LayoutVersion(1))
             for machine in second { machine.crash() }
             try await testbed.expect(objects)
         }

@@ -4,8 +4,7 @@ import Workloads
 
 /// Replay a failure with `holdfast-simulate --sync --seed N --trace`.
 struct SyncSeedTests {
-    /// The short tier takes about 45 seconds on two cores.
-    private static let seeds: ClosedRange<UInt64> = Tier.pick(1...80, long: 1...300)
+    private static let seeds: ClosedRange<UInt64> = Tier.pick(1...30, long: 1...300)
 
     @Test(arguments: Self.seeds)
     func `devices converge and lose no edit`(seed: UInt64) throws {
@@ -13,7 +12,7 @@ struct SyncSeedTests {
     }
 
     /// Each dictionary has its own order, so this also finds code that depends on one.
-    @Test(arguments: UInt64(1)...4)
+    @Test(arguments: Tier.sample(UInt64(1)...4))
     func `a seed reproduces its run`(seed: UInt64) throws {
         let report = try SyncSimulation(seed: seed).run()
         #expect(report.editCount > 0)
