@@ -30,10 +30,12 @@ def checkout(tmp_path):
     for source in ROOT.iterdir():
         if source.is_file():
             shutil.copy(source, mirror)  # `holdfast put` skips symbolic links.
+        elif source.name == "Sources":
+            shutil.copytree(source, mirror / source.name)
         elif source.name not in ("cluster", ".build", ".git"):
             (mirror / source.name).symlink_to(source)
-    (mirror / ".build/release").mkdir(parents=True)
-    (mirror / ".build/release/holdfast").symlink_to(PROGRAM)
+    (mirror / ".build/bin").mkdir(parents=True)
+    (mirror / ".build/bin/holdfast").symlink_to(PROGRAM)
     yield mirror
     subprocess.run([mirror / "cluster/down", "--wipe"], check=True, timeout=120)
 
@@ -45,11 +47,12 @@ def follow(checkout, tmp_path):
     def run(document, then=""):
         # The folder of this interpreter has `aws`, and the `python3` that has boto3.
         path = f"{pathlib.Path(sys.executable).parent}:{os.environ['PATH']}"
-        env = {"PATH": path, "HOME": str(tmp_path), "TMPDIR": str(tmp_path), "HOLDFAST_PROGRAM": PROGRAM}
+        env = {"PATH": path, "HOME": str(tmp_path), "TMPDIR": str(tmp_path), "HOLDFAST_PROGRAM": PROGRAM,
+               "HOLDFAST_PROGRAMS": str(pathlib.Path(PROGRAM).resolve().parent)}
         script = "trap 'echo \"failed: $BASH_COMMAND\"' ERR\ntrap 'jobs -p | xargs -r kill' EXIT\n"
         script += script_of(document, free_base_port()) + then
         result = subprocess.run(
-            ["timeout", "300", "bash", "-e", "-o", "pipefail", "-c", script], cwd=checkout, env=env,
+            ["timeout", "600", "bash", "-e", "-o", "pipefail", "-c", script], cwd=checkout, env=env,
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         print(result.stdout)
         assert result.returncode == 0, f"a command of {document} failed; see the output"
@@ -58,6 +61,7 @@ def follow(checkout, tmp_path):
     return run
 
 
+@pytest.mark.tour
 def test_the_readme_takes_a_reader_from_a_drive_to_two_folders_in_sync(follow, checkout):
     output = follow("README.md", then="""
         for folder in laptop desktop; do holdfast sync cluster/run/$folder --once --quiet; done
@@ -67,7 +71,8 @@ def test_the_readme_takes_a_reader_from_a_drive_to_two_folders_in_sync(follow, c
         cluster/down --wipe
     """)
     assert re.search(
-        r"signed in as ada\n.*/s/hl_.*sent KILL to node 4.*/photos/2026/web-app\.png\?.*\nhello\n", output, re.S)
+        r"signed in as ada\n.*/s/hl_.*sent KILL to node 2.*\nidentical\n.*kill-nodes: passed"
+        r".*/photos/2026/web-app\.png\?.*\nhello\n", output, re.S)
     assert not (checkout / "cluster/run").exists()
 
 
@@ -82,7 +87,8 @@ def test_the_user_guide_downloads_what_it_uploads(follow, checkout):
 @pytest.mark.long
 def test_the_operator_guide_rotates_the_master_key_and_replaces_nodes(follow):
     output = follow("ops/guide/operate.md")
-    assert re.search("responded with status 200.*dropped master key.*new intermediate.*removed node 5.*node 6 is ready.*removed node 2", output, re.S)
+    assert re.search("responded with status 200.*dropped master key.*new intermediate.*"
+                     "removed node 5.*node 6 is ready.*removed node 2", output, re.S)
 
 
 @pytest.mark.long

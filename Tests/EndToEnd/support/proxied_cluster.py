@@ -16,7 +16,7 @@ from support.proxy import Proxy
 # Nodes 1 to 3 hold the data, and are never killed. Clients use only these.
 EDGE_NODES = (4, 5, 6)
 # The pause between a restart and the next kill.
-PAUSE_SECONDS = 2
+PAUSE_SECONDS = 2 if os.environ.get("HOLDFAST_LONG") == "1" else 6
 SUDDEN_PAUSE_SECONDS = 0.2
 # How long a kill waits for the edge's requests to finish, before it spares the edge.
 DRAIN_SECONDS = 3
@@ -37,6 +37,8 @@ global
     nbthread 1
     stats socket 127.0.0.1:{self.control_port} level admin
 """)
+        # `inter` is also a check's timeout, so one busy second of this machine would take out all edges at once.
+        text = text.replace(" inter 1s ", " inter 10s fastinter 1s downinter 1s ")
         # WebSockets and long polls get a backend of their own, because a kill doesn't wait for them.
         text = text.replace("    default_backend nodes\n", f"""\
     bind {self.https_address} ssl crt {self.directory}/public.pem alpn h2,http/1.1
