@@ -87,6 +87,8 @@ class Runner:
         self.running = {}
         self.announced = set()
         self.is_interrupted = False
+        # Browsers and nodes that outlive their parents are charged to the foreground job.
+        self.orphan_cpu_seconds = 0
         self.results = {stage: {} for stage in stages}
         for stage in stages:
             if resumes and not stage.is_setup:
@@ -152,12 +154,17 @@ class Runner:
     def reap(self):
         """Records the result of a job that has ended, or waits for a moment."""
         pid, status, usage = os.wait4(-1, os.WNOHANG)
+        cpu_seconds = usage.ru_utime + usage.ru_stime if pid else 0
         if pid not in self.running:
+            self.orphan_cpu_seconds += cpu_seconds
             return time.sleep(0.02)
         stage, job, process, started = self.running.pop(pid)
         process.returncode = code = os.waitstatus_to_exitcode(status)
         if self.is_interrupted:
             return
+        if not stage.is_background:
+            cpu_seconds += self.orphan_cpu_seconds
+            self.orphan_cpu_seconds = 0
         output = self.log_of(stage, job).read_text(errors="replace")
         try:
             if code != 0:
@@ -170,8 +177,7 @@ class Runner:
             print(f"error: {job.name or stage.name} failed ({error}); see {self.log_of(stage, job)}")
         skipped = sum(int(number or 1) for number in SKIPPED.findall(output))
         self.results[stage][job.name] = Result(
-            passed, self.sources, started, time.time(), usage.ru_utime + usage.ru_stime, usage.ru_maxrss << 10,
-            count, skipped)
+            passed, self.sources, started, time.time(), cpu_seconds, usage.ru_maxrss << 10, count, skipped)
         self.save(stage)
 
     def stop(self):
