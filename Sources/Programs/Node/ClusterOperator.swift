@@ -23,10 +23,12 @@ package struct ClusterOperator: Sendable {
     package let cluster: ClusterClient
     let configuration: NodeConfiguration
 
-    /// - Parameter security: Authenticates connections with the operator's certificate.
+    /// - Parameters:
+    ///   - security: Authenticates connections with the operator's certificate.
+    ///   - attemptTimeout: How long a node may take to answer, or `nil` for the default.
     package init(
         _ configuration: NodeConfiguration, security: any ChannelSecurity,
-        in environment: any Environment
+        attemptTimeout: Duration? = nil, in environment: any Environment
     ) {
         let loop = environment.loops[0]
         let peers = PeerConnections(
@@ -37,11 +39,12 @@ package struct ClusterOperator: Sendable {
         peers.setAddresses(configuration.peers, routes: configuration.routes)
         self.configuration = configuration
         self.environment = environment
+        // The initial voters may all be gone, so ask every peer; any node can name the voters.
+        var settings = ClusterClientSettings(metaNodes: configuration.peers.keys.sorted())
+        if let attemptTimeout { settings.attemptTimeout = attemptTimeout }
         self.cluster = ClusterClient(
-            // The initial voters may all be gone, so ask every peer; any node can name the voters.
-            ClusterClientSettings(metaNodes: configuration.peers.keys.sorted()),
-            node: OperatorIdentity.node,
-            environment: environment, loop: loop, peers: peers)
+            settings, node: OperatorIdentity.node, environment: environment, loop: loop,
+            peers: peers)
         self.cluster.onNodesChange { nodes in
             let addresses = nodes.filter(\.isPeer).compactMap { record in
                 SocketAddress(record.address).map { (record.id, $0) }
@@ -55,7 +58,8 @@ package struct ClusterOperator: Sendable {
     ///
     /// - Throws: `OperatorError.certificate` if the identity's certificates are unusable.
     package init(
-        _ identity: OperatorIdentity, in environment: any Environment
+        _ identity: OperatorIdentity, attemptTimeout: Duration? = nil,
+        in environment: any Environment
     ) throws(OperatorError) {
         do throws(CertificateError) {
             self.init(
@@ -64,7 +68,7 @@ package struct ClusterOperator: Sendable {
                     identity: identity.certificate, authority: identity.authority.certificatePEM,
                     cluster: identity.configuration.cluster, now: { environment.wallClock },
                     isRevoked: { _ in false }),
-                in: environment)
+                attemptTimeout: attemptTimeout, in: environment)
         } catch { throw .certificate(error) }
     }
 

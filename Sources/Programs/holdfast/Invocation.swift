@@ -29,18 +29,21 @@ struct Invocation: Sendable {
         try await ClientCommand.drives(self.options, self.environment, for: self.command)
     }
 
-    /// Connects to the cluster of `--dir` as its operator.
-    func connect() async throws -> (cluster: ClusterOperator, identity: OperatorIdentity) {
+    /// Loads the identity of the operator of the cluster of `--dir`.
+    func identity() async throws -> OperatorIdentity {
         let (directory, environment) = (try self.options.clusterDirectory(), self.environment)
         if let address = try self.options.contact() {
-            let identity = try await OperatorIdentity(
-                directory: directory, via: address, in: environment)
-            return (try ClusterOperator(identity, in: environment), identity)
+            return try await OperatorIdentity(directory: directory, via: address, in: environment)
         }
-        let identity = try await environment.withFiles {
+        return try await environment.withFiles {
             try OperatorIdentity(clusterDirectory: directory, now: environment.wallClock, $0)
         }
-        return (try ClusterOperator(identity, in: environment), identity)
+    }
+
+    /// Connects to the cluster of `--dir` as its operator.
+    func connect() async throws -> (cluster: ClusterOperator, identity: OperatorIdentity) {
+        let identity = try await self.identity()
+        return (try ClusterOperator(identity, in: self.environment), identity)
     }
 
     func cluster() async throws -> ClusterOperator { try await self.connect().cluster }

@@ -7,10 +7,14 @@ import Settings
 
 extension BackupCommand {
     private static let progressPeriod = Duration.seconds(10)
+    /// Some calls of a restore visit each of a group's slots, up to 65,536. If that takes longer
+    /// than an attempt, no attempt succeeds, and each one adds to the leader's work.
+    private static let attemptTimeout = Duration.seconds(15)
 
     static func restore(_ call: Invocation) async throws {
         let reader = try await Self.reader(call)
-        let admin = try await call.cluster()
+        let admin = try ClusterOperator(
+            try await call.identity(), attemptTimeout: Self.attemptTimeout, in: call.environment)
         var run = RestoreRun(
             reader, into: admin.cluster, build: buildCommit, environment: call.environment)
         run.report = { OutputLine.write(TransferText.printable($0)) }
