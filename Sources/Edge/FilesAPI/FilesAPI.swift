@@ -1,5 +1,5 @@
 // FilesAPI is the JSON API under `/v1` that the web app, the command line and users' own programs
-// call. `ops/reference/openapi.yaml` is its reference. `Textbook/` adapts it to a second API.
+// call. `ops/reference/openapi.yaml` is its reference. `Presigned/` adapts it to a second API.
 //
 // Start with `Routes.swift`, which lists every endpoint and its function. `FilesAPI` authenticates
 // and routes a request, and passes it to that function as a `FilesRequest`. Whatever it throws is
@@ -16,14 +16,14 @@ import ObjectAccess
 import Primitives
 import Signing
 
-/// Serves the files API (`/v1`), the textbook API, and the download URLs of both (`/f/DRIVE:ID`).
+/// Serves the files API (`/v1`), the presigned API, and the download URLs of both (`/f/DRIVE:ID`).
 package struct FilesAPI: EdgeAPI {
     package static let pathPrefix = Array("/v1/".utf8)
     private static let cacheNodeHeader = "Holdfast-Cache-Node"
 
     package static func handles(_ head: RequestHead) -> Bool {
         head.path.starts(with: Self.pathPrefix) || SignedURL.isDriveFile(head.path)
-            || FilesRoute.isTextbook(head)
+            || FilesRoute.isPresignedCall(head)
     }
 
     package static func acceptsCompressedBody(_ head: RequestHead) -> Bool {
@@ -101,12 +101,12 @@ package struct FilesAPI: EdgeAPI {
         }
     }
 
-    /// Authenticates a textbook call by the `auth_token` in its body. Returns the body if it was
+    /// Authenticates a call of the presigned API by the `auth_token` in its body. Returns the body if it was
     /// read.
     private func takeTokenFromBody(of exchange: APIExchange) async throws -> JSONBody? {
         guard FilesRoute.mayHaveTokenInBody(exchange.head) else { return nil }
         let document = try await FilesRequest.readDocument(
-            of: exchange, limitBytes: TextbookOperations.documentLimitBytes, self.drives.objects)
+            of: exchange, limitBytes: PresignedOperations.documentLimitBytes, self.drives.objects)
         // Without a token, these calls must not fall back to a cookie.
         guard let token = try document.text("auth_token") else { throw Refusal.notSignedIn }
         exchange.addBearerToken(token)
@@ -145,7 +145,7 @@ package struct FilesAPI: EdgeAPI {
             } else if SignedURL.isDriveFile(head.path) {
                 (FilesRoute.downloadURLs, "/f/".utf8.count)
             } else {
-                (FilesRoute.textbook, FilesRoute.textbookPrefixBytes(of: head.path))
+                (FilesRoute.presigned, FilesRoute.presignedPrefixBytes(of: head.path))
             }
         var path: [String] = []
         for segment in head.path.dropFirst(prefix)

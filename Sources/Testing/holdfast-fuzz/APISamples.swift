@@ -26,7 +26,7 @@ struct APISamples {
         "/" + #filePath.splitBytes(separator: "/").dropLast(4).joined(separator: "/")
     static let directory = Self.checkout + "/Tests/Fuzzing/requests"
     private static let files = [
-        "setup", "listings", "files", "links", "webdav", "s3", "signed-urls", "textbook",
+        "setup", "listings", "files", "links", "webdav", "s3", "signed-urls", "presigned",
         "accounts",
     ]
 
@@ -67,7 +67,7 @@ struct APISamples {
     /// Returns the entries of the APIs' route tables that none of `requests` reaches.
     static func routes(missingIn requests: [FuzzedRequest], davMethods: [String]) -> [String] {
         var reached: Set<String> = []
-        let tables = [("v1/", FilesRoute.all), ("", FilesRoute.textbook)]
+        let tables = [("v1/", FilesRoute.all), ("", FilesRoute.presigned)]
         let routes = tables.flatMap { prefix, routes in
             routes.map { "\($0.method) /\(prefix)\($0.pattern.joined(separator: "/"))" }
         }

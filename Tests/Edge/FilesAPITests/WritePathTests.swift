@@ -10,7 +10,7 @@ import Testing
 @Suite struct WritePathTests {
     private enum Method: CaseIterable {
         case put, resumable, webDAV, nextcloud, nextcloudChunks, s3, s3Multipart
-        case textbookForm, textbookChunks, textbookHashes, textbookParts
+        case presignedForm, presignedChunks, presignedHashes, presignedParts
         case batch, nextcloudBulk, nextcloudChunksWithoutDestination, s3Form
 
         /// The methods that can name another drive than the user's own.
@@ -53,19 +53,19 @@ import Testing
             guard begun.status.isSuccess else { return begun }
             return try await put("uploads/\(begun.string("id"))/chunks/1")
         case .s3Multipart: return try await self.uploadS3Parts(to: path, as: user)
-        case .textbookForm:
+        case .presignedForm:
             let form = Form.body(files: [(name, self.content)])
             return try await user.request("POST /files", body: form, headers: Form.headers)
-        case .textbookChunks, .textbookHashes:
+        case .presignedChunks, .presignedHashes:
             let file: JSONValue = ["name": .text(name), "size": size]
             let chunks: JSONValue = ["chunks": [["id": .text(self.content.sha256), "size": size]]]
             let begun =
-                try await method == .textbookChunks
+                try await method == .presignedChunks
                 ? user.request("POST /files/upload", ["metadata": file])
                 : user.request("POST /files/presigned-url", file.with(chunks))
             guard begun.status.isSuccess else { return begun }
             return try await put("uploads/\(begun.string("upload_id"))/chunks/1")
-        case .textbookParts: return try await self.uploadParts(to: name, as: user)
+        case .presignedParts: return try await self.uploadParts(to: name, as: user)
         }
     }
 
@@ -209,9 +209,9 @@ import Testing
                 try await ben.expect(200, "PUT uploads/\(id)/chunks/\(number)", body: part)
             }
             _ = try await Self.uploadChunks(parts, to: "nextcloud", as: ben)
-            _ = try await Self.uploadParts(parts, to: "textbook", as: ben)
+            _ = try await Self.uploadParts(parts, to: "presigned", as: ben)
             let longer = Base64.encode((content + [1]).chunks().flatMap { SHA256.hash($0) })
-            for name in ["v1", "nextcloud", "textbook"] {
+            for name in ["v1", "nextcloud", "presigned"] {
                 let file = try await ben.get("files?path=ben/\(name)")
                 file.has(["content_hash": plain.value("content_hash")])
                 try await ben.get("files/\(file.string("id"))/sums").has(["blocks": sums])
@@ -431,7 +431,7 @@ import Testing
     @Test func `a body without a length can replace a file in a full drive`() throws {
         try APIClient.run { ada, ben in
             try await ada.expect(204, "PATCH users/ben", ["quota_bytes": 30_000])
-            try await Self.expectStored(by: [.textbookForm, .textbookForm], in: "ben", as: ben)
+            try await Self.expectStored(by: [.presignedForm, .presignedForm], in: "ben", as: ben)
         }
     }
 

@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// The file service that system design textbooks use as their example, called as they write it.
-@Suite struct TextbookAPITests {
+@Suite struct PresignedAPITests {
     private static let prefixes = ["/files", "/dropbox/v1/files"]
     /// Two chunks, since all but the last have at least 5 MiB.
     private static let film = [UInt8].large((5 << 20) + 1_000)

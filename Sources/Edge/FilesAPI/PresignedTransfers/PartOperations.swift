@@ -8,7 +8,7 @@ import IORuntime
 import ObjectAccess
 import Primitives
 
-/// The textbook API's multipart uploads, whose part sizes only the client knows. They are
+/// The presigned API's multipart uploads, whose part sizes only the client knows. They are
 /// open-ended `FileUpload`s, labeled with the name of their file.
 enum PartOperations {
     private static func file(_ document: JSONBody) throws -> (name: String, path: ItemPath) {

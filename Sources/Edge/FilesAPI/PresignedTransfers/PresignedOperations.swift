@@ -10,8 +10,8 @@ import ObjectAccess
 import Primitives
 import Signing
 
-/// The textbook API's calls below `/files`.
-enum TextbookOperations {
+/// The presigned API's calls below `/files`.
+enum PresignedOperations {
     /// Resolves a name or relative path in the user's own drive.
     private static func place(_ name: String, _ request: FilesRequest) throws -> FileReference {
         try FileReference(path: "\(request.user.drive.text)/\(name)", field: "name")

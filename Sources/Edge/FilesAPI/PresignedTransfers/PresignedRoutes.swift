@@ -1,20 +1,20 @@
 import HTTPSyntax
 import Signing
 
-/// The textbook API: the file service that system design textbooks use as their example. Programs
+/// The presigned API: the file service that system design textbooks use as their example. Programs
 /// written for it work unchanged. Each call is a thin adapter over `/v1`, on the user's own drive.
 extension FilesRoute {
-    package static let textbook: [FilesRoute] = [
-        .init(.post, "files", TextbookOperations.store),
-        .init(.post, "files/upload", TextbookOperations.beginUpload),
-        .init(.post, "files/presigned-url", TextbookOperations.beginUploadByHashes),
-        .init(.post, "files/share", TextbookOperations.share),
-        .init(.get, "files/metadata/{}", TextbookOperations.metadata),
-        .init(.get, "files/download/{}", TextbookOperations.download),
+    package static let presigned: [FilesRoute] = [
+        .init(.post, "files", PresignedOperations.store),
+        .init(.post, "files/upload", PresignedOperations.beginUpload),
+        .init(.post, "files/presigned-url", PresignedOperations.beginUploadByHashes),
+        .init(.post, "files/share", PresignedOperations.share),
+        .init(.get, "files/metadata/{}", PresignedOperations.metadata),
+        .init(.get, "files/download/{}", PresignedOperations.download),
         .init(.get, "files/{}", FileOperations.get),
-        .init(.delete, "files/{}", TextbookOperations.delete),
-        .init(.get, "files/{}/presigned-url", TextbookOperations.download),
-        .init(.patch, "files/{}/chunks", TextbookOperations.checkChunks),
+        .init(.delete, "files/{}", PresignedOperations.delete),
+        .init(.get, "files/{}/presigned-url", PresignedOperations.download),
+        .init(.patch, "files/{}/chunks", PresignedOperations.checkChunks),
         // A multipart upload can write anywhere in the user's drive, so scoped sessions can't use
         // it.
         .init(.post, "api/initiate-upload", for: .allFiles, PartOperations.begin),
@@ -23,26 +23,26 @@ extension FilesRoute {
         .init(.post, "api/complete-upload", for: .allFiles, PartOperations.complete),
     ]
 
-    private static let textbookPrefixes = ["/files/", "/dropbox/v1/files/", "/api/"]
-    private static let textbookPaths = ["/files", "/dropbox/v1/files"]
+    private static let presignedPrefixes = ["/files/", "/dropbox/v1/files/", "/api/"]
+    private static let presignedPaths = ["/files", "/dropbox/v1/files"]
 
-    /// Returns whether a request is a textbook call. Buckets may have the same names, but S3
+    /// Returns whether a request is a call of the presigned API. Buckets may have the same names, but S3
     /// clients authenticate differently.
-    static func isTextbook(_ head: RequestHead) -> Bool {
+    static func isPresignedCall(_ head: RequestHead) -> Bool {
         let hasBearerToken =
             head.headers.text("authorization")?.prefix(7).lowercased() == "bearer "
         let isSigned = SignedURL.isPresent(in: head.query)
         guard hasBearerToken || isSigned else { return self.mayHaveTokenInBody(head) }
-        return self.textbookPaths.contains { head.path.elementsEqual($0.utf8) }
-            || self.textbookPrefixes.contains { head.path.starts(with: $0.utf8) }
+        return self.presignedPaths.contains { head.path.elementsEqual($0.utf8) }
+            || self.presignedPrefixes.contains { head.path.starts(with: $0.utf8) }
     }
 
-    /// Returns whether a request is a textbook call with a JSON body and no other credential, so
+    /// Returns whether a request is a call of the presigned API with a JSON body and no other credential, so
     /// that the body may have an `auth_token`. S3 uploads JSON only by PUT, and the body of `POST
     /// /files` is a file.
     static func mayHaveTokenInBody(_ head: RequestHead) -> Bool {
         head.method != .put && head.query == nil && head.contentLength != 0
-            && self.textbookPrefixes.contains {
+            && self.presignedPrefixes.contains {
                 head.path.starts(with: $0.utf8)
                     && head.path.dropFirst($0.utf8.count).contains { $0 != UInt8(ascii: "/") }
             }
@@ -51,7 +51,7 @@ extension FilesRoute {
     }
 
     /// Returns the length of the prefix that precedes a route's pattern in a path.
-    static func textbookPrefixBytes(of path: ArraySlice<UInt8>) -> Int {
+    static func presignedPrefixBytes(of path: ArraySlice<UInt8>) -> Int {
         path.starts(with: "/dropbox/v1/".utf8) ? "/dropbox/v1/".utf8.count : 1
     }
 }
