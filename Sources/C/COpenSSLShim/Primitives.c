@@ -129,3 +129,15 @@ int holdfast_gcm_open(const uint8_t *key, const uint8_t *nonce, const void *asso
     return EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_AEAD_SET_TAG, sizeof tag, tag) == 1 &&
            EVP_DecryptFinal_ex(context, nothing, &written) == 1;
 }
+
+void holdfast_sha256_blocks(uint8_t *state, int is_first, const void *bytes, size_t count) {
+    SHA256_CTX context;
+    SHA256_Init(&context);
+    for (int byte = 0; !is_first && byte < SHA256_DIGEST_LENGTH; byte++) {
+        context.h[byte / 4] = context.h[byte / 4] << 8 | state[byte];
+    }
+    SHA256_Update(&context, bytes, count);
+    for (int byte = 0; byte < SHA256_DIGEST_LENGTH; byte++) {
+        state[byte] = (uint8_t)(context.h[byte / 4] >> (8 * (3 - byte % 4)));
+    }
+}

@@ -15,6 +15,10 @@ const EVP_MD *holdfast_md5(void);
 /// Hashes a message using a thread-local context. `out` must fit the digest.
 int holdfast_digest(const EVP_MD *digest, const void *bytes, size_t count, uint8_t *out);
 
+/// Hashes whole blocks of 64 bytes into `state`, which is SHA-256's intermediate hash value as 32
+/// big-endian bytes. If `is_first` is set, the initial value is used instead of the given one.
+void holdfast_sha256_blocks(uint8_t *state, int is_first, const void *bytes, size_t count);
+
 /// The state of a combined MD5 and SHA-256 computation, which takes little longer than MD5 alone.
 /// It can be copied by value.
 typedef struct {
