@@ -10,6 +10,10 @@ public struct FileDocument: CustomJSON, Equatable {
         case id, kind, name, path, size, owner, status, change, role
         case executable, files, folders, shared, children
         case width, height, color, camera, included
+        case fingerprint, sha256, chunks
+        case fingerprintStatus = "fingerprint_status"
+        case uploadID = "upload_id"
+        case chunkSize = "chunk_size"
         case duration = "duration_ms"
         case parentID = "parent_id"
         case versionID = "version_id"

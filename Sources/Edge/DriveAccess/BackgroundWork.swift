@@ -29,7 +29,9 @@ package final class BackgroundWork: Sendable {
             let began = loop.now
             var attempts: [WorkAttempt] = []
             for task in assignment.tasks where loop.now - began < Self.timeSlice {
-                attempts.append(WorkAttempt(task, await self.attempt(task, work, owner, on: loop)))
+                let verdict = await self.attempt(
+                    task, work, owner, until: began + Self.timeSlice, on: loop)
+                attempts.append(WorkAttempt(task, verdict))
             }
             self.turns.release(turn, charging: Int((loop.now - began) / .milliseconds(1)))
             _ = try await self.drives.submit(
@@ -40,10 +42,15 @@ package final class BackgroundWork: Sendable {
     }
 
     private func attempt(
-        _ task: WorkTask, _ work: DriveWork, _ owner: UserName, on loop: any EventLoop
+        _ task: WorkTask, _ work: DriveWork, _ owner: UserName, until end: Instant,
+        on loop: any EventLoop
     ) async -> WorkVerdict {
         do {
             switch work.kind {
+            case .fingerprints:
+                let isDone = try await Fingerprints(self.drives, for: owner.subject)
+                    .verify(DriveItem(task.item, in: work.drive), until: end, on: loop)
+                return isDone ? .done : .advanced
             case .thumbnails:
                 return try await self.drives.generateThumbnailsAhead(
                     ThumbnailQuery(of: ItemPath(from: task.item), in: work.drive, for: owner),

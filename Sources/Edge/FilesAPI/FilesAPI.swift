@@ -92,6 +92,7 @@ package struct FilesAPI: EdgeAPI {
         request.receivedDocument = document
         if route.acceptsCompressedBody { request.timedSince = exchange.loop.now }
         try await request.require(route.audience)
+        if let purpose = route.lookup { try await request.resolveFingerprint(for: purpose) }
         do { try await route.operation(request) } catch {
             // A leader refuses an administrator's old session like any other user's.
             if Refusal(of: error) == .notAdministrator {
@@ -101,8 +102,8 @@ package struct FilesAPI: EdgeAPI {
         }
     }
 
-    /// Authenticates a call of the presigned API by the `auth_token` in its body. Returns the body if it was
-    /// read.
+    /// Authenticates a call of the presigned API by the `auth_token` in its body. Returns the body
+    /// if it was read.
     private func takeTokenFromBody(of exchange: APIExchange) async throws -> JSONBody? {
         guard FilesRoute.mayHaveTokenInBody(exchange.head) else { return nil }
         let document = try await FilesRequest.readDocument(

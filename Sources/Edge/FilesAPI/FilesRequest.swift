@@ -23,7 +23,12 @@ struct FilesRequest: DriveRequest {
     /// The request's credential, if it is a signed URL.
     let signedURL: DriveURLs.Verified?
     /// The decoded path segments that matched each `{}` of the route.
-    let captures: [String]
+    var captures: [String]
+    /// The upload that a fingerprint in the path stands for.
+    var matchedUpload: LocatedUpload?
+    /// The version that a fingerprint in a download's path stands for. The file may get another.
+    var matchedVersion: VersionID?
+    let began: Instant
     /// The JSON body, if it was read before the operation began.
     var receivedDocument: JSONBody?
     /// When the operation began, if its response has a `Server-Timing` header.
@@ -42,6 +47,7 @@ struct FilesRequest: DriveRequest {
         self.urls = urls
         self.signedURL = signedURL
         self.captures = captures
+        self.began = exchange.loop.now
         self.query = try Self.parameters(exchange.head.query).filter {
             !SignedURL.isDriveFile(exchange.head.path)
                 || ReuseKey.signedParameters.contains(ArraySlice($0.key.utf8))
@@ -119,9 +125,11 @@ struct FilesRequest: DriveRequest {
         get throws { try FileReference(id: self.captures[0], field: "id") }
     }
 
-    /// The parameter `version_id`.
+    /// The parameter `version_id`, unless a fingerprint names the version.
     var version: VersionID? {
-        get throws { try self.parameter("version_id").map(VersionOperations.id) }
+        get throws {
+            try self.matchedVersion ?? self.parameter("version_id").map(VersionOperations.id)
+        }
     }
 
     /// Returns the username in one of the path's captures.

@@ -1,3 +1,4 @@
+import DriveAccess
 import Gateway
 import HTTPSyntax
 import Primitives
@@ -15,6 +16,8 @@ package struct FilesRoute: Sendable {
     /// Whether users may call it before they have set up two-factor authentication, if that is
     /// required.
     let isForSetup: Bool
+    /// Set if the path may have a fingerprint in place of the ID.
+    let lookup: Fingerprints.Purpose?
     let operation: Operation
 
     /// Who may call a route. `FilesAPI` checks it before the operation runs.
@@ -35,13 +38,14 @@ package struct FilesRoute: Sendable {
     init(
         _ method: Method, _ pattern: String, for audience: Audience = .sessions,
         compressed acceptsCompressedBody: Bool = false, setup isForSetup: Bool = false,
-        _ operation: @escaping Operation
+        lookup: Fingerprints.Purpose? = nil, _ operation: @escaping Operation
     ) {
         self.method = method
         self.pattern = pattern.splitBytes(separator: "/")
         self.audience = audience
         self.acceptsCompressedBody = acceptsCompressedBody
         self.isForSetup = isForSetup || audience == .anyone
+        self.lookup = lookup
         self.operation = operation
     }
 

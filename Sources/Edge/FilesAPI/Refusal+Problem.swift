@@ -28,6 +28,10 @@ extension Refusal {
     static let baseGone = Refusal(
         .conflict, code: "base-gone", "The base can't be read. Send the chunk instead of a patch")
 
+    static let stillUploading = Refusal(
+        .conflict, code: "incomplete",
+        "The file is still being uploaded. GET /files/{fingerprint} lists its missing chunks")
+
     static let notSignedIn = Refusal(
         .unauthorized, code: "not-signed-in",
         "Sign in with POST /v1/sessions, and send the token as Authorization: Bearer TOKEN")

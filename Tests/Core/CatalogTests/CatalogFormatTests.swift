@@ -11,7 +11,7 @@ import Wire
         let bootstrap = try SystemTests.bootstrap()
         let work = try DriveWorld().workSamples()
         let commands: [any Command] = [
-            work.advance, work.report,
+            work.advance, work.report, FingerprintTests.recordHash, FingerprintTests.recordIDs,
             OpenCommandStream(client),
             create(photos), DeleteBucket(photos), RaiseURLEpoch(of: photos),
             SetBucketTags(bucket: photos, value: [1, 2]),

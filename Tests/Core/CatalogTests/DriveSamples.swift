@@ -387,6 +387,7 @@ enum DriveSamples {
                 at: Timestamp(milliseconds: 5))),
         AnyQuery(FileUploadQuery(UploadName(bucket: drive, id: UploadID(rawValue: 7)))),
         AnyQuery(FileUploadsQuery(of: ada, in: drive)),
+        AnyQuery(FingerprintTests.lookup), AnyQuery(FingerprintTests.listIDs),
         AnyQuery(
             AuditQuery(
                 of: drive, for: subject, after: KeySuffix(Array(repeating: 1, count: 18))

@@ -106,12 +106,13 @@ extension DriveWorld {
     var work: DriveWork { DriveWork(.thumbnails, in: self.drive) }
 
     /// Advances the cursor to its end, as the leader would, and returns the ready tasks.
-    func tasks() throws -> [WorkTask] {
-        while let next = try AdvanceWork.next(of: self.work, in: self.group.view) {
+    func tasks(_ kind: WorkKind = .thumbnails) throws -> [WorkTask] {
+        let work = DriveWork(kind, in: self.drive)
+        while let next = try AdvanceWork.next(of: work, in: self.group.view) {
             let result = try self.group.apply(operation: AnyCommand(next))
             try #require(result == .init(AdvanceWork.Outcome.workRecorded))
         }
-        return try self.work.readyTasks(limit: 1_000, in: self.group.view)
+        return try work.readyTasks(limit: 1_000, in: self.group.view)
     }
 
     /// Returns a sample of each command of background work.

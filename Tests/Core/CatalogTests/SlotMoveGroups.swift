@@ -240,6 +240,8 @@ struct SlotMoveGroups {
         try world.send(SetMounts([DriveSamples.mount], of: Self.user, replacing: mounts))
         try world.send(
             RecordAudit([DriveSamples.auditEntry(by: Self.user)], in: world.drive))
+        try world.declare("\(folder)/declared")
+        _ = try world.declareUpload("\(folder)/coming")
         try self.leaveWebhooks(in: folder, world)
     }
 

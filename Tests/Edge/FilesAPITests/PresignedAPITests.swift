@@ -3,7 +3,7 @@ import SimulatedAPI
 import TestSupport
 import Testing
 
-/// The file service that system design textbooks use as their example, called as they write it.
+/// The calls below `/files`, `/dropbox/v1/files` and `/api`.
 @Suite struct PresignedAPITests {
     private static let prefixes = ["/files", "/dropbox/v1/files"]
     /// Two chunks, since all but the last have at least 5 MiB.

@@ -35,6 +35,7 @@ import Wire
         details.contentHash = file.details.contentHash
         // A private file stays so when a version from before that is restored.
         if self.details == nil, details.isOwnerOnly == false { details.isOwnerOnly = nil }
+        details.fingerprint = file.details.fingerprint
         // A restored version keeps its author. A copy is credited to the user who copies.
         details.author = target.item?.number == source.item.number ? file.details.author : nil
         // Editors that save by copying don't supply details.

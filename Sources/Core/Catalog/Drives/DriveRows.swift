@@ -67,13 +67,14 @@ extension Item {
         try entry.tree(of: key.fields(in: Tables.items).0)?.purge(item)
     }
 
-    /// Returns the item's index keys: in its folder's change index and the `ContentIndex`, or in
+    /// Returns the item's index keys: in its folder's change index and those by hash, or in
     /// the drive's trash and history indexes.
     func index(in drive: BucketName) -> [RowKey<Void>] {
         switch self.state {
         case .present:
             [Tables.itemChanges[drive, self.folder, (self.listedChange, self.number)]]
                 + ContentIndex.keys(of: self, in: drive)
+                + FingerprintIndex.keys(of: self, in: drive)
         case .deleted(let time, _):
             [
                 Tables.trash[drive, time, self.number],

@@ -207,7 +207,8 @@ public final class DriveTree {
         self.replace(before, with: item)
         let bringsFiles = item.arrivedChange != before?.arrivedChange && item.sums?.files ?? 0 > 0
         for kind in WorkKind.allCases where item.isPresent && !self.newWork.contains(kind) {
-            if bringsFiles || kind.applies(to: item) { self.newWork.append(kind) }
+            let mayApply = try bringsFiles ? kind.applies(in: self.view) : kind.applies(to: item)
+            if mayApply { self.newWork.append(kind) }
         }
     }
 
@@ -217,7 +218,8 @@ public final class DriveTree {
         return self.entry.abort(with: outcome.map { CommandResult($0) } ?? .refused(.invalidRow))
     }
 
-    private func replace(_ before: Item?, with item: Item) {
+    /// Writes an item without checks, for what isn't a user's change. Otherwise use `write`.
+    func replace(_ before: Item?, with item: Item) {
         // A new item takes a free name, and no cache remembers that a name is free.
         if let before { self.invalidate(only: before.isFolder ? nil : before.number) }
         let written = before.map {

@@ -249,6 +249,8 @@ extension UInt64 {
     public var author: UserName?
     /// When the file was created on the client, in seconds since 1970, if it has said so.
     public var createdSeconds: Int64?
+    /// See `StoredFile.fingerprintStatus`. It needs `ClusterVersion.secondRelease`.
+    public var fingerprint: DeclaredFingerprint?
 
     public static let maxSenderBytes = 100
 

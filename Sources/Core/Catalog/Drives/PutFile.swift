@@ -189,6 +189,12 @@ extension DriveTree {
     ) throws(StoreError) -> DriveOutcome {
         var file = file
         file.details.author = file.details.author ?? subject.user
+        // Copying another user's file doesn't make their declaration one's own.
+        if file.fingerprintStatus != .verified,
+            file.details.fingerprint?.user != file.details.author
+        {
+            file.details.fingerprint = nil
+        }
         file.details.inheritFlags(from: found.item?.file?.details)
         if let before = found.item {
             try self.keepVersion(of: before, sharedBytes: sharedBytes)

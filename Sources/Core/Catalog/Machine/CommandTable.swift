@@ -124,6 +124,8 @@ public enum CommandTable {
         StoreThumbnail.self,
         AdvanceWork.self,
         ReportWork.self,
+        RecordFileHash.self,
+        RecordChunkIDs.self,
         FenceWriter.self,
         MarkDrivesRestored.self,
         ExtendAllowance.self,

@@ -57,6 +57,8 @@ public enum QueryTable {
         LocksQuery.self,
         FileUploadQuery.self,
         FileUploadsQuery.self,
+        FingerprintQuery.self,
+        ChunkIDsQuery.self,
         AuditQuery.self,
         ThumbnailQuery.self,
         WebhookQuery.self,

@@ -54,7 +54,7 @@ import Wire
     public let size: UInt64
     public let modified: Timestamp
     public let etag: ObjectETag
-    @Limit(32...32) public let sha256: [UInt8]?
+    @Limit(32...32) public internal(set) var sha256: [UInt8]?
     @Limit(CatalogLimits.checksumsPerObject) public let checksums: [ObjectChecksum]
     public var attributes: ObjectAttributes
 }

@@ -35,7 +35,8 @@ public enum RowSchema {
         Tables.uploadsByBasis.kind, Tables.workCursors.kind, Tables.activeWork.kind,
         Tables.workTasks.kind, Tables.readyTasks.kind, Tables.webhooks.kind,
         Tables.webhookMessages.kind, Tables.idleWebhooks.kind, Tables.dueWebhooks.kind,
-        Tables.linksByCreator.kind,
+        Tables.linksByCreator.kind, Tables.filesByFingerprint.kind,
+        Tables.uploadsByFingerprint.kind, Tables.chunkIDs.kind,
         // Mail.
         Tables.outbox.kind, Tables.mailCounts.kind, Tables.mailTokens.kind,
         // Users.

@@ -80,10 +80,21 @@ extension Tables {
         0xb2, section: 50, matches: { $0.2 == $1.item },
         indexes: { IndexEntries(keys: $1.indexKeys(in: $0.0, $0.1)) },
         lifespan: { $0.pause }, expire: WorkTask.resume)
-    /// The tasks that aren't postponed, by their retries and revision.
+    /// The tasks that aren't postponed, by their retries, and their last turn or revision.
     static let readyTasks = IndexTable<
         Key3<InBucket, WorkKind, Key3<UInt8, VersionID, ItemNumber>>
     >(0xb3)
+
+    // MARK: Fingerprints
+
+    /// See `FingerprintIndex`. Both list the newest first.
+    static let filesByFingerprint = IndexTable<
+        Key3<InBucket, Key2<HashBytes, EscapedBytes>, Key2<Descending<UInt64>, ItemNumber>>
+    >(0xb4)
+    static let uploadsByFingerprint = IndexTable<
+        Key3<InBucket, Key2<HashBytes, Escaped<UserName>>, Descending<UploadID>>
+    >(0xb5)
+    static let chunkIDs = Table<Key3<InBucket, UploadID, UInt8>, ChunkIDs>(0xb6, section: 62)
 
     // MARK: Webhooks
 

@@ -106,7 +106,7 @@ import Wire
         return [
             Tables.claims[drive, self.user, claim],
             Tables.uploadsByBasis[drive, (self.basis.principal, self.basis.grantedOn), self.id],
-        ]
+        ] + FingerprintIndex.keys(of: self, in: drive)
     }
 
     /// Returns whether a request to open an upload matches this unfinished one.
@@ -125,7 +125,13 @@ import Wire
 extension Uploads {
     func set(_ upload: FileUpload?, _ name: UploadName) throws(StoreError) {
         func count(_ row: FileUpload?) -> Int { row != nil && row?.finished == nil ? 1 : 0 }
-        let growth = count(upload) - count(try self.entry.view.fileUpload(name))
+        let before = try self.entry.view.fileUpload(name)
+        let growth = count(upload) - count(before)
+        if growth < 0, let before {
+            for page in ChunkIDs.pages(of: before) {
+                self.entry.delete(Tables.chunkIDs[name.bucket, name.id, page])
+            }
+        }
         if growth != 0, let tree = try self.entry.tree(of: name.bucket) {
             tree.drive.uploadCount = max(0, tree.drive.uploadCount + growth)
         }

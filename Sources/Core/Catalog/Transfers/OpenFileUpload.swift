@@ -24,6 +24,9 @@ import Wire
     public func outcome(refusedFor reason: DriveRefusal) -> Outcome { .driveRefused(reason) }
 
     public func apply(to tree: DriveTree) throws -> Outcome {
+        guard self.subject.link == nil || self.plan.details.fingerprint == nil else {
+            throw DriveRefusal.forbidden
+        }
         var upload = try self.open(in: tree)
         // If the file can't be stored yet, the upload stays open.
         try DriveRefusal.catching(as: { _ in }) { try self.finishIfKnown(&upload, in: tree) }
@@ -146,6 +149,8 @@ import Wire
     ) throws(StoreError) -> FileUpload {
         var upload = known
         upload.plan = self.plan.with(\.chunkBytes, known.plan.chunkBytes)
+        upload.plan.details.fingerprint =
+            self.plan.details.fingerprint ?? known.plan.details.fingerprint
         upload.base = self.base
         // The precondition has just been checked against the file that has the name now.
         let target = self.plan.target(given: found.item)

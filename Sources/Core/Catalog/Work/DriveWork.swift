@@ -126,6 +126,8 @@ import Wire
     var retries: UInt8 = 0
     /// When its pause began, or `nil` if it is ready.
     var postponed: Timestamp?
+    /// When it last made progress, which sends it to the back of the queue.
+    var lastTurn: VersionID?
 
     static let maxFailures: UInt8 = 3
 
@@ -139,7 +141,8 @@ import Wire
 
     func indexKeys(in drive: BucketName, _ kind: WorkKind) -> [RowKey<Void>] {
         guard self.postponed == nil else { return [] }
-        return [Tables.readyTasks[drive, kind, (self.retries, self.revision, self.item)]]
+        let queued = self.lastTurn ?? self.revision
+        return [Tables.readyTasks[drive, kind, (self.retries, queued, self.item)]]
     }
 
     static func resume(_ task: Self, at key: RowKey<Self>, in entry: OpenEntry) throws(StoreError) {

@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Reports the tasks that an edge has attempted. A task ends if its result is stored, its file is
-/// deleted, or it has failed too often. Otherwise it is postponed.
+/// deleted, or it has failed too often. Otherwise it is postponed, unless it has made progress.
 @Wire public struct ReportWork: Command {
     public static let rules = CommandRules(
         tag: 219, scope: .dataGroups, proposer: .edge, isIdempotent: true)
@@ -38,6 +38,7 @@ import Wire
         (task.retries, task.postponed) = (UInt8(clamping: Int(task.retries) + 1), entry.now)
         switch attempt.verdict {
         case .done, .interrupted: break
+        case .advanced: (task.retries, task.postponed, task.lastTurn) = (0, nil, entry.version)
         case .blocked: task.retries = max(task.retries, WorkTask.maxFailures)
         case .failed: task.failures &+= 1
         case .impossible: task.failures = WorkTask.maxFailures
@@ -66,4 +67,6 @@ public enum WorkVerdict: UInt8, WireMessage {
     case failed
     /// The file is too large, or not what its name says.
     case impossible
+    /// The turn ended, and the progress was submitted. It needs `ClusterVersion.secondRelease`.
+    case advanced
 }

@@ -234,6 +234,7 @@ extension DriveAccess {
             .located
             details.author = located.item.author
             details.inheritFlags(from: located.item.file?.details)
+            details.fingerprint = located.item.file?.details.fingerprint
             let isSame =
                 located.isPresent && located.item.file?.details == details
                 && file.path.names.last ?? located.item.name == located.item.name

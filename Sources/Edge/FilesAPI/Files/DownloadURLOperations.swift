@@ -47,7 +47,7 @@ enum DownloadURLOperations {
         let rules = try await request.drives.objects.linkRules(deadline: request.deadline)
         let options = try self.options(
             in: document, at: request.drives.environment.wallClock, rules)
-        let (wanted, drive) = try self.files(in: document)
+        let (wanted, drive) = try await self.files(in: document, request)
         try await request.checkRestoreGeneration(try document.text("restore_generation"), of: drive)
         let (drives, subject, deadline) = (request.drives, try request.subject, request.deadline)
         let results = await wanted.concurrentResults(limit: Self.maxConcurrentLookups) {
@@ -103,19 +103,23 @@ enum DownloadURLOperations {
         return options
     }
 
-    private static func files(in document: JSONBody) throws -> ([Wanted], BucketName) {
+    private static func files(
+        in document: JSONBody, _ request: FilesRequest
+    ) async throws -> ([Wanted], BucketName) {
         var files: [Wanted] = []
         for value in try document.list("files", limit: Self.maxFiles) ?? [] {
             let member = JSONBody(value)
-            let file =
-                if let path = try member.text("path", limitBytes: 1 << 14) {
-                    try FileReference(path: path, field: "path")
-                } else {
-                    try member.file("id")
-                }
+            let file: FileReference
+            let version: VersionID?
+            if let path = try member.text("path", limitBytes: 1 << 14) {
+                file = try FileReference(path: path, field: "path")
+                version = try member.text("version_id").map(VersionOperations.id)
+            } else {
+                (file, version) = try await request.content(namedBy: member)
+            }
             files.append(
                 Wanted(
-                    file: file, version: try member.text("version_id").map(VersionOperations.id),
+                    file: file, version: version,
                     thumbnail: try member.text("thumbnail").map { name in
                         try ThumbnailOperations.size(named: name, field: "thumbnail")
                     }))

@@ -21,7 +21,7 @@ enum FetchOperations {
     static func run(_ request: FilesRequest) async throws {
         let document = try await request.document(
             limitBytes: Self.documentLimitBytes, bufferBytes: Self.bufferBytes)
-        let (files, drive) = try self.files(in: document)
+        let (files, drive) = try await self.files(in: document, request)
         try await request.checkRestoreGeneration(try document.text("restore_generation"), of: drive)
         let fetch = FileFetch(
             files, in: drive, for: try request.subject, request.drives, on: request.exchange.loop)
@@ -51,18 +51,19 @@ enum FetchOperations {
         }
     }
 
-    private static func files(in document: JSONBody) throws -> ([FileFetch.File], BucketName) {
+    private static func files(
+        in document: JSONBody, _ request: FilesRequest
+    ) async throws -> ([FileFetch.File], BucketName) {
         var files: [FileFetch.File] = []
         var drive: BucketName?
         var rangesLeft = Self.maxRanges
         for value in try document.list("files", limit: Self.maxFiles) ?? [] {
             let member = JSONBody(value)
-            let file = try member.file("id")
+            let (file, version) = try await request.content(namedBy: member)
             guard file.drive == drive ?? file.drive else {
                 throw Refusal.invalid("id", "All files must be in the same drive")
             }
             drive = file.drive
-            let version = try member.text("version_id").map(VersionOperations.id)
             let ranges = try member.list("ranges", limit: rangesLeft).map(self.ranges)
             rangesLeft -= ranges?.count ?? 0
             files.append(

@@ -37,20 +37,26 @@ extension FileDocument {
         ])
     }
 
-    /// Describes a new file whose upload is still in progress.
+    /// Describes a file whose upload is still in progress.
+    ///
+    /// - Parameter place: See `LocatedUpload.place`.
     static func make(
-        _ upload: FileUpload, in folder: LocatedItem, of drive: BucketName
+        _ upload: FileUpload, at place: LocatedItem, of drive: BucketName
     ) -> Self {
         let begun = JSONValue.text(ISOTime.text(upload.opened))
-        let type = upload.name.mediaType(with: upload.plan.attributes)
+        let (isNew, path) = (place.item.isFolder, self.path(ofFolder: place, in: drive))
+        let name = isNew ? upload.name : place.item.name
+        let folder = JSONValue.text(self.id(isNew ? upload.folder : place.item.folder, in: drive))
+        let parent: JSONValue = isNew || place.item.number != place.top ? folder : .null
+        let type = name.mediaType(with: upload.plan.attributes)
         return Self([
             .id: .text(self.id(upload.item, in: drive)), .kind: "file",
-            .name: .text(upload.name.description),
-            .path: .text("\(self.path(ofFolder: folder, in: drive))/\(upload.name)"),
-            .parentID: .text(self.id(upload.folder, in: drive)), .size: upload.plan.sizeBytes.json,
-            .mimeType: .text(type), .contentHash: .null, .owner: .text(folder.owner.text),
+            .name: .text(name.description),
+            .path: .text(isNew ? "\(path)/\(name)" : path),
+            .parentID: parent, .size: upload.plan.sizeBytes.json,
+            .mimeType: .text(type), .contentHash: .null, .owner: .text(place.owner.text),
             .uploadedBy: .text(upload.user.text), .status: "uploading", .createdAt: begun,
-            .updatedAt: begun, .change: "0", .role: .text("\(folder.role)"),
+            .updatedAt: begun, .change: "0", .role: .text("\(place.role)"),
         ])
     }
 
@@ -131,6 +137,7 @@ extension FileDocument {
             document.add(.executable, .bool(details.isExecutable == true))
             document.add(.ownerOnly, .bool(details.isOwnerOnly == true))
             if let sender = details.sender { document.add(.sentBy, .text(sender)) }
+            for (field, text) in file.fingerprintMembers { document.add(field, .text(text)) }
         } else if let sums = item.sums {
             document.add(.files, sums.files.json)
             document.add(.folders, sums.folders.json)
@@ -145,6 +152,19 @@ extension FileDocument {
 
 extension Item {
     fileprivate var kind: String { self.file?.details.isSymbolicLink == true ? "link" : "file" }
+}
+
+extension StoredFile {
+    /// What the API says about the declared fingerprint, if there is one.
+    var fingerprintMembers: [(FileDocument.Field, String)] {
+        guard let status = self.fingerprintStatus, let declared = self.details.fingerprint else {
+            return []
+        }
+        var members: [(FileDocument.Field, String)] = [(.fingerprintStatus, status.rawValue)]
+        if status != .mismatch { members.append((.fingerprint, Hex.encode(declared.sha256))) }
+        if let computed = self.head.sha256 { members.append((.sha256, Hex.encode(computed))) }
+        return members
+    }
 }
 
 extension DriveItem {

@@ -26,10 +26,17 @@ enum FileOperations {
 
     static func get(_ request: FilesRequest) async throws {
         let file = try request.file
+        if let found = request.matchedUpload,
+            let coming = try await UploadOperations.file(found, in: file.drive, request)
+        {
+            return await request.respond(.ok, coming)
+        }
         do { try await self.respond(with: file, request) } catch {
-            guard Refusal(of: error).status == .notFound,
-                let coming = try await UploadOperations.file(file, request)
-            else { throw error }
+            guard Refusal(of: error).status == .notFound else { throw error }
+            guard let coming = try await UploadOperations.file(file, request) else {
+                // The upload may have been completed between the two lookups.
+                return try await self.respond(with: file, request)
+            }
             await request.respond(.ok, coming)
         }
     }

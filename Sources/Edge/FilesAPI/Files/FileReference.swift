@@ -16,6 +16,10 @@ import Primitives
     /// - Parameter field: The parameter or member that the ID came from, for error messages.
     init(id: String, field: String) throws {
         guard let item = DriveItem(id: id) else {
+            guard FilesRequest.fingerprint(id) == nil else {
+                throw Refusal.invalid(
+                    field, "This call needs the file's ID, which GET /v1/files/\(id) returns")
+            }
             throw Refusal.invalid(field, "\(field) must be a file ID such as ada:1k9x")
         }
         self.init(item.drive, ItemPath(from: item.number))

@@ -24,8 +24,9 @@ enum UploadOperations {
     // MARK: Starting
 
     static func create(_ request: FilesRequest) async throws {
-        let wanted = try UploadRequest(
-            try await request.document(limitBytes: Self.documentLimitBytes), request)
+        let document = try await request.document(limitBytes: Self.documentLimitBytes)
+        var wanted = try UploadRequest(document, request)
+        wanted.plan.details.fingerprint = try await request.declaredFingerprint(in: document)
         let (target, subject) = (wanted.target, try request.subject)
         try await request.checkRestoreGeneration(wanted.restoreGeneration, of: target.drive)
         let (uploads, loop) = (request.uploads, request.exchange.loop)
@@ -48,6 +49,7 @@ enum UploadOperations {
                 upload, name, by: subject, on: loop, deadline: request.deadline)
             upload = try await self.upload(name, request)
         }
+        try await request.fingerprints.recordChunkIDs(wanted.chunkHashes, of: upload, name)
         var progress = self.progress(of: upload, name, file: file)
         if wanted.includesURLs {
             progress.chunks = try await self.chunkList(
@@ -131,7 +133,34 @@ enum UploadOperations {
             })
         else { return nil }
         let folder = try await request.drive(file.drive).find(ItemPath(from: upload.folder)).located
-        return FileDocument.make(upload, in: folder, of: file.drive)
+        let found = LocatedUpload(upload: upload, place: folder)
+        return try await self.file(found, in: file.drive, request)
+    }
+
+    /// Describes the file that an upload will store, with its chunks if it has a fingerprint.
+    /// Returns `nil` if the upload has ended meanwhile.
+    static func file(
+        _ found: LocatedUpload, in drive: BucketName, _ request: FilesRequest
+    ) async throws -> FileDocument? {
+        let (upload, name) = (found.upload, UploadName(bucket: drive, id: found.upload.id))
+        var document = FileDocument.make(upload, at: found.place, of: drive)
+        guard let declared = upload.plan.details.fingerprint else { return document }
+        let numbers = try await self.reserveChunkList(of: upload, request)
+        let ids = try await request.fingerprints.chunkIDs(
+            of: upload, name, deadline: request.deadline)
+        guard let ids else { return nil }
+        let chunks = numbers.enumerated().map { index, number -> JSONValue in
+            let id: String? = ids[index + 1].map { Hex.encode($0) }
+            let status: JSONValue = upload.received.contains(number) ? "uploaded" : "not-uploaded"
+            let size: UInt64 = upload.plan.size(of: number) ?? 0
+            return ["index": .integer(index), "id": id.json, "size": size.json, "status": status]
+        }
+        document.add(.fingerprint, .text(Hex.encode(declared.sha256)))
+        document.add(.fingerprintStatus, .text(FingerprintStatus.unverified.rawValue))
+        document.add(.uploadID, .text(self.id(name)))
+        document.add(.chunkSize, upload.plan.chunkBytes.json)
+        document.add(.chunks, .array(chunks))
+        return document
     }
 
     static func get(_ request: FilesRequest) async throws {
@@ -335,14 +364,8 @@ enum UploadOperations {
     static func chunks(
         of upload: FileUpload, _ name: UploadName, hashes: [[UInt8]]?, _ request: FilesRequest
     ) async throws -> [Chunk] {
-        let numbers = (1...upload.plan.chunkCount).compactMap { PartNumber($0) }
+        let numbers = try await self.reserveChunkList(of: upload, request)
         let missing = numbers.filter { upload.finished == nil && !upload.received.contains($0) }
-        // A request of a few bytes can ask for 10,000 URLs.
-        if numbers.count > Self.maxUnreservedChunks {
-            request.exchange.memory.release(.response)
-            try await request.exchange.memory.reserve(
-                numbers.count * Self.listedChunkBytes, for: .response, by: request.deadline)
-        }
         let options = self.urlOptions(request)
         var urls: [PartNumber: String] = [:]
         for batch in missing.batches(of: Self.urlsPerStep) {
@@ -359,6 +382,20 @@ enum UploadOperations {
             guard let size = upload.plan.size(of: number) else { return nil }
             return Chunk(number: Int(number.rawValue), size: size, url: urls[number])
         }
+    }
+
+    /// Reserves the memory for a response that lists an upload's chunks, and returns their numbers.
+    private static func reserveChunkList(
+        of upload: FileUpload, _ request: FilesRequest
+    ) async throws -> [PartNumber] {
+        let numbers = (1...upload.plan.chunkCount).compactMap { PartNumber($0) }
+        // A request of a few bytes can ask for 10,000 URLs.
+        if numbers.count > Self.maxUnreservedChunks {
+            request.exchange.memory.release(.response)
+            try await request.exchange.memory.reserve(
+                numbers.count * Self.listedChunkBytes, for: .response, by: request.deadline)
+        }
+        return numbers
     }
 
     /// The lifetime of a chunk's URL, which equals an upload's idle timeout.

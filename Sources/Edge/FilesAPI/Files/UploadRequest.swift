@@ -10,7 +10,7 @@ import Primitives
 struct UploadRequest {
     /// A path, a folder and name, or a file that gets a new version.
     let target: FileReference
-    let plan: FileUpload.Plan
+    var plan: FileUpload.Plan
     let base: FileUpload.Base?
     let chunkHashes: [[UInt8]]?
     let blockHashes: [[UInt8]]?

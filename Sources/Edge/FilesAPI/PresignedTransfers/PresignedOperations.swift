@@ -32,6 +32,13 @@ enum PresignedOperations {
             plan, to: target.path, in: target.drive, by: request.subject, createsParents: true,
             deadline: request.deadline)
         let name = UploadName(bucket: target.drive, id: upload.id)
+        try await request.fingerprints.recordChunkIDs(hashes, of: upload, name)
+        // A client that has cut an empty file into no chunks will send none.
+        if hashes?.isEmpty == true, upload.finished == nil {
+            _ = try await request.uploads.store(
+                .min, of: upload, name, BytesSource([]), declared: DeclaredBody(),
+                by: request.subject, on: request.exchange.loop, deadline: request.deadline)
+        }
         let chunks = try await UploadOperations.chunks(of: upload, name, hashes: hashes, request)
         var members: [JSONValue.Member] = [
             .init("file_id", .text(FileDocument.id(upload.item, in: name.bucket))),
@@ -51,7 +58,7 @@ enum PresignedOperations {
         await request.respond(.created, .object(members))
     }
 
-    /// `POST /files/upload {metadata: {name, size, type}}`.
+    /// `POST /files/upload {metadata: {name, size, type, fingerprint}}`.
     static func beginUpload(_ request: FilesRequest) async throws {
         guard let metadata = try await request.document().document("metadata") else {
             throw Refusal.missing("metadata")
@@ -60,15 +67,19 @@ enum PresignedOperations {
         var plan = FileUpload.Plan(sizeBytes: size, chunkBytes: FileUploads.chunkBytes(for: size))
         let name = try metadata.requiredText("name")
         plan.attributes.contentType = try metadata.mediaType("type")
+        plan.details.fingerprint = try await request.declaredFingerprint(in: metadata)
         try await self.open(plan, named: name, hashes: nil, request)
     }
 
-    /// `POST /files/presigned-url {name, size, mimeType, chunks: [{id, size}]}`, where an ID is the
-    /// chunk's SHA-256. Repeating the call returns the same unfinished upload.
+    /// `POST /files/presigned-url {name, size, mimeType, fingerprint, chunks: [{id, size}]}`, where
+    /// an ID is the chunk's SHA-256. Repeating the call returns the same unfinished upload.
     static func beginUploadByHashes(_ request: FilesRequest) async throws {
         let document = try await request.document(limitBytes: self.documentLimitBytes)
         let size = try UploadOperations.size(document, field: "size")
-        let declared = try self.chunks(in: document)
+        var declared = try self.chunks(in: document)
+        let hashes = declared.map(\.hash)
+        // Cutting an empty file yields no chunks, but an upload has at least one.
+        if size == 0, declared.isEmpty { declared = [(SHA256.hash([UInt8]()), 0)] }
         guard let first = declared.first, let last = declared.last else {
             throw Refusal.missing("chunks")
         }
@@ -91,7 +102,8 @@ enum PresignedOperations {
         if first.size == CatalogLimits.blockBytes { plan.details.contentHash = plan.fingerprint }
         let name = try document.requiredText("name")
         plan.attributes.contentType = try document.mediaType("mimeType")
-        try await self.open(plan, named: name, hashes: declared.map(\.hash), request)
+        plan.details.fingerprint = try await request.declaredFingerprint(in: document)
+        try await self.open(plan, named: name, hashes: hashes, request)
     }
 
     private static func chunks(in document: JSONBody) throws -> [(hash: [UInt8], size: UInt64)] {
@@ -130,9 +142,11 @@ enum PresignedOperations {
     ) async throws -> Set<[UInt8]> {
         let uploads = request.uploads
         let known = try await request.drive(file.drive).uploads()
-        let unfinished = known.last {
-            $0.item == file.path.start && $0.finished == nil && !$0.plan.isOpenEnded
-        }
+        let unfinished =
+            request.matchedUpload?.upload
+            ?? known.last {
+                $0.item == file.path.start && $0.finished == nil && !$0.plan.isOpenEnded
+            }
         if let unfinished,
             let hashes = try await uploads.hashes(
                 of: UploadName(bucket: file.drive, id: unfinished.id), deadline: request.deadline)
@@ -214,15 +228,20 @@ enum PresignedOperations {
     // MARK: Reading
 
     private static func describe(_ item: Item) -> JSONValue {
-        [
-            "name": .text(item.name.description), "size": item.bytes.json,
-            "type": .text(item.mediaType ?? MediaTypes.unknown),
-            "upload_date": .text(ISOTime.text(item.file?.head.modified ?? item.updated)),
-            "version_id": item.file.map { .text($0.head.version.description) } ?? .null,
+        var members: [JSONValue.Member] = [
+            .init("name", .text(item.name.description)), .init("size", item.bytes.json),
+            .init("type", .text(item.mediaType ?? MediaTypes.unknown)),
+            .init("upload_date", .text(ISOTime.text(item.file?.head.modified ?? item.updated))),
+            .init("version_id", (item.file?.head.version.description).json),
         ]
+        for (field, text) in item.file?.fingerprintMembers ?? [] {
+            members.append(.init(field.rawValue, .text(text)))
+        }
+        return .object(members)
     }
 
     static func metadata(_ request: FilesRequest) async throws {
+        guard request.matchedUpload == nil else { throw Refusal.stillUploading }
         let located = try await request.findPresent(try request.file)
         await request.respond(.ok, ["metadata": self.describe(located.item)])
     }
@@ -234,6 +253,10 @@ enum PresignedOperations {
         let file = try request.file
         let located = try await request.findPresent(file)
         guard let head = located.item.file?.head else { throw DriveRefusal.wrongKind }
+        // The file was overwritten since the lookup, and no longer has the fingerprint.
+        if let matched = request.matchedVersion, matched != head.version {
+            throw DriveRefusal.noSuchItem
+        }
         let path = DriveURLs.path(of: located.item.number, head.version, in: file.drive)
         let expiry = request.drives.environment.wallClock.seconds + self.downloadSeconds
         let target = try await request.sign(

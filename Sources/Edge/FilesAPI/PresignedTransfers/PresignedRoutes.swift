@@ -1,20 +1,21 @@
+import DriveAccess
 import HTTPSyntax
 import Signing
 
-/// The presigned API: the file service that system design textbooks use as their example. Programs
-/// written for it work unchanged. Each call is a thin adapter over `/v1`, on the user's own drive.
+/// The presigned API: programs find files by fingerprint, and transfer them by presigned URLs.
+/// Each call is a thin adapter over `/v1`. Names are paths in the user's own drive.
 extension FilesRoute {
     package static let presigned: [FilesRoute] = [
         .init(.post, "files", PresignedOperations.store),
         .init(.post, "files/upload", PresignedOperations.beginUpload),
         .init(.post, "files/presigned-url", PresignedOperations.beginUploadByHashes),
         .init(.post, "files/share", PresignedOperations.share),
-        .init(.get, "files/metadata/{}", PresignedOperations.metadata),
-        .init(.get, "files/download/{}", PresignedOperations.download),
-        .init(.get, "files/{}", FileOperations.get),
+        .init(.get, "files/metadata/{}", lookup: .metadata, PresignedOperations.metadata),
+        .init(.get, "files/download/{}", lookup: .content, PresignedOperations.download),
+        .init(.get, "files/{}", lookup: .metadata, FileOperations.get),
         .init(.delete, "files/{}", PresignedOperations.delete),
-        .init(.get, "files/{}/presigned-url", PresignedOperations.download),
-        .init(.patch, "files/{}/chunks", PresignedOperations.checkChunks),
+        .init(.get, "files/{}/presigned-url", lookup: .content, PresignedOperations.download),
+        .init(.patch, "files/{}/chunks", lookup: .chunks, PresignedOperations.checkChunks),
         // A multipart upload can write anywhere in the user's drive, so scoped sessions can't use
         // it.
         .init(.post, "api/initiate-upload", for: .allFiles, PartOperations.begin),
@@ -26,8 +27,8 @@ extension FilesRoute {
     private static let presignedPrefixes = ["/files/", "/dropbox/v1/files/", "/api/"]
     private static let presignedPaths = ["/files", "/dropbox/v1/files"]
 
-    /// Returns whether a request is a call of the presigned API. Buckets may have the same names, but S3
-    /// clients authenticate differently.
+    /// Returns whether a request is a call of the presigned API. Buckets may have the same names,
+    /// but S3 clients authenticate differently.
     static func isPresignedCall(_ head: RequestHead) -> Bool {
         let hasBearerToken =
             head.headers.text("authorization")?.prefix(7).lowercased() == "bearer "
@@ -37,9 +38,9 @@ extension FilesRoute {
             || self.presignedPrefixes.contains { head.path.starts(with: $0.utf8) }
     }
 
-    /// Returns whether a request is a call of the presigned API with a JSON body and no other credential, so
-    /// that the body may have an `auth_token`. S3 uploads JSON only by PUT, and the body of `POST
-    /// /files` is a file.
+    /// Returns whether a request is a call of the presigned API with a JSON body and no other
+    /// credential, so that the body may have an `auth_token`. S3 uploads JSON only by PUT, and the
+    /// body of `POST /files` is a file.
     static func mayHaveTokenInBody(_ head: RequestHead) -> Bool {
         head.method != .put && head.query == nil && head.contentLength != 0
             && self.presignedPrefixes.contains {

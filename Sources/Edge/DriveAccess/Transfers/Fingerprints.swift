@@ -1,0 +1,158 @@
+import Catalog
+import Cryptography
+import IORuntime
+import ObjectAccess
+import Primitives
+
+/// Finds a user's files and uploads by fingerprint, and verifies declared fingerprints. See
+/// ops/design/fingerprints.md.
+package struct Fingerprints: Sendable {
+    /// What a fingerprint stands for.
+    package enum Match: Sendable {
+        case file(LocatedItem, in: BucketName)
+        case upload(LocatedUpload, in: BucketName)
+    }
+
+    /// What a lookup is for, which decides between several matches.
+    package enum Purpose: Sendable {
+        /// The user's own file comes first, then their upload, then another user's file.
+        case metadata
+        /// A verified file comes first.
+        case content
+        /// An unfinished upload comes first.
+        case chunks
+    }
+
+    private let drives: DriveAccess
+    private let subject: Subject
+
+    package init(_ drives: DriveAccess, for subject: Subject) {
+        self.drives = drives
+        self.subject = subject
+    }
+
+    // MARK: Looking up
+
+    /// Returns the best match in the user's drive, their teams' drives and their shares.
+    ///
+    /// - Throws: An `AccessError` if there is no match, and some drive couldn't be searched.
+    package func find(
+        _ sha256: [UInt8], for purpose: Purpose, deadline: Instant
+    ) async throws -> Match? {
+        guard try await self.drives.objects.metadata.hasReached(.secondRelease, deadline: deadline)
+        else { return nil }
+        let home = self.subject.scope?.item?.drive ?? self.subject.user.drive
+        var found = try await self.matches(sha256, in: home, deadline: deadline)
+        if self.subject.scope?.item == nil, !found.contains(where: { self.rank($0, purpose) == 0 })
+        {
+            let others = try await self.otherDrives(deadline: deadline)
+            let results = await others.concurrentResults(limit: DriveAccess.maxCalls) { drive in
+                try await self.matches(sha256, in: drive, deadline: deadline)
+            }
+            for case .success(let matches) in results { found += matches }
+            for case .failure(let error) in results where found.isEmpty { throw error }
+        }
+        return found.min { self.rank($0, purpose) < self.rank($1, purpose) }
+    }
+
+    private func otherDrives(deadline: Instant) async throws -> [BucketName] {
+        let user = UserDrives(of: self.subject, self.drives, deadline: deadline)
+        var names = try await user.teamDrives()
+        names += try await user.shares().map(\.notice.item.drive)
+        var seen: Set<BucketName> = [self.subject.user.drive]
+        return names.filter { seen.insert($0).inserted }
+    }
+
+    private func matches(
+        _ sha256: [UInt8], in drive: BucketName, deadline: Instant
+    ) async throws -> [Match] {
+        let query = FingerprintQuery(sha256, in: drive, for: self.subject)
+        let found = try await self.drives.objects.metadata.query(query, deadline: deadline).found
+        var matches: [Match] = []
+        if let file = found?.verified { matches.append(.file(file, in: drive)) }
+        if let file = found?.unverified { matches.append(.file(file, in: drive)) }
+        if let upload = found?.upload { matches.append(.upload(upload, in: drive)) }
+        return matches
+    }
+
+    /// Returns 0 for the best kind of match.
+    private func rank(_ match: Match, _ purpose: Purpose) -> Int {
+        guard case .file(let file, _) = match else { return purpose == .chunks ? 0 : 2 }
+        let isOwn = file.item.author == self.subject.user
+        switch purpose {
+        case .metadata: return isOwn ? 0 : 3
+        case .content: return file.item.file?.fingerprintStatus == .verified ? 0 : 1
+        case .chunks: return isOwn ? 1 : 3
+        }
+    }
+
+    // MARK: Verifying
+
+    /// Continues to hash a file with an unverified fingerprint, and commits how far it got. It
+    /// makes some progress even if `end` has passed.
+    ///
+    /// - Returns: Whether nothing is left to read.
+    package func verify(
+        _ item: DriveItem, until end: Instant, on loop: any EventLoop
+    ) async throws -> Bool {
+        let drive = self.drives.drive(item.drive, for: self.subject)
+        let found = try await drive.find(ItemPath(from: item.number), withBytes: true)
+        guard found.located.isPresent, let file = found.item.file, let object = found.object,
+            file.fingerprintStatus == .unverified
+        else { return true }
+        var digest = ResumableSHA256()
+        if let saved = file.hashProgress {
+            digest = ResumableSHA256(state: saved.state, offset: saved.offset)
+        }
+        let start = digest.offset
+        let reader = try await drive.read(object, on: loop)
+        reader.mayStore = false
+        reader.restrict(to: start..<file.head.size)
+        while loop.now < end || digest.offset == start, let bytes = try await reader.next() {
+            let before = digest
+            digest = await self.drives.environment.blocking(.compute) { () -> ResumableSHA256 in
+                var after = before
+                after.update(bytes)
+                return after
+            }
+        }
+        let isDone = reader.remainingBytes == 0
+        let progress = HashProgress(
+            of: file.head.manifest, offset: isDone ? file.head.size : digest.offset,
+            state: isDone ? digest.finish() : digest.state)
+        _ = try await drive.submit(RecordFileHash(progress, of: item))
+        return isDone
+    }
+
+    // MARK: The chunks of an unfinished upload
+
+    /// Stores the hashes by which the client has named the chunks, if the upload has a fingerprint.
+    package func recordChunkIDs(
+        _ hashes: [[UInt8]]?, of upload: FileUpload, _ name: UploadName
+    ) async throws {
+        guard let hashes, upload.plan.details.fingerprint != nil else { return }
+        let batches = hashes.batches(of: ChunkIDs.chunksPerPage)
+        for (page, batch) in zip(ChunkIDs.pages(of: upload), batches) {
+            let record = RecordChunkIDs(ChunkIDs(Array(batch.joined())), page: page, of: name)
+            _ = try await self.drives.submit(record, deadline: self.drives.objects.callDeadline)
+        }
+    }
+
+    /// Returns the hashes of the stored chunks, and the declared ones of the others, by their
+    /// numbers from 1. Returns `nil` if the upload has ended.
+    package func chunkIDs(
+        of upload: FileUpload, _ name: UploadName, deadline: Instant
+    ) async throws -> [Int: [UInt8]]? {
+        var ids: [Int: [UInt8]] = [:]
+        for page in ChunkIDs.pages(of: upload) {
+            let query = ChunkIDsQuery(page: page, of: name)
+            let hashes = try await self.drives.query(query, deadline: deadline).hashes
+            let first = Int(page) * ChunkIDs.chunksPerPage + 1
+            for (number, id) in zip(first..., hashes.batches(of: SHA256.sizeBytes)) {
+                ids[number] = id
+            }
+        }
+        let stored = try await FileUploads(self.drives).hashes(of: name, deadline: deadline)
+        return stored?.merging(ids) { computed, _ in computed }
+    }
+}

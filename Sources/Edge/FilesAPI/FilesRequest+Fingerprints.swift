@@ -1,0 +1,99 @@
+import Catalog
+import DriveAccess
+import Gateway
+import HTTPSyntax
+import IORuntime
+import ObjectAccess
+import Primitives
+
+extension FilesRequest {
+    /// How long a download reads an unverified file itself before it tells the client to retry.
+    private static let verificationTimeout: Duration = .seconds(5)
+
+    var fingerprints: Fingerprints {
+        get throws { Fingerprints(self.drives, for: try self.subject) }
+    }
+
+    /// Parses a fingerprint. No ID or drive name looks like one.
+    static func fingerprint(_ text: String) -> [UInt8]? {
+        text.utf8.count == 64 ? Hex.decode(text) : nil
+    }
+
+    /// Returns the member `fingerprint` of a request that starts an upload.
+    func declaredFingerprint(in document: JSONBody) async throws -> DeclaredFingerprint? {
+        guard let text = try document.text("fingerprint") else { return nil }
+        guard let sha256 = Self.fingerprint(text) else {
+            throw Refusal.invalid(
+                "fingerprint", "fingerprint must be the SHA-256 of the whole file, in hexadecimal")
+        }
+        try await self.drives.objects.metadata.require(.secondRelease, deadline: self.deadline)
+        return DeclaredFingerprint(sha256, by: try self.user)
+    }
+
+    /// Resolves a fingerprint that the path has in place of an ID, for `file` and `version`.
+    ///
+    /// - Throws: 404 if nothing has it. For content, also the errors of `verifiedFile`.
+    mutating func resolveFingerprint(for purpose: Fingerprints.Purpose) async throws {
+        guard self.signedIn != nil, let sha256 = self.captures.first.flatMap(Self.fingerprint)
+        else { return }
+        if purpose == .content {
+            let (file, version) = try await self.verifiedFile(sha256)
+            self.captures[0] = file.start.fileID
+            self.matchedVersion = version
+            return
+        }
+        switch try await self.match(sha256, for: purpose) {
+        case .file(let file, let drive):
+            self.captures[0] = DriveItem(file.item.number, in: drive).fileID
+        case .upload(let found, let drive):
+            self.captures[0] = DriveItem(found.upload.item, in: drive).fileID
+            self.matchedUpload = found
+        }
+    }
+
+    /// Returns the file and version that a list's entry names by `id` and `version_id`.
+    func content(namedBy entry: JSONBody) async throws -> (FileReference, VersionID?) {
+        guard let sha256 = Self.fingerprint(try entry.requiredText("id")) else {
+            return (try entry.file("id"), try entry.text("version_id").map(VersionOperations.id))
+        }
+        return try await self.verifiedFile(sha256)
+    }
+
+    /// Returns a version that has this SHA-256. A program may ask right after its upload, so an
+    /// unverified file doesn't wait for background work.
+    ///
+    /// - Throws: 409 if the file is still being uploaded, or takes too long to read.
+    private func verifiedFile(_ sha256: [UInt8]) async throws -> (FileReference, VersionID?) {
+        let (loop, end) = (self.exchange.loop, self.began + Self.verificationTimeout)
+        while true {
+            guard case .file(let found, let drive) = try await self.match(sha256, for: .content)
+            else { throw Refusal.stillUploading }
+            let file = FileReference(drive, ItemPath(from: found.item.number))
+            if let head = found.item.file?.head, head.sha256 == sha256 {
+                return (file, head.version)
+            }
+            guard loop.now < end else {
+                let readBytes = found.item.file?.hashProgress?.offset ?? 0
+                var refusal = Refusal(
+                    .conflict, code: "fingerprint-unverified",
+                    "Verifying the fingerprint (\(readBytes) of \(found.item.bytes) bytes). "
+                        + "Try again, or download the file now by its ID, \(file.start.fileID)")
+                refusal.retryAfterSeconds = 5
+                throw refusal
+            }
+            _ = try await self.fingerprints.verify(file.start, until: end, on: loop)
+        }
+    }
+
+    private func match(
+        _ sha256: [UInt8], for purpose: Fingerprints.Purpose
+    ) async throws -> Fingerprints.Match {
+        let match = try await self.fingerprints.find(sha256, for: purpose, deadline: self.deadline)
+        guard let match else {
+            var refusal = Refusal(of: DriveRefusal.noSuchItem)
+            refusal.message = "No file or upload has this fingerprint"
+            throw refusal
+        }
+        return match
+    }
+}

@@ -1,0 +1,33 @@
+"""Files and uploads are found by the SHA-256 of their content."""
+
+import hashlib
+import os
+import urllib.request
+
+
+def sha256(content):
+    return hashlib.sha256(content).hexdigest()
+
+
+def transfer(method, url, body=None):
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    with opener.open(urllib.request.Request(url, body, method=method), timeout=30) as response:
+        return response.read()
+
+
+def test_a_file_is_resumed_and_at_once_downloaded_by_its_fingerprint(user):
+    chunks = [os.urandom(5_000_000), os.urandom(1_001)]
+    fingerprint = sha256(b"".join(chunks))
+    plan = {"name": "film", "size": 5_001_001, "fingerprint": fingerprint,
+            "chunks": [{"id": sha256(chunk), "size": len(chunk)} for chunk in chunks]}
+    user.send("GET", f"/files/{fingerprint}", status=404)
+    transfer("PUT", user.send("POST", "/files/presigned-url", plan, status=201)["chunks"][1]["url"], chunks[1])
+
+    found = user.send("GET", f"/files/{fingerprint}")
+    assert (found["status"], found["fingerprint_status"]) == ("uploading", "unverified")
+    assert [(chunk["id"], chunk["status"]) for chunk in found["chunks"]] == [
+        (sha256(chunks[0]), "not-uploaded"), (sha256(chunks[1]), "uploaded")]
+    transfer("PUT", user.send("POST", "/files/presigned-url", plan, status=201)["chunks"][0]["url"], chunks[0])
+
+    download = user.send("GET", f"/files/{fingerprint}/presigned-url")
+    assert sha256(transfer("GET", download["download_url"])) == download["metadata"]["sha256"] == fingerprint
