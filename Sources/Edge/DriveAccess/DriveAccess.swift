@@ -342,6 +342,7 @@ extension NewFile {
     ) {
         var details = details
         details.contentHash = body.contentHash
+        details.chunkListHash = nil
         self.init(
             size: body.sizeBytes, etag: body.etag, sha256: body.sha256, checksums: body.checksums,
             attributes: attributes, details: details)

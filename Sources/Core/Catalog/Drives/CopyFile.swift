@@ -33,6 +33,7 @@ import Wire
         let head = file.head.copied(as: entry.version, at: entry.now, self.attributes)
         var details = self.details ?? file.details
         details.contentHash = file.details.contentHash
+        details.chunkListHash = file.details.chunkListHash
         // A private file stays so when a version from before that is restored.
         if self.details == nil, details.isOwnerOnly == false { details.isOwnerOnly = nil }
         details.fingerprint = file.details.fingerprint

@@ -251,6 +251,9 @@ extension UInt64 {
     public var createdSeconds: Int64?
     /// See `StoredFile.fingerprintStatus`. It needs `ClusterVersion.secondRelease`.
     public var fingerprint: DeclaredFingerprint?
+    /// The SHA-256 of the SHA-256s of the chunks that the file was uploaded in, as edges computed
+    /// them. It needs `ClusterVersion.secondRelease`.
+    @Limit(32...32) public var chunkListHash: [UInt8]?
 
     public static let maxSenderBytes = 100
 

@@ -24,6 +24,8 @@ import Wire
     /// the one that the upload replaces.
     public var shared: SharedBytes?
     public var blocks = SpanningBlocks()
+    /// See `FileDetails.chunkListHash`.
+    @Limit(32...32) public var chunkListHash: [UInt8]?
 
     /// See `FileVersion.sharedBytes`.
     @Wire public struct SharedBytes: WireMessage, Equatable {
@@ -65,6 +67,7 @@ import Wire
         try entry.uploads.assemble(self.parts, self.blocks, of: name)
         var details = upload.plan.details
         details.contentHash = self.contentHash
+        details.chunkListHash = self.chunkListHash
         let file = StoredFile(
             head: ObjectHead(
                 version: entry.version, manifest: self.id.manifest, isInline: false,

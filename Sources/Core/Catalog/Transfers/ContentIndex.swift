@@ -1,9 +1,12 @@
 import OrderedStorage
 import Primitives
 
-/// A drive's index of its large files by content hash. An upload of such content needs no bytes.
+/// A drive's index of its large files by content hash and by `FileDetails.chunkListHash`. An upload
+/// of such content needs no bytes. Both hash a list of the hashes of consecutive pieces, so equal
+/// values mean equal content, whichever kind they are.
 enum ContentIndex {
-    /// Smaller files are sent quickly enough, and are most of a drive's files.
+    /// Smaller files are sent quickly enough, and are most of a drive's files. They are indexed
+    /// only if they were uploaded in chunks.
     static let minFileBytes: UInt64 = 1 << 20
     /// The maximum number of files that one lookup examines.
     private static let maxCandidates = 128
@@ -11,13 +14,21 @@ enum ContentIndex {
     /// use it up with deleted copies, and detect a hidden copy by the lookup that it makes fail.
     private static let maxVisibleCandidates = 16
 
-    /// Returns the item's index key, if it has one.
+    /// Returns the item's index keys.
     static func keys(of item: Item, in drive: BucketName) -> [RowKey<Void>] {
-        guard item.bytes >= Self.minFileBytes, let hash = item.file?.details.contentHash else {
-            return []
+        guard let file = item.file,
+            item.bytes >= Self.minFileBytes || file.details.chunkListHash != nil
+        else { return [] }
+        let position = file.head.version.position
+        return Self.hashes(of: file).map {
+            Tables.filesByContent[drive, $0, (position, item.number)]
         }
-        let position = item.file?.head.version.position ?? 0
-        return [Tables.filesByContent[drive, hash, (position, item.number)]]
+    }
+
+    private static func hashes(of file: StoredFile) -> [[UInt8]] {
+        let (content, chunks) = (file.details.contentHash, file.details.chunkListHash)
+        let hashes: [[UInt8]?] = content == chunks ? [content] : [content, chunks]
+        return hashes.compactMap { $0 }
     }
 
     /// Returns a file with this content that isn't deleted and that the subject may read. Files
@@ -25,7 +36,6 @@ enum ContentIndex {
     static func file(
         withHash hash: [UInt8], sizeBytes: UInt64, for subject: Subject, in tree: DriveTree
     ) throws(StoreError) -> StoredFile? {
-        guard sizeBytes >= Self.minFileBytes else { return nil }
         // The file may be a damaged one, which this upload is meant to replace.
         guard try tree.entry.repairLedger().count.chunksWithoutCopy == 0 else { return nil }
         let cursor = tree.entry.view.scan(Tables.filesByContent.prefix(tree.name, hash))
@@ -38,7 +48,7 @@ enum ContentIndex {
             let found = try tree.view.find(ItemPath(from: number))
             guard try tree.view.access(of: subject, to: found.items) != nil else { continue }
             visibleCount += 1
-            if found.isPresent, let file = found.item?.file, file.details.contentHash == hash,
+            if found.isPresent, let file = found.item?.file, Self.hashes(of: file).contains(hash),
                 file.head.size == sizeBytes
             {
                 return file

@@ -16,6 +16,7 @@ import Wire
     /// Parts of `upload`, all of whose chunks are marked as shared.
     @Label("_") @Limit(Self.maxChunks) public let parts: [PutPart]
     @Label("of") public let upload: UploadName
+    /// A version of a file, or another unfinished upload of the user with its ID as the version.
     @Label("from") public let base: FileUpload.Base
     @Label("by") @Convertible public let subject: Subject
 
@@ -42,8 +43,7 @@ import Wire
         let entry = tree.entry
         guard let upload = try entry.view.fileUpload(self.upload), upload.user == self.subject.user
         else { throw DriveRefusal.noSuchUpload }
-        let base = try tree.view.require(ItemPath(from: self.base.item), for: self.subject)
-        _ = try tree.view.requireFile(of: base, version: self.base.version)
+        try self.requireBase(in: tree)
         for part in self.parts
         where !upload.received.contains(part.number)
             && part.size == upload.plan.size(of: part.number)
@@ -51,5 +51,21 @@ import Wire
             _ = try part.apply(to: entry)
         }
         return .fileUploadOpened(try entry.view.fileUpload(self.upload) ?? upload)
+    }
+
+    /// Throws unless the subject may read the base.
+    private func requireBase(in tree: DriveTree) throws {
+        let name = UploadName(bucket: self.drive, id: UploadID(self.base.version))
+        if let other = try tree.entry.view.fileUpload(name), other.finished == nil {
+            // The senders of a file request upload in the name of its creator.
+            guard other.user == self.subject.user, other.plan.details.sender == nil else {
+                throw DriveRefusal.noSuchItem
+            }
+            let target = ItemPath(from: other.isNewItem ? other.folder : other.item)
+            _ = try tree.view.require(target, for: self.subject, as: .editor)
+        } else {
+            let base = try tree.view.require(ItemPath(from: self.base.item), for: self.subject)
+            _ = try tree.view.requireFile(of: base, version: self.base.version)
+        }
     }
 }

@@ -168,9 +168,11 @@ import Wire
     /// Attributes and details are the upload's own.
     private func finishIfKnown(_ upload: inout FileUpload, in tree: DriveTree) throws {
         let (entry, size) = (tree.entry, self.plan.sizeBytes)
-        guard let hash = self.plan.details.contentHash,
+        let declared = self.plan.details.contentHash
+        guard let hash = declared ?? (self.plan.namesChunks ? self.plan.fingerprint : nil),
             let known = try ContentIndex.file(
-                withHash: hash, sizeBytes: size, for: self.subject, in: tree)
+                withHash: hash, sizeBytes: size, for: self.subject, in: tree),
+            declared == nil || declared == known.details.contentHash
         else { return }
         let place = try upload.place(at: nil, for: self.subject, in: tree)
         let sharedBytes = place.item?.file?.head.manifest == known.head.manifest ? size : 0
@@ -182,8 +184,11 @@ import Wire
         }
         try entry.manifests.retain(known.head.manifest, in: self.drive)
         let head = known.head.copied(as: entry.version, at: entry.now, self.plan.attributes)
+        var details = self.plan.details
+        details.contentHash = known.details.contentHash
+        details.chunkListHash = known.details.chunkListHash
         _ = try entry.uploads.finish(
-            &upload, as: StoredFile(head: head, details: self.plan.details), at: place, in: tree,
+            &upload, as: StoredFile(head: head, details: details), at: place, in: tree,
             by: self.subject, sharedBytes: sharedBytes)
     }
 

@@ -227,6 +227,7 @@ extension DriveAccess {
         if case .at = file.precondition { return .failure(DriveRefusal.changed) }
         var details = file.details
         details.contentHash = contentHash
+        details.chunkListHash = nil
         do {
             let located = try await self.find(
                 file.path, in: drive, for: subject, deadline: deadline

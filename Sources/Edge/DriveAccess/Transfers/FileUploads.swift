@@ -11,6 +11,8 @@ import Primitives
 package struct FileUploads: Sendable {
     /// The maximum size of a file, and of a chunk.
     package static let maxBytes: UInt64 = 40 << 40
+    /// The smallest chunk size. Smaller files are sent sooner than their chunks are found.
+    package static let minChunkBytes: UInt64 = 256 << 10
 
     let drives: DriveAccess
 
@@ -287,6 +289,7 @@ package struct FileUploads: Sendable {
         let hashes = try await parts.hashes(from: self.drives, on: loop)
         var details = target.details
         details.contentHash = hashes.content
+        details.chunkListHash = try await parts.chunkListHash(unless: hashes.content, self.drives)
         let hasCRC = checksums.contains { $0.algorithm == .crc32 }
         let file = NewFile(
             size: table.sizeBytes, etag: .combining(parts.kept),
@@ -350,7 +353,10 @@ package struct FileUploads: Sendable {
             contentHash: hashes.content, checksums: parts.checksums, to: path, in: name.bucket,
             by: subject)
         complete.blocks = hashes.spanning
-        if !parts.kept.isEmpty, upload.base?.item == upload.item {
+        // A small file is indexed only if it has this hash, so naming chunks always records it.
+        complete.chunkListHash = try await parts.chunkListHash(
+            unless: upload.plan.namesChunks ? nil : hashes.content, self.drives)
+        if !parts.kept.isEmpty, upload.baseItem == upload.item {
             let blocks = FileBlocks(try await parts.read(from: self.drives.objects, on: loop))
             complete.shared = try await UploadBase(
                 of: upload, name, for: subject, self.drives, on: loop

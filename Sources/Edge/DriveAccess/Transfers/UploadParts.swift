@@ -56,6 +56,19 @@ package struct UploadParts {
         return hashes ?? (nil, SpanningBlocks())
     }
 
+    /// Returns the `FileDetails.chunkListHash` to record, or `nil` if the file is small, a part
+    /// wasn't hashed, the result equals `known`, or the cluster can't store it yet.
+    func chunkListHash(unless known: [UInt8]?, _ drives: DriveAccess) async throws -> [UInt8]? {
+        let hashes: [[UInt8]] = self.kept.compactMap(\.sha256)
+        let hash = SHA256.hash(hashes.flatMap { $0 })
+        guard hashes.count == self.kept.count, hash != known,
+            try self.table().sizeBytes >= FileUploads.minChunkBytes,
+            try await drives.objects.metadata.hasReached(
+                .secondRelease, deadline: drives.objects.callDeadline)
+        else { return nil }
+        return hash
+    }
+
     /// Opens the concatenated parts.
     package func read(from objects: ObjectAccess, on loop: any EventLoop) async throws
         -> ObjectReader

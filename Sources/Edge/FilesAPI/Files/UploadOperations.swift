@@ -30,25 +30,13 @@ enum UploadOperations {
         let (target, subject) = (wanted.target, try request.subject)
         try await request.checkRestoreGeneration(wanted.restoreGeneration, of: target.drive)
         let (uploads, loop) = (request.uploads, request.exchange.loop)
-        var upload = try await request.perform(as: .editor, on: target) {
+        let (upload, file) = try await request.perform(as: .editor, on: target) {
             try await uploads.open(
-                wanted.plan, to: target.path, in: target.drive, by: subject,
-                createsParents: wanted.createsParents, base: wanted.base,
-                deadline: request.deadline)
+                wanted.plan, chunkHashes: wanted.chunkHashes, blockHashes: wanted.blockHashes,
+                to: target.path, in: target.drive, by: subject,
+                createsParents: wanted.createsParents, base: wanted.base, on: loop)
         }
         let name = UploadName(bucket: target.drive, id: upload.id)
-        if !upload.isComplete, let blocks = wanted.blockHashes,
-            let base = try await UploadBase(
-                of: upload, name, for: subject, request.drives, on: loop)
-        {
-            upload = try await base.keepBlocks(blocks)
-        }
-        var file: LocatedItem?
-        if upload.isComplete, wanted.plan.details.contentHash != nil {
-            file = try await uploads.complete(
-                upload, name, by: subject, on: loop, deadline: request.deadline)
-            upload = try await self.upload(name, request)
-        }
         try await request.fingerprints.recordChunkIDs(wanted.chunkHashes, of: upload, name)
         var progress = self.progress(of: upload, name, file: file)
         if wanted.includesURLs {

@@ -52,16 +52,20 @@ struct UploadRequest {
         let size = try UploadOperations.size(document, field: "size")
         let chunkBytes =
             try document.number("chunk_size") ?? FileUploads.chunkBytes(for: size)
-        guard (256 << 10...FileUploads.maxBytes).contains(chunkBytes) else {
+        guard (FileUploads.minChunkBytes...FileUploads.maxBytes).contains(chunkBytes) else {
             throw Refusal.invalid(
                 "chunk_size", "chunk_size must be from 256 KiB to \(FileUploads.maxBytes) bytes")
         }
+        // Verifying a content hash means reading every block that spans chunks.
+        let hasContentHash = document.has("content_hash") || document.has("blocks")
         guard
-            chunkBytes.isMultiple(of: CatalogLimits.blockBytes)
+            !hasContentHash || chunkBytes.isMultiple(of: CatalogLimits.blockBytes)
                 || size <= UInt64(SpanningBlocks.maxCount) * CatalogLimits.blockBytes
         else {
             throw Refusal.invalid(
-                "chunk_size", "For a file over 4 GiB, chunk_size must be a multiple of 4 MiB")
+                "chunk_size",
+                "Over 4 GiB, content_hash and blocks need a chunk_size that is a multiple of "
+                    + "4 MiB. Declare chunks or a fingerprint instead")
         }
         var plan = FileUpload.Plan(sizeBytes: size, chunkBytes: chunkBytes)
         guard plan.chunkCount <= Int(CatalogLimits.partsPerUpload) else {

@@ -29,8 +29,9 @@ enum PresignedOperations {
     ) async throws {
         let target = try self.place(path, request)
         let upload = try await request.uploads.open(
-            plan, to: target.path, in: target.drive, by: request.subject, createsParents: true,
-            deadline: request.deadline)
+            plan, chunkHashes: hashes, to: target.path, in: target.drive, by: request.subject,
+            createsParents: true, on: request.exchange.loop
+        ).upload
         let name = UploadName(bucket: target.drive, id: upload.id)
         try await request.fingerprints.recordChunkIDs(hashes, of: upload, name)
         // A client that has cut an empty file into no chunks will send none.

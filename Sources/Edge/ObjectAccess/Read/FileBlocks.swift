@@ -68,6 +68,18 @@ package final class FileBlocks {
         }
     }
 
+    /// Calls `visit` with each of the first `maxBlocks` chunks.
+    package func forEachChunk(_ visit: (ChunkReference) -> Void) async throws {
+        var position: UInt64 = 0
+        for _ in 0..<Self.maxBlocks {
+            guard position < self.reader.head.size,
+                let found = try await self.location(at: position)
+            else { return }
+            visit(found.chunk)
+            position = found.chunkStart + UInt64(found.chunk.plainLength)
+        }
+    }
+
     /// Returns the recorded SHA-256s among the first `maxBlocks` blocks. The last block is read if
     /// it has none, since it may end in the chunk that has its predecessor's digest.
     package func recordedHashes() async throws -> [[UInt8]] {
