@@ -146,8 +146,6 @@ package final class DriveAccess: Sendable {
         package var declared = DeclaredBody()
         package var attributes = ObjectAttributes()
         package var details = FileDetails()
-        /// See `PutOptions.declaredChunks`.
-        var declaredChunks: [DeclaredChunk] = []
         var missingFolders = MissingFolders.refused
         package var createsParents: Bool {
             get { self.missingFolders != .refused }
@@ -249,7 +247,7 @@ package final class DriveAccess: Sendable {
         let bodies = self.objects.bodies
         let sender = LiveSubject(upload.subject, self)
         let destination = BodyDestination(
-            key: OpenFileUpload.key, bucket: bucket, chunks: upload.declaredChunks,
+            key: OpenFileUpload.key, bucket: bucket,
             quotaBytes: try await self.quotaBytes(for: upload, deadline: deadline))
         let body = try await bodies.write(
             source, upload.declared, for: destination, on: loop, deadline: deadline)

@@ -107,7 +107,6 @@ package struct DriveObjects: ObjectStore {
             var upload = DriveAccess.Upload(
                 to: try key.newFilePath(), in: bucket, by: drive.subject)
             upload.declared = options.declared
-            upload.declaredChunks = options.declaredChunks
             upload.attributes = options.attributes
             upload.details.read(options.attributes.metadata)
             upload.missingFolders = .implicit
@@ -202,7 +201,7 @@ package struct DriveObjects: ObjectStore {
             }
             return try await self.objects.putPart(
                 number, of: id, of: object.key, in: drive.name, source, declared: options.declared,
-                chunks: options.declaredChunks, freeBytes: usage?.freeBytes, creditBytes: credit,
+                freeBytes: usage?.freeBytes, creditBytes: credit,
                 on: loop, deadline: deadline)
         }
     }

@@ -155,8 +155,7 @@ extension Refusal {
         case .preconditionFailed: self.init(.preconditionFailed)
         case .forbidden: self.init(.forbidden)
         case .bodyMismatch(.sha256): self.init(.wrongSignedDigest)
-        case .bodyMismatch(.md5), .bodyMismatch(.crc32), .bodyMismatch(.crc32c),
-            .bodyMismatch(.chunk):
+        case .bodyMismatch(.md5), .bodyMismatch(.crc32), .bodyMismatch(.crc32c):
             self.init(.wrongDigest)
         case .bodyIncomplete: self.init(.incompleteBody)
         case .bodyTooLarge(let limitBytes):

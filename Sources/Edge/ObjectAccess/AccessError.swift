@@ -65,8 +65,6 @@ package enum DeclaredDigest: String, Equatable, Sendable {
     case md5 = "MD5"
     case crc32 = "CRC-32"
     case crc32c = "CRC-32C"
-    /// The SHA-256 of one of the declared chunks.
-    case chunk = "chunk hashes"
 }
 
 /// An error from receiving a request body.

@@ -1,17 +1,10 @@
 import Catalog
 import Cryptography
-import ObjectAccess
 import Primitives
 import SimulatedRuntime
 
 /// Generates object bodies from unique numbers, so that any read identifies the write that it saw.
-///
-/// After its first piece, a body with an even number consists of pieces from a small pool. Such
-/// bodies share chunks if their puts declare the pieces.
 final class ObjectBodies {
-    private static let pieceBytes = 64 << 10
-    private static let poolCount: UInt64 = 16
-
     private var sizes: [UInt64: Int] = [:]
     /// The bodies' numbers by their MD5 in hexadecimal, which is the ETag of a single put.
     private var values: [String: UInt64] = [:]
@@ -24,16 +17,6 @@ final class ObjectBodies {
         self.values[Hex.encode(MD5.hash(body))] = value
         return (value, body)
     }
-
-    /// Returns the chunks that a put declares for deduplication: none, unless the body is pooled.
-    static func declaredChunks(of body: [UInt8], value: UInt64) -> [DeclaredChunk] {
-        guard Self.isPooled(value) else { return [] }
-        return body.batches(of: Self.pieceBytes).compactMap { piece in
-            DeclaredChunk(sizeBytes: piece.count, sha256: SHA256.hash(piece))
-        }
-    }
-
-    private static func isPooled(_ value: UInt64) -> Bool { value.isMultiple(of: 2) }
 
     /// Returns the ETag that identifies a multipart upload's body, which has no MD5.
     static func uploadETag(of value: UInt64) -> ObjectETag {
@@ -74,10 +57,6 @@ final class ObjectBodies {
                     for (place, byte) in part.enumerated() { buffer[offset + place] = byte }
                 }
                 offset += 8
-                if offset.isMultiple(of: Self.pieceBytes), Self.isPooled(value) {
-                    let piece = StableHash.mix(value << 32 | UInt64(offset)) % Self.poolCount
-                    generator = SeededGenerator(seed: ~piece)
-                }
                 word = generator.next()
             }
             count = sizeBytes

@@ -102,6 +102,9 @@ package final class ObjectWorkload: SimulatedWorkload, @unchecked Sendable {
                 let key = generator.pick(Array(self.keys.dropLast()))
             else { continue }
             switch generator.below(100) {
+            case ..<4:
+                _ = self.intermediateResult(
+                    key, await self.client.shareChunks(of: key, through: machine))
             case ..<20: _ = await self.get(key, through: machine)
             case ..<25: await self.getRange(key, through: machine, &generator)
             case ..<40: _ = await self.s3Get(key, through: machine)
@@ -151,10 +154,9 @@ package final class ObjectWorkload: SimulatedWorkload, @unchecked Sendable {
     ) async {
         guard let precondition = self.precondition(condition) else { return }
         let (value, body) = self.bodies.make(sizeBytes: Self.size(&generator))
-        let chunks = ObjectBodies.declaredChunks(of: body, value: value)
         let action = ObjectOperation.Action.put(value, condition)
         let call = self.history.mark()
-        switch await self.client.put(key, body, precondition, declaring: chunks, through: machine) {
+        switch await self.client.put(key, body, precondition, through: machine) {
         case .success(let stored):
             self.stored(value, at: key, stored.etag, stored.version)
             self.note(key, action, .done, call: call)

@@ -48,12 +48,11 @@ import Telemetry
 
     package func put(
         _ key: ObjectKey, _ body: [UInt8], _ precondition: ObjectPrecondition = .none,
-        declaring chunks: [DeclaredChunk] = [], through machine: SimulatedNode
+        through machine: SimulatedNode
     ) async -> Reply<StoredObject> {
         await self.withAccess(on: machine) { access, loop, deadline in
             var options = PutOptions()
             options.precondition = precondition
-            options.declaredChunks = chunks
             options.declared.sizeBytes = UInt64(body.count)
             return try await access.put(
                 key, in: self.bucket, BytesSource(body), options, on: loop, deadline: deadline)
@@ -106,6 +105,28 @@ import Telemetry
     package func delete(_ key: ObjectKey, through machine: SimulatedNode) async -> Reply<Bool> {
         await self.withAccess(on: machine) { access, _, deadline in
             try await access.delete(key, in: self.bucket, deadline: deadline)
+            return true
+        }
+    }
+
+    /// References an object's chunks from an upload, as an edge does for reused chunks, and aborts
+    /// the upload. The object must not be affected.
+    func shareChunks(of key: ObjectKey, through machine: SimulatedNode) async -> Reply<Bool> {
+        await self.withAccess(on: machine) { access, _, deadline in
+            let query = ObjectQuery(key, in: self.bucket, withManifest: true)
+            guard
+                case .found(let object) = try await access.metadata.query(query, deadline: deadline),
+                case .chunks(let chunks)? = object.manifest
+            else { return false }
+            let id = try await access.openUpload(
+                of: key, in: self.bucket, attributes: ObjectAttributes(), deadline: deadline)
+            let upload = UploadName(bucket: self.bucket, id: id)
+            let content = ObjectContent(sharing: chunks, sealedFor: object.head.sealedFor)
+            let part = PutPart(
+                upload: upload, number: .min, size: object.head.size, etag: object.head.etag,
+                source: .content(content))
+            _ = try await access.metadata.submit(part, deadline: deadline)
+            _ = try await access.metadata.submit(AbortUpload(upload: upload), deadline: deadline)
             return true
         }
     }

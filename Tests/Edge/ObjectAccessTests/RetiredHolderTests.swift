@@ -100,3 +100,27 @@ import Testing
         }
     }
 }
+
+/// An in-memory body that runs a closure partway through.
+final class InterruptedSource: BodySource {
+    private let source: BytesSource
+    private var position = 0
+    private let place: Int
+    private var interrupt: (() async throws -> Void)?
+
+    init(_ bytes: [UInt8], at place: Int, _ interrupt: @escaping () async throws -> Void) {
+        self.source = BytesSource(bytes)
+        self.place = place
+        self.interrupt = interrupt
+    }
+
+    func next(upTo limit: Int) async throws -> [UInt8] {
+        let bytes = try await self.source.next(upTo: limit)
+        self.position += bytes.count
+        if self.position >= self.place, let interrupt = self.interrupt {
+            self.interrupt = nil
+            do { try await interrupt() } catch { throw BodyError.connection("\(error)") }
+        }
+        return bytes
+    }
+}

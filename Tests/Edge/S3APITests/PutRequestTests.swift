@@ -8,25 +8,6 @@ import Signing
 import Testing
 
 @Suite struct PutRequestTests {
-    @Test(arguments: [
-        ("5=\(hash), 16777216=\(hash)", [5, 16_777_216]), ("1=\(hash)", [1]), ("0=\(hash)", nil),
-        ("16777217=\(hash)", nil), ("5=00", nil), ("5", nil), ("=", nil), ("5=\(hash),", nil),
-        ("-5=\(hash)", nil),
-    ])
-    func `declared chunks are sizes and hashes in the order of the body`(
-        value: String, sizes: [Int]?
-    ) throws {
-        let head = try #require(
-            parsedHead("PUT", "/photos/a", [("x-holdfast-chunk-sha256", value)]))
-        var chunks: [DeclaredChunk]?
-        do { chunks = try PutRequest.declaredChunks(head.headers) } catch {
-            #expect(S3Refusal(of: error).code == "InvalidArgument")
-        }
-        #expect(chunks?.map(\.sizeBytes) == sizes)
-    }
-
-    private static let hash = String(repeating: "a5", count: 32)
-
     private static func read(
         _ headers: [(String, String)], _ payload: SigV4Payload = .unsigned
     ) throws -> PutRequest {

@@ -3,6 +3,8 @@ import Primitives
 import Wire
 
 /// Looks up a bucket's chunks by fingerprint. Only referenced chunks are found.
+///
+/// Only edges of release 0.1.0 send it.
 @Wire public struct DeduplicatedChunksQuery: Query {
     public static let rules = QueryRules(tag: 20, mayAnswerFromMemory: true)
 

@@ -26,7 +26,7 @@ public struct ChunkFingerprint: Hashable, Comparable, Sendable {
         public let fingerprint: ChunkFingerprint
     }
 
-    /// The chunks to index, in ascending order of position.
+    /// The chunks to index, in ascending order of position. Only edges of release 0.1.0 send any.
     @Limit(CatalogLimits.chunksPerRow) public var entries: [Entry] = []
     /// The positions of reused chunks, in ascending order. If one is no longer live when the
     /// command is applied, the command is refused with `.chunkMarkedForDeletion`.

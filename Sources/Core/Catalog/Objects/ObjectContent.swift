@@ -40,3 +40,12 @@ import Wire
         }
     }
 }
+
+extension ObjectContent {
+    /// Creates content from at most `CatalogLimits.chunksPerRow` chunks that the bucket has.
+    public init(sharing chunks: [ChunkReference], sealedFor: VersionID) {
+        self.init(
+            .chunks(chunks), placedBy: .none, sealedFor: sealedFor,
+            deduplication: Deduplication(shared: chunks.indices.map { UInt16($0) }))
+    }
+}

@@ -2,7 +2,6 @@ import Catalog
 import Cryptography
 import IORuntime
 import ObjectAccess
-import Placement
 import Primitives
 
 /// Gives an upload the missing chunks that its base or the user's other unfinished uploads have, at
@@ -205,11 +204,7 @@ struct ChunkReuse {
         if self.batchChunkCount + chunks.count > KeepParts.maxChunks {
             try await self.flush(from: source)
         }
-        var deduplication = Deduplication.none
-        deduplication.shared = chunks.indices.map { UInt16($0) }
-        let content = ObjectContent(
-            .chunks(chunks), placedBy: .none, sealedFor: source.sealedFor,
-            deduplication: deduplication)
+        let content = ObjectContent(sharing: chunks, sealedFor: source.sealedFor)
         self.batch.append(
             PutPart(
                 upload: self.name, number: number, size: size, etag: etag, sha256: sha256,

@@ -17,7 +17,7 @@ struct BodyIntake {
     private let loop: any EventLoop
     /// The number of bytes received so far.
     private(set) var receivedBytes: UInt64 = 0
-    /// The maximum size of the next chunk, or 0 if the body must end here.
+    /// The maximum size of the next chunk.
     var chunkBytes: Int
 
     /// The initial capacity of a chunk, which is also the minimum size of one that ends early.

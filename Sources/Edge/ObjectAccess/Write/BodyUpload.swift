@@ -17,8 +17,6 @@ struct BodyUpload {
     private var digests: BodyDigests
     private var chunks = StoredChunks()
     private var rows: ImplicitUpload?
-    /// The client's chunk list, or `nil` if it declared none.
-    private var declaredChunks: DeclaredChunks?
 
     init(
         _ writer: BodyWriter, _ destination: BodyDestination, _ declared: DeclaredBody,
@@ -42,18 +40,14 @@ struct BodyUpload {
     mutating func run(
         _ source: any BodySource, waitingUntil deadline: Instant
     ) async throws -> (WrittenBody.Content, BodyDigests.Finished) {
-        if !self.destination.chunks.isEmpty {
-            self.declaredChunks = try await DeclaredChunks(
-                self.destination.chunks, in: self.bucket, self.writer.metadata, deadline: deadline)
-        }
         let first = try await self.nextChunk(from: source, waitingUntil: deadline)
         let isSmall = first.isLast && first.plainBytes <= self.writer.settings.inlineBytes
-        let mayBeInline = self.destination.allowsInline && self.declaredChunks == nil
+        let mayBeInline = self.destination.allowsInline
         if isSmall, mayBeInline || first.plainBytes == 0 {
             defer { self.writer.budget.release(first.ticket) }
             let bytes = first.draft.take().joined
             self.digests.update(bytes)
-            let finished = try self.finish()
+            let finished = try self.digests.finish(self.declared)
             let row =
                 mayBeInline
                 ? BodyRow.inline(self.writer.sealInline(bytes, for: self.bucket)) : .chunks([])
@@ -61,7 +55,7 @@ struct BodyUpload {
         }
         do {
             try await self.sendChunks(first, source)
-            let finished = try self.finish()
+            let finished = try self.digests.finish(self.declared)
             return (try await self.content(), finished)
         } catch {
             let inRows = self.rows?.parts.sizeBytes ?? 0
@@ -76,15 +70,8 @@ struct BodyUpload {
         from source: any BodySource, waitingUntil deadline: Instant
     ) async throws -> BodyIntake.Arrived {
         self.intake.chunkBytes =
-            self.declaredChunks?.remainingBytes
-            ?? min(self.writer.settings.chunkBytes, self.digests.bytesToEndOfBlock)
+            min(self.writer.settings.chunkBytes, self.digests.bytesToEndOfBlock)
         return try await self.intake.nextChunk(from: source, waitingUntil: deadline)
-    }
-
-    /// Returns the body's digests, or throws if it doesn't match what the client declared.
-    private mutating func finish() throws -> BodyDigests.Finished {
-        guard self.declaredChunks?.isComplete ?? true else { throw AccessError.bodyIncomplete }
-        return try self.digests.finish(self.declared)
     }
 
     // MARK: Chunks
@@ -114,26 +101,19 @@ struct BodyUpload {
                     let (writer, loop) = (self.writer, self.loop)
                     let slot = self.bucket.bucket.name.slot
                     let current = position
-                    let digested = try await self.digest(arrived)
+                    let sealed = await self.seal(arrived)
                     let endsBlock = arrived.isLast || self.digests.isAtEndOfBlock
                     let block = endsBlock ? self.digests.lastBlock : nil
-                    switch digested {
-                    case .sealed(let sealed, let fingerprint):
-                        let (size, target) = (arrived.plainBytes, self.destination)
-                        group.addTask {
-                            defer { writer.budget.release(arrived.ticket) }
-                            let chunk = try await writer.store(
-                                sealed, fingerprint, in: slot, on: loop,
-                                deadline: writer.callDeadline)
-                            writer.charge(
-                                size, to: target.bucket.bucket, creditBytes: target.creditBytes)
-                            return (current, chunk.ending(block))
-                        }
-                        inFlight += 1
-                    case .known(let chunk):
-                        self.writer.budget.release(arrived.ticket)
-                        self.chunks.stored(chunk.ending(block), at: current)
+                    let (size, target) = (arrived.plainBytes, self.destination)
+                    group.addTask {
+                        defer { writer.budget.release(arrived.ticket) }
+                        let chunk = try await writer.store(
+                            sealed, in: slot, on: loop, deadline: writer.callDeadline)
+                        writer.charge(
+                            size, to: target.bucket.bucket, creditBytes: target.creditBytes)
+                        return (current, chunk.ending(block))
                     }
+                    inFlight += 1
                     position += 1
                     if arrived.isLast { break }
                     let next = try await self.nextChunk(
@@ -158,55 +138,24 @@ struct BodyUpload {
         }
     }
 
-    /// A chunk that has been hashed but not yet sent.
-    private enum Digested {
-        case sealed(SealedChunk, ChunkFingerprint?)
-        case known(StoredChunk)
-    }
-
-    /// Updates the digests and seals the chunk, unless the bucket already has it. Releases the
-    /// chunk's reservation on failure.
-    private mutating func digest(_ arrived: BodyIntake.Arrived) async throws -> Digested {
-        do {
-            let declared = self.declaredChunks?.arrived(arrived.plainBytes)
-            let known = declared?.known
-            let name = known?.name ?? self.writer.cluster.makeChunkName()
-            let (key, before, now) = (self.bucket.key, self.digests, self.loop.now)
-            let isCompressing = self.writer.settings.isCompressing
-            // Off the event loop, because this takes milliseconds.
-            let (result, digest, after) = await self.writer.environment.blocking(.compute) {
-                () -> (Digested, SHA256Digest?, BodyDigests) in
-                var plain = arrived.draft.take()
-                var digests = before
-                // This copies the bytes, but only for clients that declare chunk hashes.
-                let bytes = declared == nil ? [] : plain.joined
-                let (digest, fingerprint) = (declared?.verify(bytes), declared?.fingerprint)
-                if let known {
-                    digests.update(bytes)
-                    let chunk = StoredChunk(
-                        reference: known, origin: .shared, fingerprint: fingerprint, since: now)
-                    return (.known(chunk), digest, digests)
-                }
-                let sealed = plain.seal(name, bucketKey: key, isCompressing: isCompressing) {
-                    digests.update($0)
-                }
-                return (.sealed(sealed, fingerprint), digest, digests)
+    /// Updates the digests and seals the chunk.
+    private mutating func seal(_ arrived: BodyIntake.Arrived) async -> SealedChunk {
+        let name = self.writer.cluster.makeChunkName()
+        let (key, before) = (self.bucket.key, self.digests)
+        let isCompressing = self.writer.settings.isCompressing
+        // Off the event loop, because this takes milliseconds.
+        let (chunk, after) = await self.writer.environment.blocking(.compute) {
+            () -> (SealedChunk, BodyDigests) in
+            var plain = arrived.draft.take()
+            var digests = before
+            let sealed = plain.seal(name, bucketKey: key, isCompressing: isCompressing) {
+                digests.update($0)
             }
-            self.digests = after
-            if declared != nil {
-                guard let digest else { throw AccessError.bodyMismatch(.chunk) }
-                self.declaredChunks?.digest = digest
-            }
-            switch result {
-            case .known: self.writer.counters.chunksShared.add()
-            case .sealed(let chunk, _):
-                self.writer.counters.bytesSaved.add(UInt64(chunk.savedBytes))
-            }
-            return result
-        } catch {
-            self.writer.budget.release(arrived.ticket)
-            throw error
+            return (sealed, digests)
         }
+        self.digests = after
+        self.writer.counters.bytesSaved.add(UInt64(chunk.savedBytes))
+        return chunk
     }
 
     // MARK: Rows

@@ -24,7 +24,7 @@ package struct BodyWriter: Sendable {
     let chunkReader: ChunkReader
 
     /// How many changes of the layout one commit can always follow, before it may fail.
-    private static let maxLayoutChanges = 3
+    private static let maxLayoutChanges = 4
 
     init(
         _ settings: ObjectAccessSettings, environment: any Environment, buckets: Buckets,
@@ -108,7 +108,7 @@ package struct BodyWriter: Sendable {
         var stored: [StoredChunk] = []
         for plain in chunks {
             stored.append(
-                try await self.store(plain: plain, nil, in: bucket, on: loop, deadline: deadline))
+                try await self.store(plain: plain, in: bucket, on: loop, deadline: deadline))
         }
         return ObjectContent(stored, sealedFor: bucket.bucket.version)
     }
@@ -126,9 +126,8 @@ package struct BodyWriter: Sendable {
 
     // MARK: Commits
 
-    /// Submits a command that references a stored body. If a deduplicated chunk has since been
-    /// marked for deletion, or a new one breaks the `HolderRule`, stores it again and retries. A
-    /// marked chunk stays readable for hours.
+    /// Submits a command that references a stored body. If a chunk has lost a copy or breaks the
+    /// `HolderRule`, stores it again and retries.
     ///
     /// - Parameter command: Builds the command. It is called once per attempt.
     /// - Throws: `AccessError` if the command can't be committed or a chunk can't be stored.
@@ -150,7 +149,7 @@ package struct BodyWriter: Sendable {
         let degraded = try await self.degraded(chunks, in: bucket.bucket.name.slot, on: loop)
         // The group has the last word, but it has no rule until an upgrade is confirmed.
         var (refused, deadline) = (Set(self.misplaced(chunks) + degraded).sorted(), deadline)
-        for _ in 0...chunks.count + Self.maxLayoutChanges {
+        for _ in 0...Self.maxLayoutChanges {
             for place in refused {
                 let old = chunks[place]
                 chunks[place] = try await self.storeAgain(
@@ -162,17 +161,10 @@ package struct BodyWriter: Sendable {
             let content = ObjectContent(chunks, sealedFor: bucket.bucket.version)
             let outcome = try await self.metadata.submit(command(content), deadline: deadline)
             isStored = outcome.isStored
-            guard let name = outcome.markedChunk else { return outcome }
-            if let place = chunks.firstIndex(where: {
-                $0.reference.name == name && $0.origin == .shared
-            }) {
-                self.counters.sharedChunksMarked.add()
-                refused = [place]
-            } else {
-                try await self.refreshLayout(by: deadline)
-                refused = self.misplaced(chunks)
-                if refused.isEmpty { return outcome }
-            }
+            guard outcome.markedChunk != nil else { return outcome }
+            try await self.refreshLayout(by: deadline)
+            refused = self.misplaced(chunks)
+            if refused.isEmpty { return outcome }
         }
         throw self.lateCommit()
     }
@@ -182,12 +174,11 @@ package struct BodyWriter: Sendable {
         self.cluster.layout.map { HolderRule($0, nodes: self.cluster.nodes) } ?? HolderRule()
     }
 
-    /// Returns the positions of the new chunks that break `holderRule`.
+    /// Returns the positions of the chunks that break `holderRule`.
     private func misplaced(_ chunks: [StoredChunk]) -> [Int] {
         let rule = self.holderRule
         return chunks.indices.filter { place in
-            guard case .stored(let placedBy, _) = chunks[place].origin else { return false }
-            return !rule.accepts(chunks[place].reference.holders, placedBy: placedBy)
+            !rule.accepts(chunks[place].reference.holders, placedBy: chunks[place].placedBy)
         }
     }
 
@@ -227,13 +218,11 @@ package struct BodyWriter: Sendable {
             // Nothing was acknowledged, so this isn't damage: the client still has the content.
             throw AccessError.unavailable("the stores with a part of this upload are gone")
         }
-        return try await self.store(
-            plain: plain, chunk.fingerprint, in: bucket, on: loop, deadline: deadline)
+        return try await self.store(plain: plain, in: bucket, on: loop, deadline: deadline)
     }
 
     private func store(
-        plain: [UInt8], _ fingerprint: ChunkFingerprint?, in bucket: OpenBucket,
-        on loop: any EventLoop, deadline: Instant
+        plain: [UInt8], in bucket: OpenBucket, on loop: any EventLoop, deadline: Instant
     ) async throws -> StoredChunk {
         let name = self.cluster.makeChunkName()
         let (key, isCompressing) = (bucket.key, self.settings.isCompressing)
@@ -241,19 +230,16 @@ package struct BodyWriter: Sendable {
             SealedChunk(plain, name: name, bucketKey: key, isCompressing: isCompressing)
         }
         return try await self.store(
-            sealed, fingerprint, in: bucket.bucket.name.slot, on: loop, deadline: deadline)
+            sealed, in: bucket.bucket.name.slot, on: loop, deadline: deadline)
     }
 
     // MARK: Chunks
 
     /// Sends a sealed chunk to its stores.
     func store(
-        _ chunk: SealedChunk, _ fingerprint: ChunkFingerprint?, in slot: Slot,
-        on loop: any EventLoop, deadline: Instant
+        _ chunk: SealedChunk, in slot: Slot, on loop: any EventLoop, deadline: Instant
     ) async throws -> StoredChunk {
-        var stored = try await self.store(all: [chunk], in: slot, on: loop, by: deadline)[0].get()
-        stored.fingerprint = fingerprint
-        return stored
+        try await self.store(all: [chunk], in: slot, on: loop, by: deadline)[0].get()
     }
 
     /// Sends sealed chunks to their stores, with one call per store.
@@ -272,9 +258,7 @@ package struct BodyWriter: Sendable {
                     sealedLength: UInt32(chunk.sealedBytes), checksum: chunk.frames.checksum,
                     holders: placed.holders)
                 return StoredChunk(
-                    reference: reference,
-                    origin: .stored(placedBy: placed.placedBy, sealed: sealed), fingerprint: nil,
-                    since: since)
+                    reference: reference, placedBy: placed.placedBy, sealed: sealed, since: since)
             }
         }
     }

@@ -8,9 +8,6 @@ package struct PutOptions: Sendable {
     package var attributes = ObjectAttributes()
     package var declared = DeclaredBody()
     package var precondition = ObjectPrecondition.none
-    /// The client's division of the body into chunks, with their hashes, or empty if it declared
-    /// none. Chunks that the bucket already has are not stored again.
-    package var declaredChunks: [DeclaredChunk] = []
     package var event = BucketEvent.Kind.put
 
     package init() {}
@@ -40,8 +37,7 @@ extension ObjectAccess {
     ) async throws -> StoredObject {
         try self.bodies.checkSize(options.declared)
         let open = try await self.buckets.open(bucket, deadline: deadline)
-        let destination = BodyDestination(
-            key: key, bucket: open, attributes: options.attributes, chunks: options.declaredChunks)
+        let destination = BodyDestination(key: key, bucket: open, attributes: options.attributes)
         let body = try await self.bodies.write(
             source, options.declared, for: destination, on: loop, deadline: deadline)
         let stored = try await self.commit(body, options, to: key, in: open, on: loop)

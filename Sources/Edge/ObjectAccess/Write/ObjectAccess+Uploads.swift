@@ -88,7 +88,6 @@ extension ObjectAccess {
     /// on enough stores and the metadata is committed.
     ///
     /// - Parameters:
-    ///   - chunks: See `PutOptions.declaredChunks`.
     ///   - freeBytes: The free quota, if it is known. A body that can't fit is cut off.
     ///   - creditBytes: See `PutPart.creditBytes`.
     ///   - label: See `ManifestPart.label`. A conflict throws `.preconditionFailed`.
@@ -98,7 +97,7 @@ extension ObjectAccess {
     /// - Throws: `.noSuchUpload` if the upload isn't open, or the errors of `put`.
     package func putPart(
         _ number: PartNumber, of id: UploadID, of key: ObjectKey, in bucket: BucketName,
-        _ source: any BodySource, declared: DeclaredBody, chunks: [DeclaredChunk] = [],
+        _ source: any BodySource, declared: DeclaredBody,
         freeBytes: UInt64? = nil, creditBytes: UInt64 = 0, label: UInt64? = nil,
         offset: UInt64? = nil, isAligned: Bool? = nil, on loop: any EventLoop, deadline: Instant,
         didRead: ([UInt8]?) -> Void = { _ in }
@@ -113,7 +112,7 @@ extension ObjectAccess {
         guard declared.sizeBytes ?? 0 <= quotaBytes else { throw AccessError.quotaExceeded }
         let open = try await self.buckets.open(bucket, deadline: deadline)
         var destination = BodyDestination(
-            key: key, bucket: open, allowsInline: false, chunks: chunks, quotaBytes: quotaBytes)
+            key: key, bucket: open, allowsInline: false, quotaBytes: quotaBytes)
         destination.creditBytes = creditBytes
         if offset != nil {
             destination.position = .provisional
@@ -165,7 +164,7 @@ extension ObjectAccess {
     ) async throws -> StoredPart {
         try await self.putPart(
             number, of: id, of: object.key, in: object.bucket, source, declared: options.declared,
-            chunks: options.declaredChunks, on: loop, deadline: deadline)
+            on: loop, deadline: deadline)
     }
 
     /// Guesses whether a part begins with a block. Clients give all parts but the last one size,

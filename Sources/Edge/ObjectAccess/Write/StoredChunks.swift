@@ -4,19 +4,11 @@ import Primitives
 
 /// A chunk that is durable on enough stores, but that no command references yet.
 package struct StoredChunk: Sendable {
-    enum Origin: Sendable, Equatable {
-        /// The chunk was stored for this body. `sealed` is the wall-clock time before it was first
-        /// sent to a store.
-        case stored(placedBy: LayoutVersion, sealed: Timestamp)
-        /// The chunk was deduplicated against one that the bucket already had.
-        case shared
-    }
-
     var reference: ChunkReference
-    let origin: Origin
-    /// The fingerprint, or `nil` if the client declared no hash.
-    var fingerprint: ChunkFingerprint?
-    /// When the chunk was sealed or found. It may stay uncommitted only for a limited time.
+    let placedBy: LayoutVersion
+    /// The wall-clock time before the chunk was first sent to a store.
+    let sealed: Timestamp
+    /// When the chunk was sealed. It may stay uncommitted only for a limited time.
     let since: Instant
 
     /// Returns the chunk with the hashes of the block that it ends, or without any.
@@ -70,24 +62,10 @@ struct StoredChunks: Sendable {
 
 extension ObjectContent {
     init(_ chunks: [StoredChunk], sealedFor version: VersionID) {
-        var deduplication = Deduplication.none
-        var placedBy: LayoutVersion?
-        var oldestSealed: Timestamp?
-        for (place, chunk) in chunks.enumerated() {
-            switch chunk.origin {
-            case .shared: deduplication.shared.append(UInt16(place))
-            case .stored(let layout, let sealed):
-                // The commit carries the oldest layout that placed any of its chunks.
-                placedBy = min(placedBy ?? layout, layout)
-                oldestSealed = min(oldestSealed ?? sealed, sealed)
-                if let fingerprint = chunk.fingerprint {
-                    deduplication.entries.append(
-                        .init(position: UInt16(place), fingerprint: fingerprint))
-                }
-            }
-        }
+        // The commit carries the oldest layout that placed any of its chunks.
+        let placedBy: LayoutVersion? = chunks.map(\.placedBy).min()
         self.init(
             .chunks(chunks.map(\.reference)), placedBy: placedBy ?? .none, sealedFor: version,
-            oldestSealed: oldestSealed, deduplication: deduplication)
+            oldestSealed: chunks.map(\.sealed).min())
     }
 }

@@ -8,8 +8,6 @@ package final class WriteCounters: Sendable {
     package let partsPut: Counter
     package let objectsCopied: Counter
     package let bytesSaved: Counter
-    package let chunksShared: Counter
-    package let sharedChunksMarked: Counter
     package let uploadsCompleted: Counter
     package let uploadsAborted: Counter
     package let rowsWritten: Counter
@@ -35,12 +33,6 @@ package final class WriteCounters: Sendable {
         self.bytesSaved = registry.counter(
             "holdfast_access_bytes_saved_total",
             help: "Bytes saved by compression, before replication.")
-        self.chunksShared = registry.counter(
-            "holdfast_access_chunks_shared_total",
-            help: "Chunks deduplicated within their bucket.")
-        self.sharedChunksMarked = registry.counter(
-            "holdfast_access_shared_chunks_marked_total",
-            help: "Deduplicated chunks stored again because they were marked for deletion.")
         self.uploadsCompleted = registry.counter(
             "holdfast_access_uploads_completed_total", help: "Multipart uploads completed.")
         self.uploadsAborted = registry.counter(

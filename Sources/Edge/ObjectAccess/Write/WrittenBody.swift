@@ -9,8 +9,6 @@ import Primitives
     package private(set) var attributes: ObjectAttributes = ObjectAttributes()
     /// Whether a small body may be stored inline.
     package private(set) var allowsInline: Bool = true
-    /// The chunks that the client declared, if any.
-    package private(set) var chunks: [DeclaredChunk] = []
     /// The size beyond which the body is cut off with `.quotaExceeded`.
     package private(set) var quotaBytes: UInt64 = .max
     package var position: BodyPosition = .aligned
@@ -50,8 +48,7 @@ package enum BodyRow: Sendable {
     /// At most `CatalogLimits.chunksPerRow` chunks.
     case chunks([StoredChunk])
 
-    /// Returns the content for a command that references several bodies. None of the chunks may be
-    /// deduplicated, because this path doesn't store one again if it is marked for deletion.
+    /// Returns the content for a command that references several bodies.
     package func content(in bucket: OpenBucket) -> ObjectContent {
         switch self {
         case .inline(let content): content

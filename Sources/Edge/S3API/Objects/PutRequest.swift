@@ -42,31 +42,6 @@ package struct PutRequest: Sendable {
             try self.readChunked(head.headers, withTrailer: true)
         }
         if statesChecksum { try self.readChecksum(head.headers) }
-        self.options.declaredChunks = try Self.declaredChunks(head.headers)
-    }
-
-    /// Parses `x-holdfast-chunk-sha256: SIZE=HEX, …`, which lists the size in bytes and the SHA-256
-    /// of each chunk in order.
-    ///
-    /// The edge splits the body there, verifies each chunk, and skips those that the bucket already
-    /// has.
-    package static func declaredChunks(_ headers: Headers) throws -> [DeclaredChunk] {
-        guard let value = headers.joined("x-holdfast-chunk-sha256") else { return [] }
-        var chunks: [DeclaredChunk] = []
-        for item in value.split(separator: UInt8(ascii: ","), omittingEmptySubsequences: false) {
-            let words = item.filter { $0 != UInt8(ascii: " ") }
-                .split(separator: UInt8(ascii: "="), omittingEmptySubsequences: false)
-            guard words.count == 2,
-                let size = Int(String(repairing: words[0])),
-                let sha256 = Hex.decode(String(repairing: words[1])),
-                let chunk = DeclaredChunk(sizeBytes: size, sha256: sha256)
-            else {
-                throw S3Refusal(
-                    .invalidArgument, "x-holdfast-chunk-sha256 must be a list of SIZE=HEX")
-            }
-            chunks.append(chunk)
-        }
-        return chunks
     }
 
     /// Reads the headers of an `aws-chunked` body: its decoded length and its trailer.
