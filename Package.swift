@@ -184,7 +184,7 @@ let table = """
         Gateway HTTPSyntax HTTPTransport IORuntime ObjectAccess Primitives SignedURLs Signing
         Telemetry Wire
     Sources/Edge/DriveAccess: CachePolicy Catalog ClusterClient Cryptography Formats IORuntime
-        ObjectAccess Placement Primitives Telemetry Wire
+        ObjectAccess Primitives Telemetry Wire
     Sources/Edge/EdgeNode: Catalog ClusterClient Cryptography DriveAccess FilesAPI Gateway
         HTTPSyntax HTTPTransport IORuntime NextcloudAPI ObjectAccess PeerTransport Primitives S3API
         SignedURLs Signing Telemetry WebDAV WebUI Wire

@@ -114,9 +114,8 @@ import Telemetry
     func shareChunks(of key: ObjectKey, through machine: SimulatedNode) async -> Reply<Bool> {
         await self.withAccess(on: machine) { access, _, deadline in
             let query = ObjectQuery(key, in: self.bucket, withManifest: true)
-            guard
-                case .found(let object) = try await access.metadata.query(query, deadline: deadline),
-                case .chunks(let chunks)? = object.manifest
+            let result = try await access.metadata.query(query, deadline: deadline)
+            guard case .found(let object) = result, case .chunks(let chunks)? = object.manifest
             else { return false }
             let id = try await access.openUpload(
                 of: key, in: self.bucket, attributes: ObjectAttributes(), deadline: deadline)
