@@ -1,0 +1,172 @@
+import Catalog
+import Formats
+import SimulatedAPI
+import Simulation
+import TestSupport
+import Testing
+
+/// Uploads that declare their chunks' hashes send only what the drive lacks.
+@Suite struct ChunkReuseTests {
+    enum API: CaseIterable, Sendable { case uploads, presigned }
+
+    /// An announced upload to ben's drive.
+    private struct Announcement {
+        let user: APIClient
+        let path: String
+        let chunks: [[UInt8]]
+        let response: APIResponse
+
+        init(_ chunks: [[UInt8]], _ name: String, by user: APIClient, _ api: API = .uploads)
+            async throws
+        {
+            self.user = user
+            self.path = "ben/\(name)"
+            self.chunks = chunks
+            let size: Int = chunks.reduce(0) { $0 + $1.count }
+            switch api {
+            case .uploads:
+                let hashes: [JSONValue] = chunks.map { .text($0.sha256) }
+                let plan: JSONValue = [
+                    "path": .text("ben/\(name)"), "size": .integer(size), "chunks": .array(hashes),
+                    "chunk_size": .integer(chunks[0].count),
+                ]
+                self.response = try await user.expect(201, "POST uploads", plan)
+            case .presigned:
+                let list: [JSONValue] = chunks.map {
+                    ["id": .text($0.sha256), "size": .integer($0.count)]
+                }
+                let plan: JSONValue = [
+                    "name": .text(name), "size": .integer(size), "chunks": .array(list),
+                ]
+                self.response = try await user.expect(201, "POST /files/presigned-url", plan)
+            }
+        }
+
+        var missing: [Int] {
+            let statuses = self.response.rows("chunks", "status")
+            return statuses.indices.filter { statuses[$0] != "uploaded" }
+        }
+
+        func send(_ indices: [Int]) async throws {
+            for index in indices {
+                let url = self.response.string("chunks.\(index).url")
+                try await self.user.anonymous.expect(200, "PUT \(url)", body: self.chunks[index])
+            }
+        }
+
+        /// Sends the chunks that must be the missing ones, and checks the file.
+        func finish(sending indices: [Int]) async throws {
+            expectEqual(self.missing, indices)
+            try await self.send(self.missing)
+            let content: [UInt8] = self.chunks.reduce([], +)
+            expectTrue(try await self.user.get("content/\(self.path)").body == content)
+            try await self.user.get("files/\(self.response.string("file_id"))")
+                .has(["content_hash": .text(content.contentHash)])
+        }
+    }
+
+    /// Returns chunks that are equal if their marks are.
+    private static func chunks(_ marks: UInt8..., of size: Int = 256 << 10) -> [[UInt8]] {
+        let filler = [UInt8].large(size - 1)
+        return marks.map { filler + [$0] }
+    }
+
+    private static func edit(chunksOf size: Int, _ api: API) throws {
+        try APIClient.run { _, ben in
+            let first = Self.chunks(1, 2, 3, of: size)
+            try await Announcement(first, "a", by: ben, api).finish(sending: [0, 1, 2])
+            try await Announcement(first, "b", by: ben, api).finish(sending: [])
+            // The block with the changed byte ends in a kept chunk, whose digest must not be kept.
+            let changed = Self.chunks(1, 4, 3, of: size)
+            try await Announcement(changed, "b", by: ben, api).finish(sending: [1])
+            try await Announcement(changed, "c", by: ben, api).finish(sending: [])
+            try await Announcement(changed + [bytes(1)], "b", by: ben, api).finish(sending: [3])
+            let reordered = Self.chunks(3, 3, 1, of: size)
+            try await Announcement(reordered, "b", by: ben, api).finish(sending: [])
+        }
+    }
+
+    @Test(arguments: API.allCases)
+    func `a copy, an edit and an append send only new chunks`(api: API) throws {
+        try Self.edit(chunksOf: 256 << 10, api)
+    }
+
+    @Test(.long, arguments: [4 << 20, 5_000_000, 10_000_000])
+    func `chunks of a block or more are reused too`(size: Int) throws {
+        try Self.edit(chunksOf: size, .presigned)
+    }
+
+    @Test(arguments: API.allCases)
+    func `an upload continues under other names, and the first keeps its chunks`(api: API) throws {
+        try APIClient.run { _, ben in
+            let chunks = Self.chunks(1, 2, 3)
+            let first = try await Announcement(chunks, "a", by: ben, api)
+            try await first.send([0, 2, 2])
+            let second = try await Announcement(chunks, "b", by: ben, api)
+            expectEqual(second.missing, [1])
+            let id = second.response.string(api == .uploads ? "id" : "upload_id")
+            try await ben.expect(204, "DELETE uploads/\(id)")
+            try await Announcement(Self.chunks(1, 2, 4), "c", by: ben, api).finish(sending: [1, 2])
+            try await Announcement(chunks, "a", by: ben, api).finish(sending: [1])
+        }
+    }
+
+    @Test func `resuming never keeps a chunk with another hash than the declared one`() throws {
+        try APIClient.run { _, ben in
+            let chunks = Self.chunks(1, 2)
+            let id = try await Announcement(chunks, "a", by: ben).response.string("id")
+            try await ben.expect(200, "PUT uploads/\(id)/chunks/1", body: chunks[1])
+            try await Announcement(chunks, "a", by: ben).finish(sending: [0, 1])
+        }
+    }
+
+    @Test func `nothing is taken from files or uploads that the caller can't read`() throws {
+        try APIClient.run { ada, ben in
+            let (stored, begun) = (Self.chunks(1, 2), Self.chunks(3, 4))
+            try await Announcement(stored, "a", by: ben).finish(sending: [0, 1])
+            try await Announcement(begun, "b", by: ben).send([0])
+            let note = try await ben.create("ben/in/note")
+            let folder = try await ben.get("files/\(note)").string("parent_id")
+            try await ben.grant("editor", on: folder, to: "ada")
+            let confined = try await ben.signIn(["scope": ["folder": "\(folder)"]])
+            let camera = try await ben.signIn(["scope": ["role": "uploader"]])
+            for (index, user) in [ada, confined, camera, ben].enumerated() {
+                for (chunks, known) in [(stored, 2), (begun, 1)] {
+                    let hashes: [JSONValue] = chunks.map { .text($0.sha256) }
+                    let plan: JSONValue = [
+                        "parent_id": .text(folder), "name": .text("\(index)-\(known)"),
+                        "size": 524_288, "chunk_size": 262_144, "chunks": .array(hashes),
+                    ]
+                    let received: Int = index == 3 ? known : 0
+                    try await user.expect(201, "POST uploads", plan)
+                        .has(["received": .integer(received)])
+                }
+            }
+        }
+    }
+
+    @Test func `before an upgrade is confirmed, only the previous version is found`() throws {
+        var settings = SimulatedClusterSettings()
+        (settings.nodeCount, settings.release) = (3, .bucketTags)
+        settings.buckets += ["ben"].compactMap { BucketName($0) }
+        try Testbed(settings).run { testbed in
+            let ben = try await APIClient(testbed, "ben")
+            try await Announcement(Self.chunks(1, 2), "a", by: ben).finish(sending: [0, 1])
+            try await Announcement(Self.chunks(1, 2), "b", by: ben).finish(sending: [0, 1])
+            try await Announcement(Self.chunks(1, 3), "a", by: ben).finish(sending: [1])
+        }
+    }
+
+    @Test func `a file can have 10,000 chunks of any size`() throws {
+        try APIClient.run { _, ben in
+            let plan: JSONValue = [
+                "path": "ben/a", "size": 50_000_000_000, "chunk_size": 5_000_000,
+                "signed_urls": false,
+            ]
+            try await ben.expect(201, "POST uploads", plan).has(["chunk_count": 10_000])
+            try await ben.expect(400, "POST uploads", plan.with(["size": 50_000_000_001]))
+            try await ben.expect(
+                400, "POST uploads", plan.with(["content_hash": .text(bytes(1).sha256)]))
+        }
+    }
+}

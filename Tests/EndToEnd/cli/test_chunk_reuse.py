@@ -1,0 +1,75 @@
+"""Files that programs upload in chunks that aren't blocks."""
+
+import hashlib
+import json
+import urllib.request
+
+import pytest
+
+
+def chunk(mark, size=5_000_000):
+    return bytes([mark]) * size
+
+
+def upload(api, name, chunks, limit=None, **members):
+    """Announces a file, and sends up to `limit` missing chunks. Returns their indexes, and the announcement's bytes."""
+    hashes = {content: hashlib.sha256(content).hexdigest() for content in set(chunks)}
+    plan = {"name": name, "size": sum(map(len, chunks)), **members,
+            "chunks": [{"id": hashes[content], "size": len(content)} for content in chunks]}
+    answer = api.send("POST", "/files/presigned-url", plan, status=201)
+    missing = [each for each in answer["chunks"] if each["url"]][:limit]
+    for each in missing:
+        request = urllib.request.Request(each["url"], chunks[each["index"]], method="PUT")
+        urllib.request.urlopen(request, timeout=120).close()
+    return [each["index"] for each in missing], len(json.dumps(plan)) + len(json.dumps(answer))
+
+
+def fingerprint(chunks):
+    digest = hashlib.sha256()
+    for content in chunks:
+        digest.update(content)
+    return digest.hexdigest()
+
+
+def file_fingerprint(path):
+    with open(path, "rb") as file:
+        return hashlib.file_digest(file, "sha256").hexdigest()
+
+
+@pytest.mark.parametrize("size, has_fingerprint", [
+    (5_000_000, False), pytest.param(10_000_000, True, marks=pytest.mark.long)])
+def test_only_new_chunks_are_sent_and_the_files_sync(ada, new_device, size, has_fingerprint):
+    def sent(name, chunks, limit=None):
+        members = {"fingerprint": fingerprint(chunks)} if has_fingerprint else {}
+        return upload(ada.api, f"work/{name}", chunks, limit, **members)[0]
+
+    first = [chunk(mark, size) for mark in (1, 2, 3)]
+    edited = [first[0], chunk(4, size), first[2], b"appended"]
+    assert sent("interrupted", first, limit=2) == [0, 1]
+    assert sent("a", first) == [2]
+    assert sent("b", first) == []
+    assert sent("b", edited) == [1, 3]
+    device = new_device(ada, f"{ada}/work")
+    device.sync()
+    assert [file_fingerprint(device / name) for name in "ab"] == [fingerprint(first), fingerprint(edited)]
+
+
+@pytest.mark.long
+def test_announcing_a_stored_gigabyte_costs_under_100_kb(ada):
+    chunks = [chunk(1)] * 200
+    upload(ada.api, "a", chunks)
+    sent, cost = upload(ada.api, "b", chunks)
+    assert sent == [] and cost < 100_000
+
+
+@pytest.mark.long
+def test_a_file_without_a_content_hash_is_found_and_syncs(ada, new_device):
+    """Completion doesn't hash more than 4 GiB of blocks that span chunks."""
+    chunks = [chunk(1)] * 870
+    upload(ada.api, "a", chunks[:1])
+    assert upload(ada.api, "a", chunks)[0] == []
+    assert upload(ada.api, "work/b", chunks)[0] == []
+    device = new_device(ada, f"{ada}/work")
+    device.sync()
+    assert file_fingerprint(device / "b") == fingerprint(chunks)
+    (device / "b").unlink()
