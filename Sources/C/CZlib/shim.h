@@ -1,2 +1,2 @@
-// Imports the system's zlib, for gzip compression of HTTP responses.
+// Imports the system's zlib, for HTTP bodies in gzip.
 #include <zlib.h>

@@ -2,7 +2,7 @@
 // only computes, so callers decide on which thread it runs.
 //
 // Start with `Compressibility`, which says what is worth compressing. `Zstd` handles whole frames
-// in memory, `StreamCompressor` compresses a body piece by piece, and `ZstdDecoder` decodes an
+// in memory, `StreamCompressor` compresses a body piece by piece, and `StreamDecoder` decodes an
 // untrusted stream in bounded memory.
 
 /// A content coding of HTTP (RFC 9110 §8.4.1). The cases are in order of preference.

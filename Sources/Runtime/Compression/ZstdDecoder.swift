@@ -1,20 +1,13 @@
 import CZstd
 import Primitives
 
-/// Why a zstd stream can't be decoded.
-public struct CompressionError: Error, Equatable, Sendable, CustomStringConvertible {
-    public let description: String
-}
-
-/// Decodes an untrusted stream of zstd frames. It holds at most one window, and decodes only as
-/// much as the caller asks for. It must be used by a single task.
-public final class ZstdDecoder {
+/// Decodes a series of zstd frames (RFC 8878 §3).
+public final class ZstdDecoder: StreamDecoder {
     /// Windows have at most 8 MiB, which is the limit for HTTP (RFC 9659).
-    private static let maxWindowLog: Int32 = 23
+    static let maxWindowLog: Int32 = 23
 
     private let context: OpaquePointer
     private var input: ArraySlice<UInt8> = []
-    /// Whether every frame that has begun is completely decoded. A stream may end only then.
     public private(set) var isBetweenFrames = true
 
     public init() {
@@ -25,16 +18,11 @@ public final class ZstdDecoder {
 
     deinit { ZSTD_freeDCtx(self.context) }
 
-    /// Supplies more input, after `read` has returned nothing.
     public func supply(_ bytes: [UInt8]) {
         invariant(self.input.isEmpty, "the previous input was consumed")
         self.input = bytes[...]
     }
 
-    /// Decodes up to `limit` bytes, which must be positive. The result is empty if more input is
-    /// needed.
-    ///
-    /// - Throws: `CompressionError` if the input is malformed or needs too large a window.
     public func read(upTo limit: Int) throws(CompressionError) -> [UInt8] {
         var failure: CompressionError?
         let bytes = [UInt8](unsafeUninitializedCapacity: limit) { buffer, count in
