@@ -4,6 +4,8 @@
 // Browsers send cookies to all ports of a host, so the session works on all edges of this host. Edges on other hosts
 // accept only chunks, whose URLs are signed.
 
+import {mayBeSignedIn} from "../core/storage.js";
+
 const responseTimeoutMilliseconds = 3_000;
 /** Bounds the retries of a request that fails on every edge. */
 const maxFailovers = 3;
@@ -124,7 +126,8 @@ function firstOf(origins, predicate) {
 
 /** Fails for edges whose CORS policy doesn't allow this origin. */
 async function acceptsSession(origin) {
-    const response = await probe(`${origin}/v1/me`, {credentials: "include"});
+    // A slow sign-in also causes a check, and `me` would then fail with 401.
+    const response = await probe(`${origin}/v1/${mayBeSignedIn() ? "me" : "sso"}`, {credentials: "include"});
     return response !== null && response.status < 500;
 }
 
