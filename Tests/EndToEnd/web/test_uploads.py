@@ -234,3 +234,16 @@ def test_the_panel_reports_success_only_after_a_complete_scan(user, sign_in, tmp
     expect(title).to_have_text("3 files uploaded" if end == "finished" else "Upload incomplete")
     ada.expect_accessible()
     user.send("GET", f"files?path={user.name}/top/slow/c", status=200 if end == "finished" else 404)
+
+
+@pytest.mark.parametrize("codings", [pytest.param(["gzip"], id="accepted"), pytest.param(["gzip", None], id="refused")])
+def test_text_is_uploaded_in_gzip_unless_the_edge_refuses_it(user, sign_in, codings):
+    def refuse_gzip(route):
+        return route.fulfill(status=415) if "content-encoding" in route.request.headers else route.continue_()
+
+    content = b"a line\n" * 100_000
+    ada = sign_in(user, allow=["status of 415"], routes={"**/v1/content/**": refuse_gzip} if None in codings else {})
+    ada.upload(text_file("a.txt", content))
+    expect(ada.text("1 file uploaded")).to_be_visible()
+    assert [request.headers.get("content-encoding") for request in ada.requests if request.method == "PUT"] == codings
+    assert user.send("GET", f"content/{user.name}/a.txt") == content
