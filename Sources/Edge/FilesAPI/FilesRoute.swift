@@ -11,7 +11,7 @@ package struct FilesRoute: Sendable {
     /// The path after `/v1/`. `{}` matches one segment, and `{*}` all remaining ones.
     package let pattern: [Substring]
     let audience: Audience
-    /// Whether the body may have `Content-Encoding: zstd`.
+    /// Whether the body may be compressed with zstd or gzip.
     let acceptsCompressedBody: Bool
     /// Whether users may call it before they have set up two-factor authentication, if that is
     /// required.

@@ -169,15 +169,15 @@ package final class APIExchange {
     /// - Throws: 415 with the codings to use instead (RFC 9110 §12.5.3), or 400 for a bad
     ///   length.
     package func decodeBody(isAllowed: Bool) throws {
-        let isZstd = self.head.headers.combined("content-encoding").map {
-            String(repairing: $0).lowercased() == ContentCoding.zstd.rawValue
+        let coding = self.head.headers.combined("content-encoding").flatMap {
+            ContentCoding(rawValue: String(repairing: $0).lowercased())
         }
-        guard isAllowed, isZstd == true else {
-            let usable = isAllowed ? ContentCoding.zstd.rawValue : "identity"
-            self.extendHeaders { $0.addChecked("Accept-Encoding", usable) }
+        guard isAllowed, let coding else {
+            let usable = isAllowed ? ContentCoding.allCases.map(\.rawValue) : ["identity"]
+            self.extendHeaders { $0.addChecked("Accept-Encoding", usable.joined(separator: ", ")) }
             throw Refusal.encodedContent
         }
-        let body = try CompressedBody(self.head, self.compression)
+        let body = try CompressedBody(self.head, coding, self.compression)
         self.compressedBody = body
         self.head = self.head.with(contentLength: body.lengthBytes)
     }

@@ -3,26 +3,28 @@ import HTTPSyntax
 import IORuntime
 import ObjectAccess
 
-/// Decodes a request body that has `Content-Encoding: zstd`, up to its declared length.
+/// Decodes a request body that has a `Content-Encoding`, up to its declared length.
 final class CompressedBody {
-    /// The most that is read or decoded before other tasks of the loop get their turn.
+    /// The most that is decoded before other tasks of the loop get their turn.
     private static let stepBytes = 256 << 10
-    /// The largest window. A shorter body uses only its own length of it.
-    private static let windowBytes: UInt64 = 8 << 20
+    /// The most that is read in one turn. A few bytes can make a decoder build its tables for a
+    /// block without content, so input can cost far more than output.
+    private static let inputStepBytes = 64 << 10
 
     /// The length after decoding, or `nil` if the client hasn't declared it.
     let lengthBytes: UInt64?
+    private let coding: ContentCoding
     private let budget: CompressionBudget
     /// Taken at the first read, when authentication has found the tenant.
     private var ticket: FairBudget.Ticket?
-    private lazy var decoder = ZstdDecoder()
+    private lazy var decoder: any StreamDecoder = self.coding.makeDecoder()
     private var decodedBytes: UInt64 = 0
     /// The input that hasn't been matched by output yet. It was counted against the client's
     /// bandwidth limit when it arrived.
     private var paidBytes = 0
 
     /// - Throws: 400 if the declared length is malformed or too large.
-    init(_ head: RequestHead, _ budget: CompressionBudget) throws {
+    init(_ head: RequestHead, _ coding: ContentCoding, _ budget: CompressionBudget) throws {
         let text = head.headers.text(ContentCoding.decodedLengthHeader)
         let length = text.flatMap { UInt64($0) }
         guard text == nil || length != nil else {
@@ -30,6 +32,7 @@ final class CompressedBody {
         }
         guard length ?? 0 <= ContentCoding.maxDecodedBytes else { throw Self.tooLarge }
         self.lengthBytes = length
+        self.coding = coding
         self.budget = budget
     }
 
@@ -45,7 +48,9 @@ final class CompressedBody {
     ///
     /// - Throws: 415 if the tenant has its share of decoders, or 400 if the body is invalid.
     func next(upTo limit: Int, from exchange: APIExchange) async throws -> [UInt8] {
-        let sizeBytes = Int(min(self.lengthBytes ?? .max, Self.windowBytes)) + Self.stepBytes
+        // A body that is shorter than the window uses only its own length of it.
+        let windowBytes = min(self.lengthBytes ?? .max, self.coding.maxWindowBytes)
+        let sizeBytes = Int(windowBytes) + Self.stepBytes
         if self.ticket == nil, exchange.memory.reserveNow(sizeBytes, for: .decoder) {
             self.ticket = self.budget.decoders.takeNow(1, cost: Int(self.lengthBytes ?? 1))
         }
@@ -58,23 +63,25 @@ final class CompressedBody {
             do throws(CompressionError) {
                 bytes = try self.decoder.read(upTo: min(limit, Self.stepBytes))
             } catch {
-                throw Refusal(.invalidArgument, "The body isn't valid zstd: \(error)")
+                throw Refusal(
+                    .invalidArgument, "The body isn't valid \(self.coding.rawValue): \(error)")
             }
             guard bytes.isEmpty else {
                 try await self.count(bytes.count, exchange)
                 return bytes
             }
-            let input = try await exchange.readBody(upTo: Self.stepBytes)
+            let input = try await exchange.readBody(upTo: Self.inputStepBytes)
             guard !input.isEmpty else { break }
-            // Frames without content would otherwise allow an endless body.
+            // Headers and frames without content would otherwise allow an endless body.
             guard exchange.receivedBytes <= 2 * ContentCoding.maxDecodedBytes else {
                 throw Self.tooLarge
             }
             self.paidBytes += input.count
             self.decoder.supply(input)
+            try await Self.endTurn(exchange)
         }
         guard self.decoder.isBetweenFrames, exchange.receivedBytes > 0 else {
-            throw Refusal(.invalidArgument, "The body ends within a zstd frame")
+            throw Refusal(.invalidArgument, "The \(self.coding.rawValue) body is truncated")
         }
         guard self.decodedBytes == self.lengthBytes ?? self.decodedBytes else {
             throw Self.wrongLength
@@ -95,6 +102,10 @@ final class CompressedBody {
         guard before / UInt64(Self.stepBytes) < self.decodedBytes / UInt64(Self.stepBytes) else {
             return
         }
+        try await Self.endTurn(exchange)
+    }
+
+    private static func endTurn(_ exchange: APIExchange) async throws {
         do { try await exchange.loop.sleep(for: .zero) } catch {
             throw BodyError.connection("closed")
         }

@@ -23,7 +23,7 @@ package protocol EdgeAPI: Sendable {
     /// Returns whether a request belongs to this API. It runs for every request, so keep it cheap.
     static func handles(_ head: RequestHead) -> Bool
 
-    /// Returns whether a request may have a zstd body, which `ExchangeBody` then decodes. By
+    /// Returns whether a request may have a compressed body, which `ExchangeBody` then decodes. By
     /// default, none may.
     static func acceptsCompressedBody(_ head: RequestHead) -> Bool
 

@@ -34,6 +34,14 @@ package final class ExchangeBody: BodySource {
         return count
     }
 
+    /// Discards the rest of a compressed body, whose checksum and length are verified at its end.
+    ///
+    /// - Throws: 400 if the body is invalid.
+    func finishDecoding() async throws {
+        guard self.exchange.compressedBody != nil else { return }
+        while try await !self.next(upTo: .max).isEmpty {}
+    }
+
     private func take(_ count: Int) throws {
         guard UInt64(count) <= self.remainingBytes else { throw Refusal(.bodyTooLarge) }
         self.remainingBytes -= UInt64(count)

@@ -4,7 +4,7 @@ import ObjectAccess
 import Primitives
 
 /// Reads the files of a `multipart/form-data` body in order. It acts as the body of the current
-/// file.
+/// file. A compressed form yields only one file, which ends once the whole body is verified.
 package final class FormFiles: BodySource {
     private static let pieceBytes = 64 << 10
 
@@ -48,7 +48,9 @@ package final class FormFiles: BodySource {
         while self.rest.isEmpty, self.isInFile {
             switch try await self.nextEvent() {
             case .fileBytes(let bytes): self.rest = bytes[...]
-            case .fileEnded: self.isInFile = false
+            case .fileEnded:
+                try await self.source.finishDecoding()
+                self.isInFile = false
             case .field, .fileBegan, .part, .ended, .needsMore:
                 throw BodyError.malformed("unexpected part inside a file of the form")
             }

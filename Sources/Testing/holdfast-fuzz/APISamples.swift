@@ -100,7 +100,10 @@ struct APISamples {
             "objects": (0..<1_000).map { "<Object><Key>\(long)\($0)</Key></Object>" }.joined(),
         ]
         var constants = texts.mapValues { Array($0.utf8) }
-        constants["zstd"] = Zstd.compress(Array("0123456789".utf8)[...], level: 3)
+        for coding in ContentCoding.allCases {
+            constants[coding.rawValue] = StreamCompressor.compress(
+                Array("0123456789".utf8), as: coding, level: 3)
+        }
         return constants
     }()
 

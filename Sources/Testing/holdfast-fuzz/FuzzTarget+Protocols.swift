@@ -100,17 +100,20 @@ extension FuzzTarget {
         },
         Self("body.patch", bytes: [[0x72, 0x73, 2, 0x36, 2, 97, 98, 0x45, 1, 8, 0]], Self.patch),
         Self("body.piece-sums", bytes: [[]]) { try PieceSum.decode($0) },
-        Self(
-            "body.zstd",
-            bytes: [
-                Zstd.compress(ArraySlice(String(repeating: "a line\n", count: 400).utf8), level: 3)
-            ], fixedBytes: 16 << 20
-        ) {
-            let decoder = ZstdDecoder()
+        Self.compressedBody(.zstd),
+        Self.compressedBody(.gzip),
+    ]
+
+    private static func compressedBody(_ coding: ContentCoding) -> Self {
+        let text = Array(String(repeating: "a line\n", count: 400).utf8)
+        let frame = StreamCompressor.compress(text, as: coding, level: 3)
+        return Self("body.\(coding.rawValue)", bytes: [frame, frame + frame], fixedBytes: 16 << 20)
+        {
+            let decoder = coding.makeDecoder()
             decoder.supply($0)
             return try decoder.read(upTo: 1 << 16)
-        },
-    ]
+        }
+    }
 
     private static func request(_ bytes: [UInt8]) -> RequestHead? {
         var parser = RequestParser()

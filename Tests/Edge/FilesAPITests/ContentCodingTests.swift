@@ -128,7 +128,8 @@ import Testing
     @Test func `a refused coding is answered with the codings that work`() throws {
         try APIClient.run { _, ben in
             for (line, coding, usable) in [
-                ("PUT content/ben/a", "gzip", "zstd"), ("PUT content/ben/a", "zstd, zstd", "zstd"),
+                ("PUT content/ben/a", "br", "zstd, gzip"),
+                ("PUT content/ben/a", "gzip, gzip", "zstd, gzip"),
                 ("POST sessions", "zstd", "identity"),
                 ("PUT /dav/ben/a", "zstd", "identity"),
             ] {

@@ -64,8 +64,7 @@ import Testing
             try await expectEqual(ben.send("GET", "/v1/content/ben/new/a/%CC%81b").status, .ok)
 
             for (method, target) in [
-                ("PUT", "/v1/content/ben/z"), ("PUT", "/dav/ben/z"), ("PUT", "/ben/z"),
-                ("POST", "/files?name=z"), ("POST", "/ben/z?uploads"),
+                ("PUT", "/dav/ben/z"), ("PUT", "/ben/z"), ("POST", "/ben/z?uploads"),
                 ("PUT", "/ben/z?partNumber=1&uploadId=1"),
                 ("POST", "/remote.php/dav/bulk"),
             ] {

@@ -6,7 +6,7 @@ import Signing
 /// Each call is a thin adapter over `/v1`. Names are paths in the user's own drive.
 extension FilesRoute {
     package static let presigned: [FilesRoute] = [
-        .init(.post, "files", PresignedOperations.store),
+        .init(.post, "files", compressed: true, PresignedOperations.store),
         .init(.post, "files/upload", PresignedOperations.beginUpload),
         .init(.post, "files/presigned-url", PresignedOperations.beginUploadByHashes),
         .init(.post, "files/share", PresignedOperations.share),
@@ -20,7 +20,7 @@ extension FilesRoute {
         // it.
         .init(.post, "api/initiate-upload", for: .allFiles, PartOperations.begin),
         .init(.post, "api/get-presigned-url", for: .allFiles, PartOperations.sign),
-        .init(.put, "api/parts/{}/{}", for: .allFiles, PartOperations.put),
+        .init(.put, "api/parts/{}/{}", for: .allFiles, compressed: true, PartOperations.put),
         .init(.post, "api/complete-upload", for: .allFiles, PartOperations.complete),
     ]
 
