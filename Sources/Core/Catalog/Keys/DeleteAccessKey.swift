@@ -16,7 +16,18 @@ import Wire
     public var slot: Slot? { self.id.slot }
 
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        if let key = try entry.view.accessKey(self.id) { key.invalidateURLs(in: entry) }
         try entry.set(Tables.accessKeys[self.id], to: nil)
         return .accessKeyDeleted
+    }
+}
+
+extension AccessKey {
+    /// The name under which the key's revocation is announced, or `nil` if its owner has none.
+    public var invalidationName: BucketName? { BucketName(self.owner.text) }
+
+    /// Drops the leases of the URLs that the key has presigned.
+    func invalidateURLs(in entry: OpenEntry) {
+        if let name = self.invalidationName { entry.invalidateAccess(to: name) }
     }
 }

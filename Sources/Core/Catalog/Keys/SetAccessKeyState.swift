@@ -20,6 +20,7 @@ import Wire
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let key = try entry.view.accessKey(self.id) else { return .noSuchAccessKey }
         entry.put(Tables.accessKeys[self.id], key.with(\.state, self.state))
+        key.invalidateURLs(in: entry)
         return .accessKeyStateSet
     }
 }

@@ -22,7 +22,7 @@ import Wire
     /// Anything in the drive changed, or its clients must be woken.
     @Tag(3) case drive(BucketName)
     /// Something that was readable in a bucket or drive, or by the user who has that name, may no
-    /// longer be: a link, session, CORS rule or account has changed.
+    /// longer be: a link, session, access key, CORS rule or account has changed.
     @Tag(4) case access(BucketName)
     /// A key that verifies signed URLs was removed.
     @Tag(5) case urlKeys
