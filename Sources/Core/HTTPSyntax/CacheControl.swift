@@ -45,6 +45,19 @@ public struct CacheControl: Equatable, Sendable {
         }
     }
 
+    /// Returns `private`, followed by what a response's `Cache-Control` tells browsers.
+    public static func forBrowsersOnly(_ cacheControl: String) -> String {
+        let all = self.directives(in: cacheControl)
+        var text = "private"
+        for flag in ["no-store", "no-cache", "must-revalidate", "no-transform", "immutable"]
+        where all.contains(where: { $0.name == flag }) {
+            text += ", \(flag)"
+        }
+        let maxAges = all.filter { $0.name == "max-age" }.map { self.seconds($0.value) }
+        if let maxAge = maxAges.min() { text += ", max-age=\(maxAge)" }
+        return text
+    }
+
     /// Returns the lowercase names and unquoted values of a list of directives.
     private static func directives(in text: String) -> [(name: String, value: [UInt8])] {
         var items: [[UInt8]] = [[]]

@@ -8,6 +8,8 @@ import HTTPTransport
 import IORuntime
 import ObjectAccess
 import Primitives
+import SignedURLs
+import Signing
 import Synchronization
 import Telemetry
 
@@ -101,10 +103,14 @@ final class CacheResponder: HTTPResponder {
         let id = RequestID(
             process: self.process, count: self.requestCount.add(1, ordering: .relaxed).newValue,
             node: self.client.origin.node)
-        let hit = self.findNow(request, at: transport.loop.now)
+        var requestClass = RequestClass.of(request.head, hostNamesBucket: false)
+        let hit = self.findNow(request, requestClass, at: transport.loop.now)
         if let hit, self.respondNow(to: request, id, from: hit.found, transport) { return }
+        if hit == nil, self.isForBucketHost(request.head, requestClass) {
+            requestClass = RequestClass.of(request.head, hostNamesBucket: true)
+        }
         let exchange = APIExchange(
-            request, transport, id: id, callTimeout: Self.publicTimeout,
+            request, requestClass, transport, id: id, callTimeout: Self.publicTimeout,
             commonHeaders: self.commonHeaders, bucket: nil, publicURL: nil,
             compression: self.compression)
         var outcome = Outcome.refused
@@ -125,14 +131,25 @@ final class CacheResponder: HTTPResponder {
             exchange, in: transport.loop.now - exchange.began, cache: "\(outcome)")
     }
 
+    /// Returns whether a request has a CloudFront signature, and the path of another API that would
+    /// refuse it. Only edges know the buckets' hosts, on which such a path is an object's.
+    private func isForBucketHost(_ head: RequestHead, _ byPath: RequestClass) -> Bool {
+        if byPath.credential == .signedURL {
+            return CloudFrontAPI.handles(head) && !SignedURL.isPresent(in: head.query)
+        }
+        guard byPath.credential == .other, let site = self.client.origin.site else { return false }
+        return !site.allowsForwarding && CloudFrontAPI.handles(head)
+            && PublicURL(site.url)?.host != head.host
+    }
+
     /// Returns the lease of a plain GET, and notes the hit.
     private func findNow(
-        _ request: HTTPRequest, at now: Instant
+        _ request: HTTPRequest, _ requestClass: RequestClass, at now: Instant
     ) -> (found: LeaseCache<ContentLease>.Found, site: CacheSite)? {
-        guard HotPath.accepts(request), request.head.isPublic, let site = self.client.origin.site,
-            !self.filter.isGuessing(request),
+        guard let key = requestClass.reuseKey, HotPath.accepts(request),
+            let site = self.client.origin.site, !self.filter.isGuessing(request, requestClass),
             case .found(let found) = self.client.follower.find(
-                ReuseKey(request.head), client: request.clientAddress, at: now,
+                key, client: request.clientAddress, at: now,
                 maxStaleness: site.maxStaleness, coalesces: false)
         else { return nil }
         return (found, site)
@@ -175,7 +192,8 @@ final class CacheResponder: HTTPResponder {
             }
             throw Refusal(.unavailable, "This cache node was removed from the cluster")
         }
-        guard head.isPublic || site.allowsForwarding, !self.filter.isGuessing(exchange.request)
+        guard exchange.requestClass.isPublic || site.allowsForwarding,
+            !self.filter.isGuessing(exchange.request, exchange.requestClass)
         else {
             try await self.redirect(exchange)
             return .refused
@@ -186,17 +204,17 @@ final class CacheResponder: HTTPResponder {
     private func answer(
         _ exchange: APIExchange, _ transport: HTTPExchange, _ site: CacheSite
     ) async throws -> Outcome {
-        let (head, isPublic) = (exchange.head, exchange.head.isPublic)
+        let (head, isPublic) = (exchange.head, exchange.requestClass.isPublic)
         let isRead = isPublic && (head.method == .get || head.method == .head)
-        let isReload =
-            isRead && head.headers.text("cache-control").map(CacheControl.demandsValidation) == true
+        let isReload = head.headers.text("cache-control").map(CacheControl.demandsValidation)
+        let key = isReload == true ? nil : exchange.requestClass.reuseKey
         var timeout = isPublic ? Self.publicTimeout : Self.forwardingTimeout
-        if isRead, !isReload {
+        if let key {
             if case .found(let found) = self.find(exchange, site) {
                 return try await self.reuse(found, site, exchange, transport)
             }
             let hasFallback = self.client.follower.hasFallback(
-                ReuseKey(head), client: exchange.clientAddress, at: exchange.loop.now, site)
+                key, client: exchange.clientAddress, at: exchange.loop.now, site)
             if hasFallback { timeout = Self.staleTimeout }
         }
         let requested = exchange.loop.now
@@ -204,8 +222,9 @@ final class CacheResponder: HTTPResponder {
         do {
             if isRead { try await self.filter.checkSignature(of: exchange, at: site) }
             // A body would let one client make the others wait.
-            if isRead, !isReload, head.method == .get, head.framing == .none {
-                result = try await self.presentOnce(exchange, transport, site, timeout: timeout)
+            if let key, head.method == .get, head.framing == .none {
+                result = try await self.presentOnce(
+                    key, exchange, transport, site, timeout: timeout)
             } else {
                 result = .answer(try await self.present(exchange, transport, timeout: timeout))
             }
@@ -243,22 +262,24 @@ final class CacheResponder: HTTPResponder {
         _ exchange: APIExchange, _ site: CacheSite, coalesces: Bool = false,
         afterError: Bool = false
     ) -> LeaseFollower.Lookup {
-        self.client.follower.find(
-            ReuseKey(exchange.head), client: exchange.clientAddress, at: exchange.loop.now,
+        guard let key = exchange.requestClass.reuseKey else { return .missing }
+        return self.client.follower.find(
+            key, client: exchange.clientAddress, at: exchange.loop.now,
             maxStaleness: site.maxStaleness, coalesces: coalesces, afterError: afterError)
     }
 
     /// Presents a GET, unless an equal one brings a lease. Any other answer is for one client only.
     /// The first to get its turn asks the edge, so that nobody waits in another tenant's queue.
     private func presentOnce(
-        _ exchange: APIExchange, _ transport: HTTPExchange, _ site: CacheSite, timeout: Duration
+        _ key: ReuseKey, _ exchange: APIExchange, _ transport: HTTPExchange, _ site: CacheSite,
+        timeout: Duration
     ) async throws -> MissResult {
         let (queue, deadline) = (self.client.origin.missQueue, exchange.began + timeout)
         let turn = try await self.client.awaitTurn(on: exchange.loop, by: deadline)
         defer { queue.release(turn) }
         var lookup = self.find(exchange, site, coalesces: true)
         if case .mustRequest = lookup {
-            defer { self.client.follower.endRequest(for: ReuseKey(exchange.head)) }
+            defer { self.client.follower.endRequest(for: key) }
             return .answer(
                 try await self.present(exchange, transport, turn: turn, timeout: timeout))
         }
@@ -284,11 +305,12 @@ final class CacheResponder: HTTPResponder {
         timeout: Duration
     ) async throws -> LeaseClient.Answer {
         let (loop, began, isRead) = (exchange.loop, exchange.loop.now, exchange.head.method == .get)
-        let (hasClientClosed, isPublic) = (transport.hasClientClosed, exchange.head.isPublic)
+        let hasClientClosed = transport.hasClientClosed
+        let isPublic = exchange.requestClass.isPublic
         // The time spent waiting for an identical request counts too.
         return try await self.client.present(
-            exchange.request, body: transport.relayedBody(of: exchange.head), turn: turn, on: loop,
-            deadline: exchange.began + timeout
+            exchange.request, exchange.requestClass, body: transport.relayedBody(of: exchange.head),
+            turn: turn, on: loop, deadline: exchange.began + timeout
         ) {
             // Other requests may be waiting for the answer to a public one.
             guard !isPublic else { return false }
@@ -322,8 +344,8 @@ final class CacheResponder: HTTPResponder {
         case .inline(let bytes): content = .inline(bytes)
         case .chunks:
             let transfer = LeaseTransfer(
-                lease, confirmed: exchange.loop.now - use.staleness, for: exchange.request,
-                client: self.client, loop: exchange.loop)
+                lease, confirmed: exchange.loop.now - use.staleness, for: exchange,
+                client: self.client)
             content = .chunks(transfer)
             if head.size > Self.maxUnwatchedBytes {
                 watched = follower.watch(transfer, exchange.authorization)
@@ -405,12 +427,12 @@ final class CacheResponder: HTTPResponder {
     /// its paths, and in S3's for all others.
     private static func refuse(_ error: any Error, _ exchange: APIExchange) async {
         let refusal = Refusal(of: error)
-        if exchange.head.acceptsHTML, exchange.head.path.starts(with: "/s/".utf8) {
+        if exchange.head.acceptsHTML, exchange.requestClass.credential == .shareLink {
             return await exchange.refuse(refusal, contentType: "text/plain; charset=utf-8") {
                 Array("\(refusal.message)\n".utf8)
             }
         }
-        guard FilesAPI.handles(exchange.head) else {
+        guard exchange.requestClass.api == FilesAPI.self else {
             return await exchange.refuse(refusal, contentType: "application/xml") {
                 refusal.s3Document(resource: exchange.head.path, id: exchange.id)
             }

@@ -30,7 +30,8 @@ package struct LeaseCache<Value: Sendable>: Sendable {
     private var floor: UInt64 = 0
     private var lastResponse: UInt64 = 0
     private var confirmations: [GroupID: Instant] = [:]
-    private var entries: SieveCache<ReuseKey, Entry>
+    private let capacityBytes: Int
+    private var entries: FairCache<ReuseKey, Entry>
     private var keys: [LeaseID: ReuseKey] = [:]
 
     /// The drops that found no lease, which may still be on its way.
@@ -41,7 +42,8 @@ package struct LeaseCache<Value: Sendable>: Sendable {
     private let maxTombstones: Int
 
     package init(capacityBytes: Int, maxTombstones: Int = 16_384) {
-        self.entries = SieveCache(capacityBytes: capacityBytes)
+        self.capacityBytes = capacityBytes
+        self.entries = FairCache(capacityBytes: capacityBytes)
         self.maxTombstones = maxTombstones
     }
 
@@ -75,25 +77,21 @@ package struct LeaseCache<Value: Sendable>: Sendable {
     /// Stores a lease, unless its drop may have arrived before it.
     ///
     /// A lease from another epoch is stored too. The gap with which that epoch begins decides
-    /// whether it is valid.
+    /// whether it is valid. If the cache is full, the tenant that holds the most loses a lease.
     package mutating func insert(
         _ value: Value, id: LeaseID, _ options: ContentLease.Reuse, for key: ReuseKey,
-        requested: Instant, sizeBytes: Int
+        of tenant: String, requested: Instant, sizeBytes: Int
     ) {
         if options.position.epoch == self.position.epoch {
             guard options.position.sequence >= self.tombstoneFloor, !self.tombstones.contains(id)
             else { return }
         }
-        guard sizeBytes <= self.entries.capacityBytes else { return }
-        if let old = self.entries.peek(key) { self.remove(old.id) }
-        while self.entries.sizeBytes + sizeBytes > self.entries.capacityBytes,
-            let evicted = self.entries.evict()
-        {
-            self.keys[evicted.id] = nil
-        }
-        self.entries.insert(
+        guard sizeBytes <= self.capacityBytes else { return }
+        if let old = self.entries.remove(key) { self.keys[old.id] = nil }
+        let evicted = self.entries.insert(
             Entry(id: id, value: value, options: options, requested: requested), for: key,
-            sizeBytes: sizeBytes)
+            sizeBytes: sizeBytes, of: tenant, at: requested)
+        for old in evicted { self.keys[old.id] = nil }
         self.keys[id] = key
     }
 
@@ -106,7 +104,7 @@ package struct LeaseCache<Value: Sendable>: Sendable {
     }
 
     package mutating func removeAll() {
-        self.entries = SieveCache(capacityBytes: self.entries.capacityBytes)
+        self.entries = FairCache(capacityBytes: self.capacityBytes)
         self.keys = [:]
     }
 

@@ -8,7 +8,6 @@ import HTTPTransport
 import IORuntime
 import ObjectAccess
 import Primitives
-import SignedURLs
 import Synchronization
 
 /// Presents clients' requests to the edge, and takes in the leases that it answers with.
@@ -21,16 +20,16 @@ import Synchronization
     }
 
     /// The headers that only a cache node may send.
-    private static let ownHeaders = [CacheHeader.client, CacheHeader.scheme, CacheHeader.have].map {
-        Array($0.lowercased().utf8)[...]
-    }
+    private static let ownHeaders = [
+        CacheHeader.client, CacheHeader.scheme, CacheHeader.have, CacheHeader.credential,
+    ].map { Array($0.lowercased().utf8)[...] }
 
     /// The only headers that reach the edge if its answer may be stored for other clients. Each is
     /// in `ReuseKey`, is evaluated anew for every response, or matters only to answers that aren't
-    /// reusable.
+    /// reusable. For cookies, see `RequestClass.relayedCookies`.
     private static let sharedHeaders = """
         accept user-agent accept-encoding origin range if-range if-match if-none-match \
-        if-modified-since if-unmodified-since sec-fetch-site x-requested-with cookie sec-fetch-mode
+        if-modified-since if-unmodified-since sec-fetch-site x-requested-with sec-fetch-mode
         """.splitBytes(separator: " ").map { Array($0.utf8)[...] }
 
     /// How long a lease waits for the content that another is bringing, before it fetches that.
@@ -51,15 +50,16 @@ import Synchronization
     /// - Throws: 503 if no answer arrives, 429 if its turn doesn't come, or 400 if the request
     ///   can't be passed on.
     func present(
-        _ received: HTTPRequest, body: RequestBody = .none, turn: FairBudget.Ticket? = nil,
-        on loop: any EventLoop, deadline: Instant, isAbandoned: @escaping () -> Bool = { false }
+        _ received: HTTPRequest, _ requestClass: RequestClass, body: RequestBody = .none,
+        turn: FairBudget.Ticket? = nil, on loop: any EventLoop, deadline: Instant,
+        isAbandoned: @escaping () -> Bool = { false }
     ) async throws -> Answer {
         guard !self.follower.isCutOff else { throw Refusal.cutOff("no edge is reachable") }
         let head = received.head
         let label = head.method == .get ? Self.label(of: head) : nil
-        let isShared = label != nil && head.isPublic && !head.headers.contains("authorization")
+        let key = head.method == .get ? requestClass.reuseKey : nil
         var ticket = turn
-        if turn == nil, head.isShortRead {
+        if turn == nil, head.isShortRead(requestClass) {
             ticket = try await self.awaitTurn(on: loop, by: deadline)
         }
         // A response that is passed on lasts as long as its client likes, so it holds no ticket.
@@ -70,7 +70,7 @@ import Synchronization
             ticket != nil && !isFirst
                 ? "*" : self.blocks.cachedChunk(labelled: label).map { "\($0)" }
         }
-        let request = try self.outgoing(received, have: have, isShared: isShared)
+        let request = try self.outgoing(received, requestClass, have: have, isShared: key != nil)
         let isHopeless = { isAbandoned() || self.follower.isCutOff }
         let requested = loop.now
         let response: HTTPClientResponse
@@ -96,7 +96,7 @@ import Synchronization
             self.origin.missQueue.release(ticket)
             await self.awaitContent(of: lease, label: label, on: loop)
         }
-        if isShared { self.follower.insert(lease, for: ReuseKey(head), requested: requested) }
+        if let key { self.follower.insert(lease, for: key, requested: requested) }
         return .lease(lease, source)
     }
 
@@ -144,9 +144,9 @@ import Synchronization
     }
 
     /// Returns the request for the edge. It has all that the client may have signed.
-    private func outgoing(_ received: HTTPRequest, have: String?, isShared: Bool) throws
-        -> OutgoingRequest
-    {
+    private func outgoing(
+        _ received: HTTPRequest, _ requestClass: RequestClass, have: String?, isShared: Bool
+    ) throws -> OutgoingRequest {
         let head = received.head
         // The header would be dropped, and the edge would answer for another `ReuseKey`.
         let options = head.headers.joined("connection") ?? []
@@ -155,8 +155,12 @@ import Synchronization
             throw Refusal(.invalidRequest, "Connection must not name an end-to-end header")
         }
         var headers = HeaderBlock(relaying: head.headers) {
-            isShared ? Self.sharedHeaders.contains($0) : !Self.ownHeaders.contains($0)
+            if requestClass.isPublic, $0.elementsEqual("cookie".utf8) { return false }
+            return isShared ? Self.sharedHeaders.contains($0) : !Self.ownHeaders.contains($0)
         }
+        let cookies = requestClass.isPublic ? requestClass.relayedCookies(of: head) : []
+        if !cookies.isEmpty { headers.addChecked("Cookie", String(repairing: cookies)) }
+        if isShared { headers.addChecked(CacheHeader.credential, requestClass.credential.rawValue) }
         headers.addChecked(CacheHeader.client, received.clientAddress)
         headers.addChecked(CacheHeader.scheme, received.isSecure ? "https" : "http")
         if let have { headers.addChecked(CacheHeader.have, have) }
@@ -199,22 +203,14 @@ import Synchronization
 }
 
 extension RequestHead {
-    /// Whether every cache node may pass the request on.
-    var isPublic: Bool {
-        PublicRequest.matches(self, hostNamesBucket: false, isForCloudFront: false)
-            || CloudFrontAPI.handles(self)
-                && PublicRequest.matches(self, hostNamesBucket: false, isForCloudFront: true)
-            || self.isAnonymousRead
-    }
-
     /// Whether the edge answers without waiting for the client, or for a change as in a long poll.
-    var isShortRead: Bool {
+    func isShortRead(_ requestClass: RequestClass) -> Bool {
         guard self.method == .get || self.method == .head, self.framing == .none else {
             return false
         }
-        if self.isPublic { return true }
+        if requestClass.isPublic { return true }
         let isFile = ["/v1/content/", "/v1/files/"].contains { self.path.starts(with: $0.utf8) }
-        return !self.headers.contains("upgrade") && (isFile || !FilesAPI.handles(self))
+        return !self.headers.contains("upgrade") && (isFile || requestClass.api != FilesAPI.self)
     }
 
     /// The path and query as sent, or `nil` if they aren't UTF-8.

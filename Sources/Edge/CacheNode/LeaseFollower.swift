@@ -132,7 +132,8 @@ final class LeaseFollower: Sendable {
         let key = key.detached
         self.state.withLock {
             $0.cache.insert(
-                lease, id: lease.id, options, for: key, requested: requested, sizeBytes: sizeBytes)
+                lease, id: lease.id, options, for: key, of: lease.tenant.first ?? "",
+                requested: requested, sizeBytes: sizeBytes)
         }
     }
 

@@ -24,6 +24,7 @@ final class LeaseTransfer: ChunkSource {
     private static let retryPause: Duration = .milliseconds(100)
 
     private let request: HTTPRequest
+    private let requestClass: RequestClass
     private let client: LeaseClient
     private let loop: any EventLoop
     /// Whether it began before any outage. Otherwise its client had better get an error at once.
@@ -31,12 +32,12 @@ final class LeaseTransfer: ChunkSource {
     private let state: Mutex<State>
 
     init(
-        _ lease: ContentLease, confirmed: Instant, for request: HTTPRequest, client: LeaseClient,
-        loop: any EventLoop
+        _ lease: ContentLease, confirmed: Instant, for exchange: APIExchange, client: LeaseClient
     ) {
-        self.request = request
+        self.request = exchange.request
+        self.requestClass = exchange.requestClass
         self.client = client
-        self.loop = loop
+        self.loop = exchange.loop
         self.mayPause = !client.follower.isCutOff
         self.state = Mutex(State(lease: lease, confirmed: confirmed))
     }
@@ -96,7 +97,8 @@ final class LeaseTransfer: ChunkSource {
         let requested = self.loop.now
         let answer: LeaseClient.Answer
         do {
-            answer = try await self.client.present(self.request, on: self.loop, deadline: deadline)
+            answer = try await self.client.present(
+                self.request, self.requestClass, on: self.loop, deadline: deadline)
         } catch { return nil }
         switch answer {
         case .response(let response):

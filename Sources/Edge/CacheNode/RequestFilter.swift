@@ -39,7 +39,7 @@ final class RequestFilter: Sendable {
     /// Throws the edge's error if a public GET or HEAD has a signature that doesn't allow it. For
     /// an unknown key, it first waits for keys that are newer than the request.
     func checkSignature(of exchange: APIExchange, at site: CacheSite) async throws {
-        guard Self.needsSignature(exchange.head, site) else { return }
+        guard Self.needsSignature(exchange, site) else { return }
         while true {
             let (keys, now) = (self.state.withLock { $0.keys }, exchange.loop.now)
             do {
@@ -64,20 +64,18 @@ final class RequestFilter: Sendable {
         }
     }
 
-    private static func needsSignature(_ head: RequestHead, _ site: CacheSite) -> Bool {
-        guard !head.path.starts(with: "/s/".utf8), !head.path.starts(with: "/ui/".utf8),
-            !head.isAnonymousRead
-        else {
-            return false
+    private static func needsSignature(_ exchange: APIExchange, _ site: CacheSite) -> Bool {
+        switch exchange.requestClass.credential {
+        // On a bucket's host, the path may be an object's.
+        case .signedURL: !site.allowsForwarding || SignedURL.isPresent(in: exchange.head.query)
+        case .cloudFrontURL, .cloudFrontCookies: true
+        case .shareLink, .presigned, .anonymous, .asset, .other: false
         }
-        // Other APIs ignore CloudFront's cookies, and on a bucket's host, `/f/` is a folder.
-        return !site.allowsForwarding || SignedURL.isPresent(in: head.query)
-            || head.query?.containsBytes(ArraySlice("Key-Pair-Id=".utf8)) == true
     }
 
     /// Returns whether a request is for a share link, and its client has presented many wrong ones.
-    func isGuessing(_ request: HTTPRequest) -> Bool {
-        guard request.head.path.starts(with: "/s/".utf8) else { return false }
+    func isGuessing(_ request: HTTPRequest, _ requestClass: RequestClass) -> Bool {
+        guard requestClass.credential == .shareLink else { return false }
         return self.state.withLock {
             $0.wrongLinks.isGuessing(ClientNetwork(request.clientAddress))
         }

@@ -80,7 +80,7 @@ package final class EdgeNode: Sendable {
         let web = WebUI(drives: drives, urls: driveURLs, directory: users.directory) {
             EdgeOrigins(cluster, settings).all(isSecure: $0, asSeenAt: $1)
         }
-        // A request goes to the first API that handles it, and otherwise to S3.
+        // `RequestClass.of` chooses among these and S3.
         let apis: [any EdgeAPI] = [
             signedURLs,
             FilesAPI(drives: drives, users: users, urls: driveURLs) {

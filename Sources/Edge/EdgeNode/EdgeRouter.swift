@@ -1,15 +1,12 @@
 import Catalog
 import ClusterClient
-import FilesAPI
 import Gateway
 import HTTPSyntax
 import HTTPTransport
 import IORuntime
-import NextcloudAPI
 import ObjectAccess
 import Primitives
 import S3API
-import SignedURLs
 import Synchronization
 import Telemetry
 import WebDAV
@@ -94,11 +91,14 @@ final class EdgeRouter: HTTPResponder {
         let url = bucket == nil ? site ?? self.hosts.publicURL : nil
         let isStrict = request.usesHTTPS(at: url) && EdgeHosts.allowsHSTS(request.host(at: url))
         let headers = isStrict ? self.strictHeaders : self.commonHeaders
-        let hit = bucket == nil ? self.respondNow(to: request, id, headers, began, transport) : nil
+        let requestClass = RequestClass.of(request.head, hostNamesBucket: bucket != nil)
+        let hit =
+            bucket == nil
+            ? self.respondNow(to: request, requestClass, id, headers, began, transport) : nil
         if hit != nil, transport.writtenBytes == nil { return }
         let exchange = APIExchange(
-            request, transport, id: id, callTimeout: self.callTimeout, commonHeaders: headers,
-            bucket: bucket, publicURL: url, compression: self.compression)
+            request, requestClass, transport, id: id, callTimeout: self.callTimeout,
+            commonHeaders: headers, bucket: bucket, publicURL: url, compression: self.compression)
         await exchange.serve(meter: self.meter) {
             guard let hit else {
                 return await self.route(exchange, host, isStarting: !self.cluster.isStarted)
@@ -110,14 +110,13 @@ final class EdgeRouter: HTTPResponder {
 
     /// Tries the hot path, and returns the lease if that has begun or completed the response.
     private func respondNow(
-        to request: HTTPRequest, _ id: RequestID, _ headers: HeaderBlock, _ began: Instant,
-        _ transport: HTTPExchange
+        to request: HTTPRequest, _ requestClass: RequestClass, _ id: RequestID,
+        _ headers: HeaderBlock, _ began: Instant, _ transport: HTTPExchange
     ) -> LeaseTable.Hit? {
         // CORS rules and share links may need a call to a group.
-        guard HotPath.accepts(request), !request.head.headers.contains("origin"),
-            request.head.path.starts(with: "/f/".utf8) || CloudFrontAPI.handles(request.head)
-                || request.head.isAnonymousRead,
-            let hit = self.leases.find(for: request, at: began), !hit.needsReadIndex,
+        guard let key = requestClass.reuseKey, requestClass.credential != .shareLink,
+            HotPath.accepts(request), !request.head.headers.contains("origin"),
+            let hit = self.leases.find(key, for: request, at: began), !hit.needsReadIndex,
             let body = self.hot.blocks.hotBytes(of: hit.content),
             let head = self.hot.head(
                 of: hit.response, body: body, for: request.head, as: hit.use, id: id,
@@ -141,19 +140,14 @@ final class EdgeRouter: HTTPResponder {
 
     private func route(_ exchange: APIExchange, _ host: EdgeHosts.Meaning, isStarting: Bool) async {
         let (head, hostNamesBucket) = (exchange.head, !exchange.bucketPrefix.isEmpty)
-        let match = self.apis.first { type(of: $0).handles(head, hostNamesBucket: hostNamesBucket) }
+        let match = self.apis.first { type(of: $0) == exchange.requestClass.api }
         let api = match ?? self.s3
         do {
             if isStarting { throw Refusal(.unavailable, cause: "node is starting") }
             if let wait = self.limits.admit(exchange) {
                 throw Refusal.tooMany("requests", waitSeconds: UInt64(wait.components.seconds + 1))
             }
-            let isPublic =
-                match == nil
-                ? head.isAnonymousRead
-                : PublicRequest.matches(
-                    head, hostNamesBucket: hostNamesBucket,
-                    isForCloudFront: type(of: api) == CloudFrontAPI.self)
+            let isPublic = exchange.requestClass.isPublic
             if let node = exchange.cacheNode?.node {
                 await self.leases.followAllGroups(on: exchange.loop)
                 if head.path.starts(with: "/_/".utf8), !hostNamesBucket {
@@ -172,7 +166,7 @@ final class EdgeRouter: HTTPResponder {
             }
             if match == nil, case .unknown(let name) = host { throw Self.unknownHost(name) }
             self.leases.begin(exchange, bucketPath: bucketPath)
-            let isReused = isPublic ? try await self.leases.reuse(for: exchange) : false
+            let isReused = try await self.leases.reuse(for: exchange)
             if !isReused { try await api.respond(to: exchange) }
         } catch {
             let isPage = match == nil && !hostNamesBucket && Self.isUnsignedPageLoad(head)
@@ -210,16 +204,5 @@ final class EdgeRouter: HTTPResponder {
                 ["request": exchange.id, "status": status.rawValue, "cause": cause])
         }
         self.accessLog.record(exchange, in: span)
-    }
-}
-
-extension RequestHead {
-    /// Whether this is an S3 read without credentials, whose answer depends only on its URL.
-    package var isAnonymousRead: Bool {
-        (self.method == .get || self.method == .head || self.method == .options) && self.isUnsigned
-            && self.path.count > 1 && !SignedURLAPI.handles(self) && !FilesAPI.handles(self)
-            && !NextcloudAPI.handles(self) && !WebDAVAPI.handles(self) && !WebUI.handles(self)
-            && !CloudFrontAPI.handles(self) && !self.headers.contains("x-amz-checksum-mode")
-            && !self.headers.contains("x-amz-expected-bucket-owner")
     }
 }

@@ -26,6 +26,11 @@ package struct FilesAPI: EdgeAPI {
             || FilesRoute.isPresignedCall(head)
     }
 
+    package static func classify(_ head: RequestHead) -> RequestClass {
+        guard SignedURL.isDriveFile(head.path) else { return RequestClass(head, for: Self.self) }
+        return RequestClass(head, for: Self.self, .signedURL, key: ReuseKey(signedURL: head))
+    }
+
     package static func acceptsCompressedBody(_ head: RequestHead) -> Bool {
         do {
             return try Self.route(head, isSignedIn: true).0.acceptsCompressedBody

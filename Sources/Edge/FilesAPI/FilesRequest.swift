@@ -49,7 +49,7 @@ struct FilesRequest: DriveRequest {
         self.captures = captures
         self.began = exchange.loop.now
         self.query = try Self.parameters(exchange.head.query).filter {
-            !SignedURL.isDriveFile(exchange.head.path)
+            exchange.requestClass.credential != .signedURL
                 || ReuseKey.signedParameters.contains(ArraySlice($0.key.utf8))
         }
     }

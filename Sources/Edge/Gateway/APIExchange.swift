@@ -13,6 +13,7 @@ import Primitives
 /// limit on both bodies. It is confined to the connection's task.
 package final class APIExchange {
     package let request: HTTPRequest
+    package let requestClass: RequestClass
     package private(set) var head: RequestHead
     /// The undecoded path as `/BUCKET/KEY`, even if the host names the bucket.
     package let path: ArraySlice<UInt8>
@@ -74,11 +75,12 @@ package final class APIExchange {
 
     /// - Parameter bucket: The bucket that the host names, or `nil` for a path-style request.
     package init(
-        _ request: HTTPRequest, _ exchange: HTTPExchange, id: RequestID, callTimeout: Duration,
-        commonHeaders: HeaderBlock, bucket: String?, publicURL: PublicURL?,
-        compression: CompressionBudget
+        _ request: HTTPRequest, _ requestClass: RequestClass, _ exchange: HTTPExchange,
+        id: RequestID, callTimeout: Duration, commonHeaders: HeaderBlock, bucket: String?,
+        publicURL: PublicURL?, compression: CompressionBudget
     ) {
         self.request = request
+        self.requestClass = requestClass
         self.head = request.head
         self.path =
             bucket.map { (Array("/\($0)".utf8) + request.head.path)[...] } ?? request.head.path

@@ -10,8 +10,8 @@ import HTTPSyntax
 
 /// One of the HTTP APIs that share an edge's listeners.
 ///
-/// To add an API, conform to this protocol and add it to the list in `EdgeNode`. Bucket names have
-/// at least three characters, so shorter first path segments can't collide with S3.
+/// To add an API, conform to this protocol and add it to the lists in `EdgeNode`. Bucket names
+/// have at least three characters, so shorter first path segments can't collide with S3.
 package protocol EdgeAPI: Sendable {
     /// The offset in bytes of the bucket name in this API's paths, or `nil` (the default) if the
     /// API serves drives.
@@ -19,6 +19,10 @@ package protocol EdgeAPI: Sendable {
     /// Requests for buckets are subject to the bucket's CORS rules and may have a
     /// `Content-Encoding`.
     static var bucketNameOffset: Int? { get }
+
+    /// Declares the credential of a request that `handles(_:)` accepted, and what its answer
+    /// depends on. By default, it is neither public nor reusable.
+    static func classify(_ head: RequestHead) -> RequestClass
 
     /// Returns whether a request belongs to this API. It runs for every request, so keep it cheap.
     static func handles(_ head: RequestHead) -> Bool
@@ -37,6 +41,10 @@ package protocol EdgeAPI: Sendable {
 }
 
 extension EdgeAPI {
+    package static func classify(_ head: RequestHead) -> RequestClass {
+        RequestClass(head, for: Self.self)
+    }
+
     package static var bucketNameOffset: Int? { nil }
 
     package static func acceptsCompressedBody(_ head: RequestHead) -> Bool { false }

@@ -54,7 +54,8 @@ import Wire
             let head = try await access.head(
                 object, version: self.version, age: self.age, deadline: exchange.deadline)
             try inspect(head)
-            if let pending = try await self.begin(head, exchange, exchange.makeHeaders()) {
+            let response = self.keptPrivate(head, for: exchange)
+            if let pending = try await response.begin(head, exchange, exchange.makeHeaders()) {
                 await exchange.respondToHead(
                     pending.status, pending.headers, length: pending.lengthBytes)
             }
@@ -64,13 +65,27 @@ import Wire
             object, version: self.version, age: self.age, on: exchange.loop,
             deadline: exchange.deadline)
         try inspect(reader.head)
+        let response = self.keptPrivate(reader.head, for: exchange)
         if self.part == nil, let table = exchange.leaseTable {
-            return try await table.serve(reader, self, to: exchange)
+            return try await table.serve(reader, response, to: exchange)
         }
         let part = try await self.requestedPart(of: reader, exchange)
-        try await self.send(reader.head, part, to: exchange, headers: exchange.makeHeaders()) {
+        try await response.send(reader.head, part, to: exchange, headers: exchange.makeHeaders()) {
             reader
         }
+    }
+
+    /// Makes an object's own `Cache-Control` or `Expires` private if the credential is in cookies.
+    /// A shared cache would otherwise serve the response to anybody who has the bare URL.
+    private func keptPrivate(_ head: ObjectHead, for exchange: APIExchange) -> ObjectResponse {
+        guard exchange.requestClass.credential == .cloudFrontCookies,
+            head.cacheControl(at: head.modified) != nil
+        else { return self }
+        let own = head.attributes.headers.first { $0.name == "cache-control" }?.value
+        var response = self
+        response.overrides.append(
+            ObjectHeader(name: "cache-control", value: CacheControl.forBrowsersOnly(own ?? "")))
+        return response
     }
 
     /// Sends a version whose head and manifest the caller has already looked up.

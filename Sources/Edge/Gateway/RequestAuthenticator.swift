@@ -99,7 +99,8 @@ package final class RequestAuthenticator: Sendable {
     }
 
     private func noting(_ refusal: Refusal, _ exchange: APIExchange) -> Refusal {
-        if refusal.kind == .wrongSignature {
+        // A cache node could otherwise have any address banned.
+        if refusal.kind == .wrongSignature, !exchange.isFromUntrustedNode {
             self.failures.note(.invalidSignature, from: exchange.clientAddress)
         }
         return refusal

@@ -16,6 +16,46 @@ package struct S3API: EdgeAPI {
     package static var bucketNameOffset: Int? { 1 }
     package static func handles(_ head: RequestHead) -> Bool { true }
 
+    /// The prefixes of the headers that change the answer to a read, and that no cache evaluates.
+    private static let uncacheableHeaders = ReuseKey.names(
+        "x-amz-checksum-mode", "x-amz-expected-bucket-owner",
+        "x-amz-server-side-encryption-customer-")
+    /// The prefixes of the headers that an S3 signature covers, or must cover, without naming them.
+    private static let signedHeaders = ReuseKey.names("x-amz-", "content-type", "content-md5")
+
+    package static func classify(_ head: RequestHead) -> RequestClass {
+        guard !head.headers.contains("authorization"), head.path.count > 1 else {
+            return RequestClass(head, for: Self.self)
+        }
+        if head.isUnsigned {
+            if Self.has(Self.uncacheableHeaders, head) { return RequestClass(head, for: Self.self) }
+            let query = S3Query.affectsObjectRead(head.query ?? []) ? head.query : nil
+            return RequestClass(head, for: Self.self, .anonymous, key: ReuseKey(head, query: query))
+        }
+        guard Self.signsOnlyURL(head) else { return RequestClass(head, for: Self.self) }
+        // The signature covers the method, so the lease of a GET must not answer a HEAD.
+        let key = head.method == .get ? ReuseKey(head, query: head.query) : nil
+        return RequestClass(head, for: Self.self, .presigned, key: key)
+    }
+
+    /// Returns whether a query's signature, of version 4 or 2, depends on no header but `Host`.
+    private static func signsOnlyURL(_ head: RequestHead) -> Bool {
+        guard !Self.has(Self.signedHeaders, head) else { return false }
+        return QueryParameter.split(head.query ?? []).allSatisfy { parameter in
+            guard parameter.name.elementsEqual("X-Amz-SignedHeaders".utf8) else {
+                return !parameter.name.contains(UInt8(ascii: "%"))
+            }
+            return parameter.value?.elementsEqual("host".utf8) == true
+        }
+    }
+
+    private static func has(_ prefixes: [ArraySlice<UInt8>], _ head: RequestHead) -> Bool {
+        (0..<head.headers.count).contains { index in
+            let name = head.headers.name(at: index)
+            return prefixes.contains { name.starts(with: $0) }
+        }
+    }
+
     private let drives: DriveAccess
     private let authority: Authority
     private let authenticator: RequestAuthenticator
@@ -62,6 +102,11 @@ package struct S3API: EdgeAPI {
         {
             throw S3Refusal(.forbidden, "\(call.route.name) requires Signature Version 4")
         }
+        // Cache nodes never list.
+        if call.route.action != .getObject, exchange.isFromUntrustedNode {
+            exchange.referToEdge()
+            throw AccessError.forbidden
+        }
         try await call.perform(request)
     }
 
@@ -86,9 +131,14 @@ package struct S3API: EdgeAPI {
     private func request(
         _ exchange: APIExchange, of principal: Principal?, signed: Requester? = nil
     ) throws -> S3Request {
-        S3Request(
+        var query = exchange.head.query
+        // An operation that saw more than the key could poison caches. Listings get no lease.
+        if let key = exchange.requestClass.reuseKey, !S3Call.isBucketPath(exchange.path) {
+            query = key.query
+        }
+        return S3Request(
             exchange: exchange,
-            query: try S3Query(exchange.head.query, isPresigned: signed?.isPresigned ?? false),
+            query: try S3Query(query, isPresigned: signed?.isPresigned ?? false),
             principal: principal, signature: signed,
             stores: ObjectStores(self.drives, for: principal, exchange), authority: self.authority,
             directory: self.users.directory, region: self.region)
@@ -96,7 +146,13 @@ package struct S3API: EdgeAPI {
 
     private func authenticate(_ exchange: APIExchange) async throws -> Requester {
         if let user = try await self.users.requester(exchange) { return user }
-        return try await self.authenticator.authenticate(exchange)
+        do { return try await self.authenticator.authenticate(exchange) } catch {
+            // The URL may have been signed for the cluster's host.
+            if exchange.isFromUntrustedNode, Refusal(of: error).kind == .wrongSignature {
+                exchange.referToEdge()
+            }
+            throw error
+        }
     }
 
     /// Sends an error response in S3's XML format.

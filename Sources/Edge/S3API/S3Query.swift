@@ -78,6 +78,15 @@ package struct S3Query: Equatable, Sendable {
         "website",
     ]
 
+    /// Returns whether a query makes a read of an object differ from one without a query.
+    static func affectsObjectRead(_ rawQuery: ArraySlice<UInt8>) -> Bool {
+        QueryParameter.split(rawQuery).contains { parameter in
+            guard let name = PercentCoding.decodeText(parameter.name) else { return false }
+            return Self.subresources.contains(name) || name.hasSameBytes(as: "versionId")
+                || name.hasBytePrefix("response-")
+        }
+    }
+
     /// Rejects subresources other than `known`. Reads ignore all other parameters, as in Amazon S3.
     func refuseSubresources(but known: Set<String>) throws {
         for parameter in self.parameters

@@ -18,15 +18,12 @@ package struct SignatureCheck: Sendable {
         (self.keys, self.signers) = (URLKeyRing.usable(keys), SignerKeys.usable(keys))
     }
 
-    /// Checks a request below `/f/`, or else one that `CloudFrontAPI` handles.
+    /// Checks one of the cluster's own signed URLs, or else a CloudFront signature.
     ///
     /// - Throws: `SignedURLRefusal`, or `Refusal` unless the request has exactly one signature.
     package func verify(_ exchange: APIExchange, at now: Timestamp) throws {
         let head = exchange.head
-        // On a bucket's host, `/f/` is a folder like any other.
-        guard head.path.starts(with: SignedURLAPI.pathPrefix),
-            SignedURL.isPresent(in: head.query) || !CloudFrontAPI.handles(head)
-        else {
+        guard exchange.requestClass.credential == .signedURL else {
             _ = try self.claims.verify(exchange, by: self.signers, at: now)
             return
         }

@@ -13,35 +13,6 @@ import Synchronization
 /// CloudFront signed URLs and cookies, which a bucket's owner signs with their own key:
 /// `/BUCKET/KEY` with `Key-Pair-Id` in the query or in a cookie.
 extension SignedURLAPI {
-    /// Returns whether a request for an S3 path has a CloudFront signature.
-    ///
-    /// Browsers send cookies with every request, so they count only if there is no other signature.
-    static func isSignedForCloudFront(_ head: RequestHead) -> Bool {
-        if let query = head.query, Self.names(Self.keyParameter, in: query) { return true }
-        guard head.method == .get || head.method == .head,
-            head.headers.all("cookie").contains(where: { $0.contains(subsequence: Self.keyCookie) })
-        else { return false }
-        return !Self.isSignedForS3(head)
-    }
-
-    private static let keyParameter = Array("Key-Pair-Id=".utf8)
-    private static let keyCookie = Array("CloudFront-Key-Pair-Id=".utf8)
-
-    /// Returns whether a request has an S3 signature of version 4 or 2.
-    fileprivate static func isSignedForS3(_ head: RequestHead) -> Bool {
-        if head.headers.contains("authorization") { return true }
-        guard let query = head.query else { return false }
-        return Self.s3Parameters.contains { Self.names($0, in: query) }
-    }
-
-    private static let s3Parameters = ["X-Amz-Algorithm=", "X-Amz-Signature=", "AWSAccessKeyId="]
-        .map { Array($0.utf8) }
-
-    private static func names(_ parameter: [UInt8], in query: ArraySlice<UInt8>) -> Bool {
-        query.starts(with: parameter)
-            || query.contains(subsequence: [UInt8(ascii: "&")] + parameter)
-    }
-
     func respond(toSignedForCloudFront exchange: APIExchange) async throws {
         let head = exchange.head
         let signers = try await self.signers.signers(deadline: exchange.deadline)
@@ -74,11 +45,8 @@ extension SignedURLAPI {
         let owner = try await self.scopes.scope(of: bucket, deadline: exchange.deadline).owner
         let permission = try await self.authority.authorize(
             owner, AccessRequest(.getObject, key), in: bucket, for: exchange)
-        // Otherwise the signature is in cookies, which a later request may lack.
-        if let query = head.query, Self.names(Self.keyParameter, in: query) {
-            self.allowReuse(
-                of: exchange, by: permission, until: policy.expirySeconds, network: policy.network)
-        }
+        self.allowReuse(
+            of: exchange, by: permission, until: policy.expirySeconds, network: policy.network)
         var response = ObjectResponse()
         response.overrides = try Self.overrides(head.query, claim.coverage(of: request, by: policy))
         response.defaultMaxAge = Self.maxAge(until: policy.expirySeconds, now)
@@ -131,11 +99,11 @@ final class VerifiedClaims: Sendable {
         _ exchange: APIExchange, by signers: SignerKeys.Signers, at now: Timestamp
     ) throws -> (CloudFrontRequest, CloudFrontClaim, Signer, CloudFrontPolicy) {
         let head = exchange.head
-        guard !SignedURLAPI.isSignedForS3(head) else {
+        guard !CloudFrontAPI.isSignedForS3(head) else {
             throw Refusal(.invalidRequest, "Use either an S3 or a CloudFront signature, not both")
         }
         let claim = try CloudFrontClaim.read(
-            rawQuery: head.query.map { Array($0) }, cookies: head.headers.all("cookie"))
+            rawQuery: head.query.map { Array($0) }, cookies: CloudFrontAPI.cookies(of: head))
         guard let claim else { throw Refusal(.forbidden) }
         guard let signer = signers[claim.keyID] else {
             throw SignedURLRefusal.unknownSigner(claim.keyID)
@@ -172,14 +140,5 @@ final class VerifiedClaims: Sendable {
             names.insert(name)
         }
         return true
-    }
-}
-
-extension ArraySlice<UInt8> {
-    fileprivate func contains(subsequence: [UInt8]) -> Bool {
-        guard let first = subsequence.first else { return true }
-        return self.indices.contains { place in
-            self[place] == first && self[place...].starts(with: subsequence)
-        }
     }
 }

@@ -27,6 +27,10 @@ package final class SignedURLAPI: EdgeAPI {
         head.path.starts(with: Self.pathPrefix) && !SignedURL.isDriveFile(head.path)
     }
 
+    package static func classify(_ head: RequestHead) -> RequestClass {
+        RequestClass(head, for: SignedURLAPI.self, .signedURL, key: ReuseKey(signedURL: head))
+    }
+
     let environment: any Environment
     let access: ObjectAccess
     let authority: Authority
@@ -159,7 +163,7 @@ package final class SignedURLAPI: EdgeAPI {
 
     private static let maxReuseSeconds: Int64 = 7 * 86_400
 
-    /// Lets caches serve the request's URL again without asking this API.
+    /// Lets caches serve an equal request without asking this API.
     func allowReuse(
         of exchange: APIExchange, by permission: Permission, until expirySeconds: Int64,
         network: IPNetwork?

@@ -24,6 +24,11 @@ struct ShareLinkRequest {
     /// because robots and mail scanners use them too.
     private static let downloaders = ["wget", "aria2", "httpie", "powershell", "rclone"]
     private static let punctuation = Array(".,;:!?)]>'\"* ".utf8)
+    /// The parameters that get every client the content instead of a page, whatever their values.
+    private static let actionParameters = ReuseKey.names("thumbnail", "download", "archive", "show")
+    private static let knownParameters =
+        Self.actionParameters + ReuseKey.names("size", "page", "after", "ticket", "upload", "chunk")
+    private static let pageVariant = Array("page".utf8)
 
     let secret: String
     /// The path below the shared item, or `nil` if no item can have it.
@@ -41,9 +46,21 @@ struct ShareLinkRequest {
         }
         self.names = names.count == segments.dropFirst().count ? names : nil
         self.parameters = QueryParameter.split(head.query ?? []).filter {
-            ReuseKey.linkParameters.contains($0.name)
+            Self.knownParameters.contains($0.name)
         }
         self.client = Self.client(of: head)
+    }
+
+    /// Returns what the answer depends on: the known parameters, and whether it is a page.
+    static func key(_ head: RequestHead) -> ReuseKey {
+        let query = head.query ?? []
+        let parameters = QueryParameter.split(query)
+        let wantsPage =
+            !parameters.contains { Self.actionParameters.contains($0.name) }
+            && (head.acceptsHTML || head.isRobot)
+        let known = ReuseKey.reduce(
+            query, parameters, to: Self.knownParameters, flags: Self.actionParameters)
+        return ReuseKey(head, query: known, variant: wantsPage ? Self.pageVariant : [])
     }
 
     private static func client(of head: RequestHead) -> Client {
@@ -55,7 +72,7 @@ struct ShareLinkRequest {
         return isKnown ? .downloader : .unknown
     }
 
-    /// Returns one of `ReuseKey.linkParameters`, not decoded. It is empty if it has no value.
+    /// Returns one of `knownParameters`, not decoded. It is empty if it has no value.
     subscript(name: String) -> String? {
         self.parameters.first { $0.name.elementsEqual(name.utf8) }
             .map { String(repairing: $0.value ?? []) }

@@ -95,7 +95,7 @@ extension WebUI {
 /// output, so verifying it takes only one SHA-256.
 private enum ShareLinkCookie {
     private static func name(of link: ShareLink) -> String {
-        "holdfast-link-\(Hex.encode(link.token.sha256.prefix(8)))"
+        WebUI.linkCookiePrefix + Hex.encode(link.token.sha256.prefix(8))
     }
 
     static func header(_ key: [UInt8], _ link: ShareLink, isSecure: Bool) -> String {

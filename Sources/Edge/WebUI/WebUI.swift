@@ -17,11 +17,32 @@ import Primitives
 package struct WebUI: EdgeAPI {
     private static let appPrefix = Array("/ui/".utf8)
     static let linkPrefix = Array("/s/".utf8)
+    /// The start of the names of the cookies that prove a link's password.
+    package static let linkCookiePrefix = "holdfast-link-"
+    /// The types of the files that link pages load. Without its HTML, the web app can't ask for a
+    /// password at a cache node.
+    private static let assetSuffixes = [".css", ".js", ".svg", ".png"]
 
     package static func handles(_ head: RequestHead) -> Bool {
         let path = head.path
         return path.starts(with: Self.appPrefix) || path.starts(with: Self.linkPrefix)
             || path.elementsEqual("/ui".utf8) || Self.isBrowserAtRoot(head)
+    }
+
+    package static func classify(_ head: RequestHead) -> RequestClass {
+        let path = head.path
+        guard path.starts(with: Self.linkPrefix) else {
+            let isAsset = Self.assetSuffixes.contains {
+                path.reversed().starts(with: $0.utf8.reversed())
+            }
+            return RequestClass(head, for: Self.self, isAsset ? .asset : .other)
+        }
+        var link = RequestClass(head, for: Self.self, .shareLink, key: ShareLinkRequest.key(head))
+        // A password may pass every cache node. An upload is a multipart form.
+        if head.method == .post, let type = head.headers.first("content-type") {
+            link.isPublic = type.starts(with: "application/x-www-form-urlencoded".utf8)
+        }
+        return link
     }
 
     private(set) var drives: DriveAccess
@@ -68,7 +89,7 @@ package struct WebUI: EdgeAPI {
 
     package func respond(to exchange: APIExchange) async throws {
         let path = exchange.head.path
-        if path.starts(with: Self.linkPrefix) {
+        if exchange.requestClass.credential == .shareLink {
             var bound = self
             bound.drives = DriveAccess(self.drives, authorization: exchange.authorization)
             try await bound.respond(toLink: exchange)

@@ -11,7 +11,7 @@ private func reuseKey(_ number: Int) throws -> ReuseKey {
     guard case .head(let head, _) = Array(text.utf8).withUnsafeBytes({ parser.parse($0) }) else {
         throw CancellationError()
     }
-    return ReuseKey(head)
+    return ReuseKey(head, query: nil)
 }
 
 private let group = GroupID(1)
@@ -21,13 +21,15 @@ private func time(_ seconds: Int) -> Instant { Instant(nanoseconds: 0) + .second
 extension LeaseCache<UInt64> {
     /// Inserts a lease for the key with the same number.
     fileprivate mutating func add(
-        _ id: UInt64, epoch: UInt64 = 1, sequence: UInt64 = 0, network: String? = nil
+        _ id: UInt64, epoch: UInt64 = 1, sequence: UInt64 = 0, network: String? = nil,
+        of tenant: String = "ada"
     ) throws {
         let options = ContentLease.Reuse(
             lifetime: .seconds(60), network: network.flatMap { IPNetwork($0) }, groups: [group],
             position: FeedPosition(epoch: epoch, sequence: sequence))
         self.insert(
-            id, id: LeaseID(rawValue: id), options, for: try reuseKey(Int(id)), requested: time(0),
+            id, id: LeaseID(rawValue: id), options, for: try reuseKey(Int(id)), of: tenant,
+            requested: time(0),
             sizeBytes: 1)
     }
 
@@ -101,6 +103,15 @@ extension LeaseCache<UInt64> {
         for id in UInt64(1)...4 { try cache.add(id) }
         #expect(cache.count == 2)
         #expect(try cache.served() == [3, 4])
+    }
+
+    @Test func `a tenant with ever new keys evicts only its own leases`() throws {
+        var cache = LeaseCache<UInt64>(capacityBytes: 8)
+        cache.poll()
+        for id in UInt64(1)...3 { try cache.add(id) }
+        for id in UInt64(4)...100 { try cache.add(id, of: "ben") }
+        #expect(cache.count == 8)
+        #expect(try cache.served() == [1, 2, 3])
     }
 
     @Test func `no dropped lease is served as confirmed, under loss, reordering and restarts`()
@@ -199,7 +210,8 @@ private struct FeedWorld {
             let options = ContentLease.Reuse(
                 lifetime: .seconds(60), network: nil, groups: [group], position: position)
             self.cache.insert(
-                id, id: LeaseID(rawValue: id), options, for: key, requested: requested, sizeBytes: 1
+                id, id: LeaseID(rawValue: id), options, for: key, of: "ada", requested: requested,
+                sizeBytes: 1
             )
         case .poll(let known, let sent):
             var response = FeedResponse(position: self.position)

@@ -1,3 +1,4 @@
+import EdgeNode
 import Gateway
 import HTTPSyntax
 import SimulatedAPI
@@ -5,11 +6,12 @@ import TestSupport
 import Testing
 
 private let signature = "hf-signature=" + String(repeating: "s", count: 86)
+private let keyCookie = "CloudFront-Key-Pair-Id=k"
 private let signed = "/f/a:2/3?hf-policy=p&\(signature)"
 
 /// Which requests share a lease. Each is written as a target and headers, separated by `|`.
 @Suite struct ReuseKeyTests {
-    private static func key(_ request: String) throws -> ReuseKey {
+    private static func head(_ request: String) throws -> RequestHead {
         let parts = request.split(separator: "|").map(String.init)
         let lines = ["GET \(parts[0]) HTTP/1.1", "Host: cache"] + parts.dropFirst()
         let text = Array((lines.joined(separator: "\r\n") + "\r\n\r\n").utf8)
@@ -17,7 +19,31 @@ private let signed = "/f/a:2/3?hf-policy=p&\(signature)"
         guard case .head(let head, _) = text.withUnsafeBytes({ parser.parse($0) }) else {
             throw CancellationError()
         }
-        return ReuseKey(head)
+        return head
+    }
+
+    private static func key(_ request: String) throws -> ReuseKey? {
+        RequestClass.of(try Self.head(request), hostNamesBucket: false).reuseKey
+    }
+
+    @Test(arguments: [
+        "/v1/me", "/dav/a|Cookie: CloudFront-Key-Pair-Id=k", "/s/a|Authorization: Basic YTpi",
+        "/b/a?Key-Pair-Id=k|Authorization: AWS4", "/b/a|x-amz-checksum-mode: ENABLED",
+        "/b/a|x-amz-server-side-encryption-customer-key: k",
+        "/b/a?X-Amz-SignedHeaders=host%3Brange", "/b/a?X-Amz-%53ignedHeaders=host%3Brange",
+        "/b/a?X-Amz-SignedHeaders=host|x-amz-meta-a: b", "/b/a?Signature=1|Content-Type: a/b",
+    ])
+    func `a request whose answer depends on other headers has no key`(request: String) throws {
+        #expect(try Self.key(request) == nil)
+    }
+
+    @Test func `only CloudFront's cookies travel, and with a link its password`() throws {
+        let cookies = "Cookie: session=1; holdfast-link-a=2; CloudFront-X=3; \(keyCookie)"
+        for (path, expected) in [("/b/a", keyCookie), ("/s/a", "\(keyCookie); holdfast-link-a=2")] {
+            let head = try Self.head("\(path)|\(cookies)")
+            let relayed = RequestClass.of(head, hostNamesBucket: false).relayedCookies(of: head)
+            expectEqual(String(decoding: relayed, as: UTF8.self), expected)
+        }
     }
 
     @Test func `requests have the same key only if they have the same answer`() throws {
@@ -44,10 +70,23 @@ private let signed = "/f/a:2/3?hf-policy=p&\(signature)"
             ["/f/a?Key-Pair-Id=k"], ["/f/a"],
             ["/b/a?Key-Pair-Id=k", "/b/a?Key-Pair-Id=k|Accept: text/html"],
             ["/b/a?Key-Pair-Id=k&x"],
+            ["/b/a", "/b/a?", "/b/a?fbclid=1", "/b/a?x&x=%", "/b/a|Cookie: a=\(keyCookie)"],
+            ["/b/a?versionId=1"], ["/b/a?%76ersionId=1"], ["/b/a?acl"], ["/b/a?partNumber=1"],
+            ["/b/a?response-expires=1"], ["/b/a?Signature=1"], ["/b/a?Signature=1&fbclid=1"],
+            ["/b/a|Cookie: \(keyCookie)"], ["/b/a?|Cookie: \(keyCookie)"],
+            ["/b/a?fbclid=1|Cookie: \(keyCookie)"],
+            [
+                "/b/a|Cookie: \(keyCookie); CloudFront-Policy=1",
+                "/b/a|Cookie: CloudFront-Policy=1;a=b|Cookie: \(keyCookie); CloudFront-Policy=2",
+            ],
+            ["/b/a|Cookie: \(keyCookie); CloudFront-Policy=2; CloudFront-Policy=1"],
+            ["/b/a|Cookie: \(keyCookie); CloudFront-Expires=1"],
+            ["/b/a|Cookie: \(keyCookie); CloudFront-Signature=1"],
+            ["/b/a|Cookie: \(keyCookie); CloudFront-Hash-Algorithm=1"],
         ]
         var seen: Set<ReuseKey> = []
         for requests in classes {
-            let key = try Self.key(requests[0]).detached
+            let key = try #require(try Self.key(requests[0])).detached
             #expect(seen.insert(key).inserted, "\(requests[0])")
             for request in requests { #expect(try Self.key(request) == key, "\(request)") }
         }

@@ -57,7 +57,7 @@ import Testing
         }
     }
 
-    @Test func `links to a bucket and CloudFront URLs are reused, but signed cookies aren't`()
+    @Test func `links to a bucket, CloudFront URLs and signed cookies are reused`()
         throws
     {
         try APIClient.run(hasAllSlots: true) { _, ben in
@@ -70,7 +70,7 @@ import Testing
                 let parts = url.split(separator: "?").map(String.init)
                 let cookies = parts[1].split(separator: "&").map { "CloudFront-\($0)" }
                 let headers = ["Cookie": cookies.joined(separator: "; ")]
-                expectTrue(!(try await Self.isReused(parts[0], ben, headers: headers)))
+                expectTrue(try await Self.isReused(parts[0], ben, headers: headers))
             }
         }
     }

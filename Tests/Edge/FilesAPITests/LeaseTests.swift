@@ -39,7 +39,7 @@ extension APIClient {
     }
 
     /// Sends a request to an edge with a cache node's identity.
-    fileprivate func send(
+    func send(
         as cache: SimulatedCache, _ method: HTTPSyntax.Method, _ target: String,
         _ body: [UInt8] = [], headers: [String: String] = [:]
     ) async throws -> APIResponse {

@@ -74,6 +74,6 @@ final class IssuedLease: Sendable {
             case .chunks: Int(min(response.head.size >> 15, 1 << 16))
             }
         self.sizeBytes =
-            Self.overheadBytes + response.sizeBytes + 2 * exchange.head.target.count + contentBytes
+            Self.overheadBytes + response.sizeBytes + 2 * exchange.head.sizeBytes + contentBytes
     }
 }

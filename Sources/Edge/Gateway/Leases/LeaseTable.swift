@@ -41,7 +41,7 @@ package final class LeaseTable: Sendable {
     }
 
     /// The lifetime of a lease whose URL and object don't limit it.
-    private static let maxLifetime: Duration = .seconds(86_400)
+    static let maxLifetime: Duration = .seconds(86_400)
     /// The maximum age of a credential in a `TTLCache`, which it reaches during an outage.
     private static let maxCredentialAge: Duration = .seconds(5)
     /// How recently the groups must have been confirmed for the edge itself to reuse a lease in a
@@ -93,9 +93,8 @@ package final class LeaseTable: Sendable {
     /// - Returns: Whether it has responded.
     /// - Throws: What `ReadyResponse.serve` throws.
     package func reuse(for exchange: APIExchange) async throws -> Bool {
-        let method = exchange.head.method
-        guard method == .get || method == .head, exchange.cacheNode == nil,
-            let hit = self.find(for: exchange.request, at: exchange.loop.now),
+        guard let key = exchange.requestClass.reuseKey, exchange.cacheNode == nil,
+            let hit = self.find(key, for: exchange.request, at: exchange.loop.now),
             exchange.cacheForRedirect(in: self.access.metadata.cluster) == nil
         else { return false }
         if hit.needsReadIndex {
@@ -110,8 +109,8 @@ package final class LeaseTable: Sendable {
     }
 
     /// Returns a request's lease, if it is valid now.
-    package func find(for request: HTTPRequest, at now: Instant) -> Hit? {
-        let key = LeaseIndex.Key.request(ReuseKey(request.head))
+    package func find(_ reuseKey: ReuseKey, for request: HTTPRequest, at now: Instant) -> Hit? {
+        let key = LeaseIndex.Key.request(reuseKey)
         guard let lease = self.state.withLock({ $0.index.find(key) }), let options = lease.options,
             let confirmed = self.streams.confirmedTime(of: options.groups)
         else { return nil }
@@ -158,10 +157,8 @@ package final class LeaseTable: Sendable {
                 return false
             }
         }
-        // An API may refuse a second credential, and caching must not change that answer.
-        let headers = request.head.headers
-        return !headers.contains("authorization")
-            && headers.text("cache-control").map(CacheControl.demandsValidation) != true
+        return request.head.headers.text("cache-control").map(CacheControl.demandsValidation)
+            != true
     }
 
     // MARK: Issuing
@@ -186,8 +183,8 @@ package final class LeaseTable: Sendable {
             crossOrigin: rules, validity: validity)
         let options = draft.reuse.flatMap { self.options($0, of: reader.head, at: now) }
         guard let node = exchange.cacheNode?.node else {
-            if options != nil {
-                let key = LeaseIndex.Key.request(ReuseKey(exchange.head).detached)
+            if options != nil, let reuseKey = exchange.requestClass.reuseKey {
+                let key = LeaseIndex.Key.request(reuseKey.detached)
                 self.add(key, response, reader.content, options, exchange) { true }
             }
             return try await response.send(reader, to: exchange, as: LeaseUse(.issued))

@@ -13,6 +13,8 @@ package enum LeaseTag: Sendable {
     case object(BucketName, ObjectKey)
     /// A user's account, teams and sessions.
     case user(UserName)
+    /// An access key, with its `invalidationName`.
+    case accessKey(AccessKeyID, BucketName)
     /// The keys that verify signed URLs, including CloudFront's.
     case signingKeys
     /// The `LinkRules`.
@@ -20,8 +22,15 @@ package enum LeaseTag: Sendable {
 
     /// Returns the tags of an object and of its bucket's owner.
     package static func all(of key: ObjectKey, in bucket: Bucket) -> [LeaseTag] {
-        let user = UserName.reserved.contains(bucket.owner.text) ? nil : UserName(bucket.owner.text)
-        return [.object(bucket.name, key)] + (user.map { [.user($0)] } ?? [])
+        [.object(bucket.name, key)] + Self.account(of: bucket.owner)
+    }
+
+    /// Returns the tag of an owner who may be a user.
+    static func account(of owner: OwnerID) -> [LeaseTag] {
+        guard !UserName.reserved.contains(owner.text), let user = UserName(owner.text) else {
+            return []
+        }
+        return [.user(user)]
     }
 
     /// The slot whose group announces the changes, or `nil` for group 0.
@@ -30,6 +39,7 @@ package enum LeaseTag: Sendable {
         case .drive(let name), .object(let name, _): name.slot
         case .file(let file): file.drive.slot
         case .user(let name): name.slot
+        case .accessKey(let id, _): id.slot
         case .signingKeys: nil
         case .linkRules: AccountPolicy.slot
         }
@@ -41,7 +51,7 @@ package enum LeaseTag: Sendable {
         case .drive(let name): [NameHash(.drive(name))]
         case .file(let file): [NameHash(.file(file)), NameHash(.allFiles(file.drive))]
         case .object(let bucket, let key): [NameHash(.object(bucket, key))]
-        case .user, .signingKeys, .linkRules: []
+        case .user, .accessKey, .signingKeys, .linkRules: []
         }
     }
 
@@ -52,6 +62,7 @@ package enum LeaseTag: Sendable {
             [NameHash(.access(name)), NameHash(.bucket(name))]
         case .file(let file): Self.drive(file.drive).access
         case .user(let name): [NameHash(.access(name.drive))]
+        case .accessKey(_, let name): [NameHash(.access(name))]
         case .signingKeys: [NameHash(.urlKeys)]
         case .linkRules: [NameHash(.linkRules)]
         }

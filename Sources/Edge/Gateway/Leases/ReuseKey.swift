@@ -5,16 +5,12 @@ import Signing
 /// All that a reusable lease may depend on in a request. It is the cache key of edges and cache
 /// nodes.
 ///
-/// The APIs see only the query parameters that are listed here, so no other can poison a cache.
+/// Each API builds its keys in `EdgeAPI.classify`. Its operations see only the query parameters
+/// that the key has, so no other can poison a cache.
 package struct ReuseKey: Hashable, Sendable {
     /// The parameters of a signed URL below `/f/`.
     package static let signedParameters = Self.names(
         SignedURL.policyParameter, SignedURL.signatureParameter, "download")
-    /// The parameters of a share link.
-    package static let linkParameters =
-        Self.linkActions + Self.names("size", "page", "after", "ticket", "upload", "chunk")
-    /// Those that get every client the content instead of a page, whatever their values.
-    private static let linkActions = Self.names("thumbnail", "download", "archive", "show")
     private static let policyPrefix = Array("\(SignedURL.policyParameter)=".utf8)
     private static let signaturePrefix = Array("&\(SignedURL.signatureParameter)=".utf8)
     /// The length of an Ed25519 signature in Base64.
@@ -22,61 +18,67 @@ package struct ReuseKey: Hashable, Sendable {
 
     private var host: ArraySlice<UInt8>
     private var path: ArraySlice<UInt8>
-    private var query: ArraySlice<UInt8>
-    private var wantsPage = false
+    /// The part of the query that matters, or `nil` if none does.
+    package private(set) var query: ArraySlice<UInt8>?
+    private let variant: [UInt8]
 
     /// Creates a key for a lookup. It shares the memory of the request head.
-    package init(_ head: RequestHead) {
+    ///
+    /// - Parameter variant: What the answer depends on in the request's headers.
+    package init(_ head: RequestHead, query: ArraySlice<UInt8>?, variant: [UInt8] = []) {
         self.host = head.host ?? []
         self.path = head.path
-        self.query = head.query ?? []
-        if self.path.starts(with: "/s/".utf8) {
-            let parameters = QueryParameter.split(self.query)
-            self.wantsPage =
-                !parameters.contains { Self.linkActions.contains($0.name) }
-                && (head.acceptsHTML || head.isRobot)
-            self.keep(Self.linkParameters, of: parameters, flags: Self.linkActions)
-        } else if self.path.starts(with: "/f/".utf8), !self.isAsSigned {
-            self.keep(Self.signedParameters, of: QueryParameter.split(self.query), flags: [])
-        }
+        self.query = query
+        self.variant = variant
     }
 
-    private static func names(_ names: String...) -> [ArraySlice<UInt8>] {
+    /// Creates the key of one of the cluster's own signed URLs.
+    package init(signedURL head: RequestHead) {
+        var query = head.query ?? []
+        if !Self.isAsSigned(query) {
+            query = Self.reduce(query, QueryParameter.split(query), to: Self.signedParameters)
+        }
+        self.init(head, query: query)
+    }
+
+    package static func names(_ names: String...) -> [ArraySlice<UInt8>] {
         names.map { ArraySlice($0.utf8) }
     }
 
     /// Whether the query begins and ends as the cluster writes it, so that it needs no parsing.
-    private var isAsSigned: Bool {
+    private static func isAsSigned(_ query: ArraySlice<UInt8>) -> Bool {
         let download = "&download=true".utf8
-        let isDownload = self.query.suffix(download.count).elementsEqual(download)
-        let signed = self.query.dropLast(isDownload ? download.count : 0)
+        let isDownload = query.suffix(download.count).elementsEqual(download)
+        let signed = query.dropLast(isDownload ? download.count : 0)
         return signed.starts(with: Self.policyPrefix)
             && signed.suffix(Self.signaturePrefix.count + Self.signatureBytes)
                 .starts(with: Self.signaturePrefix)
     }
 
-    /// Reduces the query to `names`, in that order, and drops the values of `flags`.
+    /// Reduces a query with these parameters to `names`, in that order. `flags` lose their values.
     ///
     /// A query stays as it is if an API might refuse it or read it differently. So does one that
     /// CloudFront's signature covers, which may have any path if the host names a bucket.
-    private mutating func keep(
-        _ names: [ArraySlice<UInt8>], of parameters: [QueryParameter], flags: [ArraySlice<UInt8>]
-    ) {
-        guard !parameters.isEmpty else { return }
+    package static func reduce(
+        _ query: ArraySlice<UInt8>, _ parameters: [QueryParameter], to names: [ArraySlice<UInt8>],
+        flags: [ArraySlice<UInt8>] = []
+    ) -> ArraySlice<UInt8> {
+        guard !parameters.isEmpty else { return query }
         let present = Set(parameters.map(\.name))
         guard present.count == parameters.count, !present.contains(ArraySlice("Key-Pair-Id".utf8)),
             !present.contains(where: { $0.contains(UInt8(ascii: "%")) }),
-            PercentCoding.decodeText(self.query) != nil
-        else { return }
-        self.query = []
+            PercentCoding.decodeText(query) != nil
+        else { return query }
+        var kept: ArraySlice<UInt8> = []
         for name in names {
             guard let parameter = parameters.first(where: { $0.name == name }) else { continue }
-            if !self.query.isEmpty { self.query.append(UInt8(ascii: "&")) }
-            self.query += name
+            if !kept.isEmpty { kept.append(UInt8(ascii: "&")) }
+            kept += name
             guard let value = parameter.value, !flags.contains(name) else { continue }
-            self.query.append(UInt8(ascii: "="))
-            self.query += value
+            kept.append(UInt8(ascii: "="))
+            kept += value
         }
+        return kept
     }
 
     /// A copy to store, which doesn't retain the rest of the request head.
@@ -84,21 +86,36 @@ package struct ReuseKey: Hashable, Sendable {
         var copy = self
         copy.host = Array(self.host)[...]
         copy.path = Array(self.path)[...]
-        copy.query = Array(self.query)[...]
+        copy.query = self.query.map { Array($0)[...] }
         return copy
     }
 
-    package var sizeBytes: Int { self.host.count + self.path.count + self.query.count }
+    package var sizeBytes: Int {
+        let queryBytes = self.query?.count ?? 0
+        return self.host.count + self.path.count + queryBytes + self.variant.count
+    }
 
     /// Hashes all bytes in one call, whereas an array hashes them one by one.
     package func hash(into hasher: inout Hasher) {
         self.host.withUnsafeBytes { hasher.combine(bytes: $0) }
         self.path.withUnsafeBytes { hasher.combine(bytes: $0) }
-        self.query.withUnsafeBytes { hasher.combine(bytes: $0) }
+        self.query?.withUnsafeBytes { hasher.combine(bytes: $0) }
+        self.variant.withUnsafeBytes { hasher.combine(bytes: $0) }
     }
 }
 
 extension RequestHead {
+    /// The `name=value` pairs of all `Cookie` headers, in order.
+    package var cookies: [ArraySlice<UInt8>] {
+        var cookies: [ArraySlice<UInt8>] = []
+        for header in self.headers.all("cookie") {
+            for pair in header.split(separator: UInt8(ascii: ";")) {
+                cookies.append(pair.drop(while: { $0 == UInt8(ascii: " ") }))
+            }
+        }
+        return cookies
+    }
+
     /// Whether a browser is navigating, so that a share link responds with a page.
     package var acceptsHTML: Bool {
         guard let accept = self.headers.first("accept") else { return false }

@@ -13,6 +13,9 @@ package enum ObjectOperations {
         try self.refuseCustomerKeys(request.headers)
         var response = ObjectResponse()
         response.version = try request.query.version()
+        if let signer = request.principal, response.version == nil {
+            request.exchange.allowReuse(presignedBy: signer, try request.granted)
+        }
         response.includesVersion = true
         response.overrides = try ResponseOverrides.read(request.exchange.head.query)
         if request.query.contains("partNumber") { response.part = try request.query.partNumber() }
@@ -40,10 +43,8 @@ package enum ObjectOperations {
         guard response.overrides.isEmpty else {
             throw S3Refusal(.invalidRequest, "Anonymous requests can't override response headers")
         }
-        let (permission, path) = (try request.granted, request.exchange.head.path)
-        // On a bucket's host these are folders, but `ReuseKey` ignores most of their query.
-        guard !path.starts(with: "/f/".utf8), !path.starts(with: "/s/".utf8),
-            response.version == nil,
+        let permission = try request.granted
+        guard response.version == nil,
             !response.includesChecksums, !permission.permissions.hasConditions
         else { return }
         request.exchange.allowReuse(

@@ -1,0 +1,35 @@
+import FilesAPI
+import Gateway
+import HTTPSyntax
+import NextcloudAPI
+import S3API
+import SignedURLs
+import WebDAV
+import WebUI
+
+extension RequestClass {
+    /// A request goes to the first API that handles it, and otherwise to S3.
+    private static let apis: [any EdgeAPI.Type] = [
+        SignedURLAPI.self, FilesAPI.self, NextcloudAPI.self, WebDAVAPI.self, WebUI.self,
+        CloudFrontAPI.self,
+    ]
+
+    /// Classifies a request.
+    ///
+    /// - Parameter hostNamesBucket: If `true`, the whole path is an object key.
+    package static func of(_ head: RequestHead, hostNamesBucket: Bool) -> RequestClass {
+        for api in Self.apis where api.handles(head, hostNamesBucket: hostNamesBucket) {
+            return api.classify(head)
+        }
+        return S3API.classify(head)
+    }
+
+    /// Returns the `Cookie` header that a cache node passes on with a public request, or nothing.
+    package func relayedCookies(of head: RequestHead) -> [UInt8] {
+        var cookies = CloudFrontAPI.cookies(of: head)
+        if self.credential == .shareLink {
+            cookies += head.cookies.filter { $0.starts(with: WebUI.linkCookiePrefix.utf8) }
+        }
+        return Array(cookies.joined(separator: "; ".utf8))
+    }
+}

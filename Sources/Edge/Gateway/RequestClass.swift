@@ -1,0 +1,41 @@
+import HTTPSyntax
+
+/// A request's API, its kind of credential and its cache key. Edges and cache nodes determine them
+/// once, from the head alone, so nothing here has been verified.
+package struct RequestClass: Sendable {
+    /// What a request presents. The raw values are those of `CacheHeader.credential`.
+    package enum Credential: String, Sendable {
+        /// One of the cluster's own signed URLs, into a bucket or a drive.
+        case signedURL
+        case cloudFrontURL
+        case cloudFrontCookies
+        case shareLink
+        /// An S3 signature in the URL, which covers no header but `Host`.
+        case presigned
+        /// Nothing, for an S3 read.
+        case anonymous
+        /// Nothing, for a file of the web app that link pages load.
+        case asset
+        /// Anything else, such as a session.
+        case other
+    }
+
+    package let api: any EdgeAPI.Type
+    package let credential: Credential
+    /// Whether every cache node may pass the request on. No such request writes.
+    package var isPublic: Bool
+    /// All that the answer depends on, or `nil` if the request neither finds nor leaves a lease.
+    package let reuseKey: ReuseKey?
+
+    package init(
+        _ head: RequestHead, for api: any EdgeAPI.Type, _ credential: Credential = .other,
+        key: ReuseKey? = nil
+    ) {
+        let isRead = head.method == .get || head.method == .head
+        self.api = api
+        self.credential = credential
+        self.isPublic = credential != .other && (isRead || head.method == .options)
+        // An API may refuse a second credential, and caching must not change that answer.
+        self.reuseKey = isRead && key != nil && !head.headers.contains("authorization") ? key : nil
+    }
+}
