@@ -114,6 +114,7 @@ let special: [Target] = [
     shim("CFuzzing"),
     shim("CThumbnail"),
     shim("CCurlShim"),
+    shim("CGeoIPShim", links: ["maxminddb", "m"]),
     shim("CRocksDBShim", "CRocksDB", links: ["rocksdb", "stdc++"]),
     shim("COpenSSLShim", "COpenSSL", links: ["ssl", "crypto"]),
     shim("CZstdShim", "CZstd", links: ["zstd"]),
@@ -163,6 +164,7 @@ let table = """
     Sources/Runtime/Compression: CZlib CZstd CZstdShim Primitives
     Sources/Runtime/Cryptography: COpenSSL COpenSSLShim IORuntime Primitives Signing
     Sources/Runtime/CurlMail: CCurlShim Mail Primitives Telemetry
+    Sources/Runtime/GeoIP: CGeoIPShim Catalog IORuntime Signing
     Sources/Runtime/HTTPTransport: CNghttp2 Cryptography HTTPSyntax IORuntime Primitives Signing
     Sources/Runtime/IORuntime: CLinux Primitives
     Sources/Runtime/PeerTransport: Cryptography IORuntime Primitives Telemetry Wire
@@ -172,8 +174,9 @@ let table = """
         Telemetry Wire
     Sources/Cluster/ChunkStore: ChunkProtocol Formats Health IORuntime OrderedStorage Primitives
         Telemetry
-    Sources/Cluster/ClusterClient: CachePolicy Catalog ChunkProtocol Cryptography HTTPTransport
-        Health IORuntime OrderedStorage PeerTransport Placement Primitives Signing Telemetry Wire
+    Sources/Cluster/ClusterClient: CachePolicy Catalog ChunkProtocol Cryptography GeoIP
+        HTTPTransport Health IORuntime OrderedStorage PeerTransport Placement Primitives Signing
+        Telemetry Wire
     Sources/Cluster/MetaNode: ACME CachePolicy Catalog ChunkProtocol ClusterClient Consensus
         Cryptography Formats HTTPSyntax HTTPTransport Health IORuntime Mail OpenID OrderedStorage
         PeerTransport Placement Primitives Signing Telemetry Wire
@@ -203,8 +206,8 @@ let table = """
         HTTPTransport IORuntime ObjectAccess Primitives Signing
     Sources/Edge/WebDAV: Catalog Cryptography DriveAccess Formats Gateway HTTPSyntax HTTPTransport
         IORuntime ObjectAccess Primitives
-    Sources/Edge/WebUI: Catalog Compression Cryptography DriveAccess Formats Gateway HTTPSyntax
-        HTTPTransport IORuntime ObjectAccess Primitives WebApp
+    Sources/Edge/WebUI: Catalog ClusterClient Compression Cryptography DriveAccess Formats Gateway
+        HTTPSyntax HTTPTransport IORuntime ObjectAccess Primitives WebApp
 
     Sources/Client/Backup: Catalog ChunkProtocol ClusterClient Compression Cryptography DriveAccess
         FileClient Formats HTTPSyntax HTTPTransport Health IORuntime MetaNode ObjectAccess

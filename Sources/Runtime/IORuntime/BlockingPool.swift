@@ -119,7 +119,7 @@ extension BlockingLane {
         case .disk, .chunkDisk, .cache, .backup: Self.diskThreads
         case .metadata, .lookup: Self.metadataThreads
         case .scan: Self.scanThreads
-        case .search: 1
+        case .search, .geoIP: 1
         case .log: Self.logThreads
         case .compute: Self.computeThreads + Self.reserveComputeThreads
         case .handshake: Self.computeThreads

@@ -119,6 +119,8 @@ public enum BlockingLane: Hashable, Sendable, CaseIterable {
     case cache
     /// I/O on a backup destination, which may hang too.
     case backup
+    /// Reading the GeoIP database, whose disk may hang too.
+    case geoIP
     /// I/O on metadata, which must not queue behind chunks on a slow disk.
     case metadata
     /// Queries of a few rows. However many there are, they must not delay applying the log.

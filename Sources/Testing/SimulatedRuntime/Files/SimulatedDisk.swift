@@ -251,7 +251,7 @@ extension SimulatedDisk {
     func queueingDelay(_ lane: BlockingLane) -> Duration {
         let delay = self.draw(self.conditions.queueingDelay)
         switch lane {
-        case .disk, .chunkDisk, .cache, .backup, .metadata, .lookup, .scan, .search, .log:
+        case .disk, .chunkDisk, .cache, .backup, .geoIP, .metadata, .lookup, .scan, .search, .log:
             return delay * self.conditions.slowdown
         case .compute, .handshake: return delay
         }
