@@ -29,6 +29,7 @@ tests:
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="clock_skew"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="certificate_expiring"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="acme_failing"}', values: 0 1x40}
+      - {series: 'holdfast_health_check{job="holdfast", instance="a", check="geoip_failing"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="scrub_errors"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="sso_failing"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="no_backup"}', values: 0 1x40}
@@ -199,6 +200,14 @@ tests:
             exp_annotations:
               summary: A certificate can't be ordered or renewed
               runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#acme_failing
+      - {alertname: HoldfastGeoIPFailing, eval_time: 5m30s}
+      - alertname: HoldfastGeoIPFailing
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: warning}
+            exp_annotations:
+              summary: A GeoIP database is unusable
+              runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#geoip_failing
       - {alertname: HoldfastScrubErrors, eval_time: 1m30s}
       - alertname: HoldfastScrubErrors
         eval_time: 2m

@@ -164,6 +164,14 @@ groups:
           summary: A certificate can't be ordered or renewed
           runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#acme_failing
 
+      - alert: HoldfastGeoIPFailing
+        expr: max by (job) (holdfast_health_check{check="geoip_failing"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A GeoIP database is unusable
+          runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#geoip_failing
+
       - alert: HoldfastScrubErrors
         expr: max by (job) (holdfast_health_check{check="scrub_errors"}) == 1
         for: 1m

@@ -4,7 +4,6 @@ import IORuntime
 import PeerTransport
 import Placement
 import Primitives
-import Signing
 import Synchronization
 import Wire
 
@@ -83,19 +82,8 @@ extension ClusterClient {
         self.state.withLock { $0.index.cacheNodes.first { $0.id == node }?.cacheSite }
     }
 
-    /// Returns the site to which a client is assigned: the one with the longest matching prefix,
-    /// among the nodes that are up and not draining.
-    package func cacheSite(for client: IPAddress) -> CacheSite? {
-        var best: (site: CacheSite, bits: Int)?
-        for record in self.state.withLock({ $0.index.cacheNodes })
-        where record.descriptor.state == .active {
-            guard let site = record.cacheSite, let bits = site.matchingBits(of: client),
-                bits > best?.bits ?? -1, self.isCacheNodeUp(record.id)
-            else { continue }
-            best = (site, bits)
-        }
-        return best?.site
-    }
+    /// Whether there is a cache node, up or not.
+    package var hasCacheNodes: Bool { self.state.withLock { !$0.index.cacheNodes.isEmpty } }
 
     /// Returns whether a cache node has recently reported that it is ready.
     package func isCacheNodeUp(_ node: NodeID) -> Bool {

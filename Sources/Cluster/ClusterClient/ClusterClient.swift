@@ -29,6 +29,8 @@ package final class ClusterClient: Sendable {
     package let counters: ClusterClientCounters
     /// This process's clock, compared with those of the meta nodes.
     package let clock: ClockView
+    /// Where clients are, if this is an edge with a GeoIP database.
+    package let locator = ClientLocator()
     let state: Mutex<State>
     /// The state of `HealthMonitor`. It has its own lock, which requests never wait for.
     let health = Mutex(HealthMonitor.State())

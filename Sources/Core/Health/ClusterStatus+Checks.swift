@@ -50,6 +50,11 @@ extension ClusterStatus {
         case .clockSkew: self.onEachNode(Self.clockSkew) + self.wrongDate
         case .certificateExpiring: self.onEachNode { $0.certificates.compactMap(Self.expiry) }
         case .acmeFailing: Set(self.reports.flatMap { $0.acmeProblems ?? [] }).sorted()
+        case .geoIPFailing:
+            self.onEachNode { report in
+                guard let problem = report.activity?.geoIPProblem else { return [] }
+                return ["can't use its database: \(problem)"]
+            }
         case .scrubErrors:
             self.onEachNode { report in
                 let count = report.store?.badChunks ?? 0

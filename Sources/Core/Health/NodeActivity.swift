@@ -27,6 +27,8 @@ import Wire
     @Limit(Self.maxTextBytes) public var backupStall: String?
     /// The details of `operation_stalled` in the node's last round.
     @Limit(Self.maxCount, Self.maxTextBytes) public var stalls: [String] = []
+    /// Why this edge can't load its GeoIP database.
+    @Limit(Self.maxTextBytes) public var geoIPProblem: String?
 
     @Wire public struct Scrub: WireMessage, Codable, Equatable {
         public var percent: UInt8 = 0
@@ -54,5 +56,6 @@ import Wire
         let texts: [String?] = [self.backupProgress, self.backupStall] + self.moves.map(\.failure)
         return texts.allSatisfy { NodeReport.isPrintable($0 ?? "") }
             && self.stalls.allSatisfy(NodeReport.isPrintable)
+            && NodeReport.isPrintable(self.geoIPProblem ?? "")
     }
 }

@@ -1,3 +1,4 @@
+import Catalog
 import Gateway
 import HTTPTransport
 
@@ -23,6 +24,10 @@ package struct EdgeSettings: Sendable {
     package var maxPublicCache: Duration = .seconds(86_400)
     /// Whether every request is logged, whatever the log level.
     package var logsAccess = false
+    /// The path of a MaxMind DB file, by which clients are sent to the nearest cache node.
+    package var geoIPDatabase: String?
+    /// Where this edge is. Clients that have no nearer cache node stay here.
+    package var location: GeoLocation?
 
     package init() {}
 }

@@ -47,23 +47,44 @@ extension APIExchange {
         (self.isSecure ? "https://" : "http://") + String(repairing: self.host ?? [])
     }
 
-    /// Returns the origin of the cache node that the client's network is assigned to, or `nil` if
-    /// none is up or the request came through one.
-    package func nearestCache(in cluster: ClusterClient) -> String? {
-        guard self.cacheNode == nil else { return nil }
-        return IPAddress(self.clientAddress).flatMap { cluster.cacheSite(for: $0) }?.url
+    /// Returns the origin of the client's cache node, or `nil` if it has none or the request came
+    /// through one.
+    package func nearestCache(
+        for kind: DownloadKind = .signedIn, in cluster: ClusterClient
+    ) -> String? {
+        guard self.cacheNode == nil, cluster.hasCacheNodes,
+            let client = IPAddress(self.clientAddress)
+        else { return nil }
+        return CacheRoute(for: client, isSecure: self.isSecure, in: cluster).url(for: kind)
     }
 
     /// Returns the origin of the cache node to which a share link's download may be redirected.
     package func cacheForRedirect(in cluster: ClusterClient) -> String? {
-        guard self.cacheNode == nil, self.head.method == .get,
-            self.head.path.starts(with: "/s/".utf8),
-            let site = IPAddress(self.clientAddress).flatMap({ cluster.cacheSite(for: $0) }),
-            site.redirectsLinks, !self.isSecure || site.url.hasBytePrefix("https:"),
-            // Without `-L`, curl would save the redirect as the file, and report success.
-            self.head.headers.first("user-agent")?.starts(with: "curl/".utf8) != true
-        else { return nil }
-        return site.url
+        guard self.head.path.starts(with: "/s/".utf8) else { return nil }
+        return self.request.cacheForRedirect(of: .link, at: self.publicURL, in: cluster)
+    }
+
+    /// Like `cacheForRedirect`, for a public object. A cache node lacks the host names of buckets.
+    func cacheForPublicObject(in cluster: ClusterClient) -> String? {
+        guard self.bucketPrefix.isEmpty else { return nil }
+        return self.request.cacheForRedirect(of: .publicObject, at: self.publicURL, in: cluster)
+    }
+
+    /// Redirects the read of a public object to the client's cache node, and returns whether it
+    /// did. That needs `allowReuse`, since the node could neither cache nor authorize other reads.
+    package func redirectPublicObject(in cluster: ClusterClient) async -> Bool {
+        let sent = self.request.head
+        guard self.leaseDraft?.reuse != nil, let origin = self.cacheForPublicObject(in: cluster)
+        else { return false }
+        var target = Array(sent.path)
+        if let query = sent.query { target += [UInt8(ascii: "?")] + query }
+        // A header can't carry other bytes unchanged.
+        guard target.allSatisfy({ $0 < 0x80 }) else { return false }
+        var headers = self.makeHeaders()
+        headers.addChecked("Location", origin + String(repairing: target))
+        headers.addChecked("Cache-Control", "no-store")
+        await self.respond(Status(307), headers)
+        return true
     }
 
     /// Returns the absolute URL for a path, in the addressing style of this request.

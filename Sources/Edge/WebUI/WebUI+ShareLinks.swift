@@ -1,4 +1,5 @@
 import Catalog
+import ClusterClient
 import DriveAccess
 import Formats
 import Gateway
@@ -191,7 +192,8 @@ extension WebUI {
     /// wouldn't get the cookie for a password.
     private func cacheOrigin(for link: ShareLink, _ exchange: APIExchange) -> String? {
         guard link.isPublic,
-            let origin = exchange.nearestCache(in: self.drives.objects.metadata.cluster)
+            let origin = exchange.nearestCache(
+                for: .linkPage, in: self.drives.objects.metadata.cluster)
         else { return nil }
         // Browsers block mixed content.
         return exchange.isSecure && !origin.hasPrefix("https:") ? nil : origin

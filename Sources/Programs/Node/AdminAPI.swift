@@ -5,6 +5,7 @@ import HTTPTransport
 import Health
 import IORuntime
 import Primitives
+import Signing
 import Telemetry
 
 /// What a process shows on its admin port.
@@ -14,10 +15,17 @@ protocol AdminSource: Sendable {
     func notReadyReason() async -> String?
     func report() async -> NodeReport
     func clusterStatus() async -> ClusterStatus
+    /// Returns where a client's downloads go and why, or `nil` if this node isn't an edge.
+    func explainRoute(of client: IPAddress) -> [String]?
+}
+
+extension AdminSource {
+    func explainRoute(of client: IPAddress) -> [String]? { nil }
 }
 
 /// The operator's endpoints: `/metrics` (Prometheus), `/healthz`, `/readyz`, `/status` and
-/// `/status/cluster` (JSON), `/log-level` and `DELETE /cache`. They listen on loopback by default.
+/// `/status/cluster` (JSON), `/log-level`, `/cache/route` and `DELETE /cache`. They listen on
+/// loopback by default.
 struct AdminAPI: HTTPResponder {
     let source: any AdminSource
     /// Empties the caches, and returns whether that finished in time.
@@ -58,6 +66,7 @@ struct AdminAPI: HTTPResponder {
                 await HealthEndpoints.respond(notReady: self.source.notReadyReason(), exchange)
             case "/log-level":
                 try await Self.send(exchange, "text/plain", self.logger.level.name + "\n")
+            case "/cache/route": try await self.explainRoute(request, exchange)
             case "/status":
                 var report = await self.source.report()
                 if !self.isLocal(request) { report.tenants = [] }
@@ -88,6 +97,19 @@ struct AdminAPI: HTTPResponder {
     private func purge(for request: HTTPRequest) async -> Status {
         guard self.isLocal(request) else { return .forbidden }
         return await self.purge() ? .noContent : .unavailable
+    }
+
+    /// Handles `GET /cache/route?ADDRESS`.
+    private func explainRoute(
+        _ request: HTTPRequest, _ exchange: HTTPExchange
+    ) async throws(HTTPExchangeError) {
+        guard let client = IPAddress(String(repairing: request.head.query ?? [])) else {
+            return try await exchange.respond(OutgoingResponse(.badRequest))
+        }
+        guard let lines = self.source.explainRoute(of: client) else {
+            return try await exchange.respond(OutgoingResponse(.notFound))
+        }
+        try await Self.send(exchange, "text/plain", lines.joined(separator: "\n") + "\n")
     }
 
     /// Handles `PUT /log-level?LEVEL`.

@@ -1,4 +1,5 @@
 import Catalog
+import ClusterClient
 import Placement
 import Primitives
 import Settings
@@ -8,7 +9,8 @@ extension ClusterOperator {
     /// Changes the settings of a cache node. They reach it within a few seconds.
     ///
     /// - Returns: The new settings.
-    /// - Throws: `OperatorError.noSuchNode`, or `.refused` if the node isn't a cache node.
+    /// - Throws: `OperatorError.noSuchNode`, or `.refused` if the node isn't a cache node, or the
+    ///   cluster's version is too old for a setting.
     package func changeCacheSite(
         of node: NodeID, _ change: (inout CacheSite) -> Void
     ) async throws(OperatorError) -> CacheSite {
@@ -19,6 +21,10 @@ extension ClusterOperator {
         }
         let url = site.url
         change(&site)
+        let version = self.cluster.versions?.current ?? .first
+        if site.location != nil || site.attractsUsers, version < .secondRelease {
+            throw .refused("--location and --signed-in need `holdfast upgrade confirm` first")
+        }
         if site.url != url { try OperatorAuthority.checkHasOwnHost(site, among: nodes) }
         record.cacheSite = site
         try await self.set(record.descriptor.state, of: record)
@@ -30,9 +36,12 @@ extension CacheSite {
     /// The settings, as the command line shows them.
     package var summary: String {
         let networks = self.networks.map(\.description).joined(separator: " ")
-        return "\(self.url), networks \(networks.isEmpty ? "none" : networks), "
+        let text =
+            "\(self.url), networks \(networks.isEmpty ? "none" : networks), "
             + "max staleness \(DurationText.format(self.maxStaleness.components.seconds)), "
             + "forwarding \(self.allowsForwarding ? "on" : "off")"
             + (self.redirectsLinks ? ", links redirected" : "")
+        let location = self.location.map { ", location \($0)" } ?? ""
+        return text + location + (self.attractsUsers ? ", signed-in on" : "")
     }
 }

@@ -5,12 +5,14 @@ import ClusterClient
 import Consensus
 import Cryptography
 import EdgeNode
+import Gateway
 import Health
 import IORuntime
 import MetaNode
 import ObjectAccess
 import PeerTransport
 import Primitives
+import Signing
 import StoreNode
 import Synchronization
 import Telemetry
@@ -193,6 +195,8 @@ final class MemberStatus: AdminSource {
         let backup = self.backupState.withLock { $0 }
         activity.backupProgress = backup.progress.map(NodeReport.text)
         activity.backupStall = backup.stall.map(NodeReport.text)
+        let geoIPProblem = self.cluster.locator.problem(at: self.startup.loop.now)
+        activity.geoIPProblem = geoIPProblem.map(NodeReport.text)
         activity.indexing = self.store?.indexing ?? []
         self.maintenance?.describe(in: &activity)
         return activity
@@ -224,6 +228,12 @@ final class MemberStatus: AdminSource {
             status.problems[index] = HealthProblem(problem.check, problem.details + [slow])
         }
         return status
+    }
+
+    func explainRoute(of client: IPAddress) -> [String]? {
+        guard self.startup.configuration.roles.contains(.edge) else { return nil }
+        let isSecure = self.startup.options.edge.publicURL?.isSecure == true
+        return CacheRoute(for: client, isSecure: isSecure, in: self.cluster).explanation
     }
 
     func notReadyReason() async -> String? { await self.readiness.notReadyReason() }

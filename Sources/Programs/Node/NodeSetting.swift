@@ -144,6 +144,19 @@ package struct NodeSetting: Sendable {
             convert: { $0.isEmpty ? String??.none : $0 })
     }
 
+    static func file(_ name: String, _ path: Path<String?>, _ help: String) -> Self {
+        Self(
+            name, "FILE", "a file", path, help, unset: ["none"], format: { $0 ?? "none" },
+            convert: { $0.isEmpty ? String??.none : $0 })
+    }
+
+    static func location(_ name: String, _ path: Path<GeoLocation?>, _ help: String) -> Self {
+        Self(
+            name, "LAT,LON", "degrees", path, help, unset: ["none"], expected: GeoLocation.syntax,
+            format: { $0?.description ?? "none" },
+            convert: { GeoLocation($0).map(GeoLocation?.some) })
+    }
+
     /// - Parameter range: The valid durations, in seconds.
     static func duration(
         _ name: String, _ range: ClosedRange<Int64>, _ path: Path<Duration>, _ help: String

@@ -136,7 +136,7 @@ package struct NodeSettingGroup: Sendable {
         ])
 
     private static let proxy = Self(
-        topic: "node-proxy", title: "Reverse proxies and the access log",
+        topic: "node-proxy", title: "Reverse proxies, the access log and GeoIP",
         settings: [
             .url(
                 "public-url", \.edge.publicURL,
@@ -147,6 +147,11 @@ package struct NodeSettingGroup: Sendable {
             .toggle(
                 "access-log", \.edge.logsAccess,
                 "Log every request with its ID, user and client address, at any log level."),
+            .file(
+                "geoip-database", \.edge.geoIPDatabase,
+                "A city database (.mmdb) that sends clients to the nearest cache node."),
+            .location(
+                "location", \.edge.location, "Where this edge is. --geoip-database needs it."),
         ])
 
     private static let storage = Self(

@@ -16,18 +16,17 @@ enum CacheCommand {
 
             \(Self.verbs.summaries)
 
-              --admin LIST          status, purge: admin addresses, as HOST:PORT,…
+              --admin LIST          status, route, purge: admin addresses, as HOST:PORT,…
               --url URL             set: the URL at which clients reach the node
-              --networks LIST       set: the clients that should download through it, such
-                                    as 10.1.0.0/16,2001:db8::/32, or none
+              --networks LIST       set: its clients, as 10.1.0.0/16,2001:db8::/32, or none
+              --location LAT,LON    set: where a public node is, or none. Implies --redirect
+              --signed-in on|off    set: its location attracts private files too
+              --redirect on|off     set: its clients can all reach it, so redirect links
               --max-staleness TIME  set: how long it serves cached files without hearing
                                     from the cluster, which delays revocations (default 5s)
               --forwarding on|off   set: pass all other requests to the cluster. The node
                                     then sees passwords and sessions (default off)
-              --redirect on|off     set: all its clients can reach it, so redirect their
-                                    downloads from share links to it (default off)
-              --node URL            warm: the cache node. After holdfast login, the
-                                    default is the one for this machine's network
+              --node URL            warm: the cache node (default after login: your own)
 
             """,
         verbs: Self.verbs)
@@ -37,6 +36,9 @@ enum CacheCommand {
             "status", "[--admin LIST]",
             help: "show the hit ratio and bytes served by tier of edges and cache nodes",
             run: Self.status),
+        Verb(
+            "route", "ADDRESS [--admin LIST]",
+            help: "show where the downloads of an IP address go, and why", run: Self.route),
         // HOLDFAST_ADMIN lists all edges, whose caches shouldn't be emptied by accident.
         Verb(
             "purge", "--admin LIST",
@@ -44,7 +46,7 @@ enum CacheCommand {
         Verb(
             "set", "ID [--dir DIR] [OPTIONS]",
             also: "[--url URL] [--networks LIST] [--max-staleness TIME] [--forwarding on|off] "
-                + "[--redirect on|off]",
+                + "[--redirect on|off] [--location LAT,LON] [--signed-in on|off]",
             help: "change a cache node that holdfast node add --roles cache has created",
             run: Self.set),
         Verb(
@@ -62,6 +64,33 @@ enum CacheCommand {
             throw CommandError.failed("no edge or cache node is responding")
         }
         for line in table.lines { OutputLine.write(line) }
+    }
+
+    /// Each edge has its own database and location, so their answers can differ.
+    private static func route(_ call: Invocation) async throws {
+        let text = call.operands[0]
+        guard let address = IPAddress(text)?.canonicalText else {
+            throw SettingsError.malformed("ADDRESS", value: text, expected: "an IP address")
+        }
+        let client = StatusClient(call.environment, loop: call.environment.loops[0])
+        let nodes = try await self.addresses(call)
+        let results = await nodes.concurrentResults { node throws(NodeStatusError) -> [String] in
+            try await client.route(of: address, at: node)
+        }
+        var answers: [(edges: String, lines: [String])] = []
+        for (node, result) in zip(nodes, results) {
+            guard case .success(let lines) = result else { continue }
+            if let index = answers.firstIndex(where: { $0.lines == lines }) {
+                answers[index].edges += ", \(node)"
+            } else {
+                answers.append(("\(node)", lines))
+            }
+        }
+        guard !answers.isEmpty else { throw CommandError.failed("no edge is responding") }
+        for answer in answers {
+            if answers.count > 1 { OutputLine.write("According to \(answer.edges):") }
+            for line in answer.lines { OutputLine.write(line) }
+        }
     }
 
     private static func purge(_ call: Invocation) async throws {
@@ -97,11 +126,22 @@ enum CacheCommand {
         let seconds = try call.settings.seconds("max-staleness", in: CacheSite.stalenessSeconds)
         let forwarding = try call.settings.isOn("forwarding")
         let redirects = try call.settings.isOn("redirect")
+        let attractsUsers = try call.settings.isOn("signed-in")
+        let position = call.options.value("location")
+        let location = position.flatMap { GeoLocation($0) }
+        if let position, position != "none", location == nil {
+            throw SettingsError.malformed(
+                "--location", value: position, expected: GeoLocation.syntax)
+        }
         let site = try await call.cluster().changeCacheSite(of: node) { site in
             if let url { site.url = url.description }
             if let networks { site.networks = networks }
             if let seconds { site.maxStaleness = .seconds(seconds) }
             if let forwarding { site.allowsForwarding = forwarding }
+            // A node that gets a location is public, so every client can reach it.
+            if site.location == nil, location != nil { site.redirectsLinks = true }
+            if position != nil { site.location = location }
+            if let attractsUsers { site.attractsUsers = attractsUsers }
             if let redirects { site.redirectsLinks = redirects }
         }
         OutputLine.write("node \(node): \(site.summary)")

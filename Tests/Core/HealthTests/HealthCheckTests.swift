@@ -80,6 +80,9 @@ struct HealthCheckTests {
         case .signOnFailing:
             cluster.reports[2]?.signOnProblem = "id.example.com:443 didn't respond in time"
             return "id.example.com:443 didn't respond in time"
+        case .geoIPFailing:
+            cluster.reports[2]?.activity = .init(geoIPProblem: "/a.mmdb: it is empty")
+            return "node 2 can't use its database: /a.mmdb: it is empty"
         case .loopStalled:
             cluster.reports[2]?.stalledLoop = "client-0"
             return "node 2 has stalled on its loop client-0"

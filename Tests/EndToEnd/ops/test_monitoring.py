@@ -250,6 +250,10 @@ class Outages:
     def acme_failing(self):
         self.cluster.configure("acme", host="files.example.org", directory="https://127.0.0.1:1/directory")
 
+    def geoip_failing(self):
+        self.cluster.node_options = ("--geoip-database", self.cluster.directory / "missing", "--location", "1,2")
+        restart(self.cluster, 3)
+
     def scrub_errors(self):
         corrupt_chunk(self.cluster, 1)
 

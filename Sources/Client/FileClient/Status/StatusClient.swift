@@ -98,6 +98,15 @@ package struct StatusClient: Sendable {
         _ = try await self.send(.delete, "/cache", to: address)
     }
 
+    /// Asks an edge where it sends the downloads of an IP address, and returns its explanation.
+    package func route(of client: String, at address: SocketAddress)
+        async throws(NodeStatusError) -> [String]
+    {
+        let body = try await self.send(.get, "/cache/route?\(client)", to: address)
+        return body.split(separator: UInt8(ascii: "\n"))
+            .map { NodeReport.printable(String(repairing: $0)) }
+    }
+
     /// Returns a node's log level.
     ///
     /// - Parameter level: The name of a level to set first, which works only on this machine.

@@ -20,8 +20,14 @@ import Wire
     public var maxStaleness: Duration = Self.defaultStaleness
     /// Whether the node may pass on any request, including its clients' credentials.
     public var allowsForwarding = false
-    /// Whether all clients in `networks` can reach the node, so edges may redirect downloads to it.
+    /// Whether all of its clients can reach the node, so edges may redirect downloads to it.
     public var redirectsLinks = false
+    /// Where a public node is. Clients near it are sent there for links and public objects. It
+    /// needs `ClusterVersion.secondRelease`.
+    public var location: GeoLocation?
+    /// Whether `location` also attracts signed-in users, whose private files the node then sees. It
+    /// needs `ClusterVersion.secondRelease`.
+    public var attractsUsers = false
 
     /// Returns the length of the longest prefix that contains an address, or `nil` if none does.
     public func matchingBits(of address: IPAddress) -> Int? {

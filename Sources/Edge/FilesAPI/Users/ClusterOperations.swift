@@ -124,8 +124,10 @@ enum ClusterOperations {
                 id: Int(record.id.rawValue), zone: record.descriptor.zone, role: node.role,
                 url: url, up: node.isUp)
         }
-        let site = IPAddress(exchange.clientAddress).flatMap { cluster.cacheSite(for: $0) }
-        await request.respond(.ok, EdgesDocument(edges: edges, cacheURL: site?.url))
+        let nearest = IPAddress(exchange.clientAddress).flatMap {
+            CacheRoute(for: $0, isSecure: exchange.isSecure, in: cluster).url(for: .signedIn)
+        }
+        await request.respond(.ok, EdgesDocument(edges: edges, cacheURL: nearest))
     }
 
     private static func describe(_ cache: CacheOverview) -> CacheDocument {

@@ -23,6 +23,9 @@ package enum ObjectOperations {
             request.headers.text("x-amz-checksum-mode")?.uppercased() == "ENABLED"
         let permission = try request.granted
         if request.principal == nil { try self.allowReuse(of: response, object.key, request) }
+        if await request.exchange.redirectPublicObject(in: request.access.metadata.cluster) {
+            return
+        }
         do {
             try await response.serve(
                 HashedObject(object.key, in: object.bucket), of: request.store(of: object.bucket),
