@@ -119,7 +119,7 @@ package struct FilesAPI: EdgeAPI {
         return document
     }
 
-    private static let uploadsPrefix = Array("/v1/uploads/".utf8)
+    private static let methods = ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"]
 
     /// Returns the CORS rule for a request, or `nil` if no cross-origin access is allowed.
     private func rule(
@@ -127,18 +127,22 @@ package struct FilesAPI: EdgeAPI {
     ) -> CrossOriginRule? {
         if self.mayUseSession(request.origin, exchange.isSecure, exchange.host) {
             return CrossOriginRule(
-                origins: [request.origin],
-                methods: ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"], requestHeaders: ["*"],
+                origins: [request.origin], methods: Self.methods, requestHeaders: ["*"],
                 exposedHeaders: [
                     "ETag", "Retry-After", Self.cacheNodeHeader, PDFPageResponse.countHeader,
                 ],
                 maxAgeSeconds: 600)
         }
-        guard exchange.head.path.starts(with: Self.uploadsPrefix) else { return nil }
-        // Chunk URLs are signed, so any origin may use them. The web app does when no edge on its
-        // own host is reachable. Browsers don't send cookies if the allowed origin is "*".
+        // A browser adds cookies and Basic credentials by itself. It hides the response from the
+        // page, but may cache it, and the page could then ask for it again without credentials.
+        let head = exchange.head
+        guard !head.headers.contains("cookie"),
+            head.hasBearerToken || !head.headers.contains("authorization")
+        else { return nil }
+        // Any other credential is one that the page knows. With "*", the preflight of a request
+        // with cookies fails, so `X-Requested-With` still proves that the web app sent it.
         return CrossOriginRule(
-            origins: ["*"], methods: ["PUT"], requestHeaders: ["content-type", "x-requested-with"],
+            origins: ["*"], methods: Self.methods, requestHeaders: ["*"], exposedHeaders: ["*"],
             maxAgeSeconds: 3_600)
     }
 

@@ -15,6 +15,7 @@ import struct
 import pytest
 
 from support.cluster import Client, Cluster, wait_for
+from support.pages import open_page
 
 PREFLIGHT = {
     "Access_Control_Request_Method": "DELETE", "Access_Control_Request_Headers": "if-match,x-requested-with"}
@@ -85,8 +86,26 @@ def test_other_origins_may_not_use_the_session(user, other_edge):
     for origin in ("http://127.0.0.1:1", other_edge.replace("http", "https"),
                    other_edge.replace("127.0.0.1", "localhost"), f"{other_edge}0", "null"):
         for path in ("me", f"files/{user.name}:1", f"uploads/{user.name}:1"):
-            assert cors(user, origin, path=path)[1] is None, (origin, path)
+            assert cors(user, origin, path=path) == [None] * 3, (origin, path)
             assert cors(user, origin, "OPTIONS", path, **PREFLIGHT) == [None] * 3, (origin, path)
+
+
+def test_a_page_of_another_origin_can_use_a_token_but_not_the_cookie(user, browser, tmp_path):
+    path = f"content/{user.name}/a.txt"
+    user.send("PUT", path, b"secret", status=201)
+    with open_page(browser, tmp_path) as page:
+        page.context.add_cookies([{"name": "holdfast-session", "value": user.token, "url": user.url}])
+
+        def fetch(**options):
+            script = "([url, options]) => fetch(url, options).then(response => response.text(), () => 'blocked')"
+            return page.evaluate(script, [f"{user.url}/v1/{path}", options])
+
+        assert fetch(credentials="include") == "blocked"
+        assert fetch(cache="force-cache") != "secret"
+        # The first preflight succeeds, and the browser remembers it.
+        for credentials in ("omit", "include"):
+            fetch(method="PUT", body="forged", headers={"X-Requested-With": "page"}, credentials=credentials)
+        assert fetch(headers={"Authorization": f"Bearer {user.token}"}) == "secret"
 
 
 def test_only_the_web_app_may_open_a_websocket_with_the_cookie(user, other_edge):

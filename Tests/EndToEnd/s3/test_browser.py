@@ -1,17 +1,15 @@
 """Chromium uses presigned URLs, forms and signed URLs from a page of another origin."""
 
 import base64
-import functools
 import hashlib
-import http.server
 import os
-import threading
 
 import pytest
 from playwright.sync_api import Error
 
 from s3.client import connect, fetch, read
 from support.cluster import PROGRAM
+from support.pages import open_page
 from support.webdav import run
 
 # Sends a request from the page. With `form`, the body becomes that form's file.
@@ -31,17 +29,8 @@ FETCH = """async ({url, method, headers, body, form}) => {
 
 @pytest.fixture
 def page(browser, tmp_path):
-    """A page of an origin of its own. The browser doesn't know the cluster's CA; other tests check certificates."""
-    handler = functools.partial(http.server.SimpleHTTPRequestHandler, directory=tmp_path)
-    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
-        threading.Thread(target=server.serve_forever, args=[0.01]).start()
-        try:
-            with browser.new_context(ignore_https_errors=True) as context:
-                page = context.new_page()
-                page.goto(f"http://127.0.0.1:{server.server_port}/")
-                yield page
-        finally:
-            server.shutdown()
+    with open_page(browser, tmp_path) as opened:
+        yield opened
 
 
 @pytest.fixture

@@ -1,5 +1,7 @@
 import DriveAccess
+import Gateway
 import HTTPSyntax
+import Primitives
 import Signing
 
 /// The presigned API: programs find files by fingerprint, and transfer them by presigned URLs.
@@ -30,29 +32,50 @@ extension FilesRoute {
     /// Returns whether a request is a call of the presigned API. Buckets may have the same names,
     /// but S3 clients authenticate differently.
     static func isPresignedCall(_ head: RequestHead) -> Bool {
-        let hasBearerToken =
-            head.headers.text("authorization")?.prefix(7).lowercased() == "bearer "
-        let isSigned = SignedURL.isPresent(in: head.query)
-        guard hasBearerToken || isSigned else { return self.mayHaveTokenInBody(head) }
-        return self.presignedPaths.contains { head.path.elementsEqual($0.utf8) }
-            || self.presignedPrefixes.contains { head.path.starts(with: $0.utf8) }
+        guard
+            self.presignedPaths.contains(where: { head.path.elementsEqual($0.utf8) })
+                || self.presignedPrefixes.contains(where: { head.path.starts(with: $0.utf8) })
+        else { return false }
+        return head.hasBearerToken || SignedURL.isPresent(in: head.query)
+            || self.mayHaveTokenInBody(head) || self.isPreflightWithToken(head)
+    }
+
+    /// Returns whether a request is the preflight of a call with a token in a header or its body.
+    private static func isPreflightWithToken(_ head: RequestHead) -> Bool {
+        // A script can't set `Date`, so an S3 signature in a header comes with `x-amz-date`.
+        guard head.method == .options, let request = CrossOriginRequest(head),
+            !request.headers.contains(where: { $0.hasBytePrefix("x-amz-") })
+        else { return false }
+        if request.headers.contains("authorization") { return true }
+        return ["POST", "PATCH", "DELETE"].contains(request.method)
+            && request.headers.contains("content-type") && self.isTargetForTokenInBody(head)
     }
 
     /// Returns whether a request is a call of the presigned API with a JSON body and no other
     /// credential, so that the body may have an `auth_token`. S3 uploads JSON only by PUT, and the
     /// body of `POST /files` is a file.
     static func mayHaveTokenInBody(_ head: RequestHead) -> Bool {
-        head.method != .put && head.query == nil && head.contentLength != 0
+        head.method != .put && head.contentLength != 0 && self.isTargetForTokenInBody(head)
+            && !head.headers.contains("authorization")
+            && head.headers.text("content-type")?.lowercased().hasPrefix("application/json") == true
+    }
+
+    private static func isTargetForTokenInBody(_ head: RequestHead) -> Bool {
+        head.query == nil
             && self.presignedPrefixes.contains {
                 head.path.starts(with: $0.utf8)
                     && head.path.dropFirst($0.utf8.count).contains { $0 != UInt8(ascii: "/") }
             }
-            && !head.headers.contains("authorization")
-            && head.headers.text("content-type")?.lowercased().hasPrefix("application/json") == true
     }
 
     /// Returns the length of the prefix that precedes a route's pattern in a path.
     static func presignedPrefixBytes(of path: ArraySlice<UInt8>) -> Int {
         path.starts(with: "/dropbox/v1/".utf8) ? "/dropbox/v1/".utf8.count : 1
+    }
+}
+
+extension RequestHead {
+    var hasBearerToken: Bool {
+        self.headers.text("authorization")?.prefix(7).lowercased() == "bearer "
     }
 }
