@@ -85,6 +85,16 @@ def test_the_user_guide_downloads_what_it_uploads(follow, checkout):
 
 
 @pytest.mark.long
+def test_the_api_guide_resumes_an_upload_at_another_node(follow, checkout):
+    output = follow("ops/guide/api.md")
+    shown = re.findall(r'^\[".*\n', (ROOT / "ops/guide/api.md").read_text(), re.M)
+    assert shown and all(line in output for line in shown)
+    assert "copy.bin: OK" in output and "Sent chunk" not in output
+    run = checkout / "cluster/run"
+    assert (run / "video.bin.copy").read_bytes() == (run / "video.bin").read_bytes()
+
+
+@pytest.mark.long
 def test_the_operator_guide_rotates_the_master_key_and_replaces_nodes(follow):
     output = follow("ops/guide/operate.md")
     assert re.search("responded with status 200.*dropped master key.*new intermediate.*"
