@@ -129,7 +129,8 @@ package struct FilesAPI: EdgeAPI {
             return CrossOriginRule(
                 origins: [request.origin], methods: Self.methods, requestHeaders: ["*"],
                 exposedHeaders: [
-                    "ETag", "Retry-After", Self.cacheNodeHeader, PDFPageResponse.countHeader,
+                    "ETag", "Retry-After", "Server-Timing", Self.cacheNodeHeader,
+                    PDFPageResponse.countHeader,
                 ],
                 maxAgeSeconds: 600)
         }
@@ -223,8 +224,22 @@ package struct FilesAPI: EdgeAPI {
                 $0.addChecked("WWW-Authenticate", "Bearer realm=\"holdfast\"")
             }
         }
+        self.addMissingCORSHeaders(to: exchange)
         await exchange.refuse(refusal, contentType: "application/problem+json") {
             refusal.problem(exchange.id).line
+        }
+    }
+
+    /// The router refuses some requests before `respond` has added the CORS headers. A page would
+    /// take such a 415, 429 or 503 for a network error.
+    private func addMissingCORSHeaders(to exchange: APIExchange) {
+        guard let request = CrossOriginRequest(exchange.head),
+            let rule = self.rule(for: request, exchange)
+        else { return }
+        exchange.extendHeaders { headers in
+            let name = ArraySlice("Access-Control-Allow-Origin".utf8)
+            guard !headers.bytes[...].containsBytes(name) else { return }
+            rule.addAllowHeaders(for: request, to: &headers)
         }
     }
 }

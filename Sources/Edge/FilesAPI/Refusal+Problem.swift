@@ -8,9 +8,13 @@ extension Refusal {
     package func problem(_ id: RequestID) -> JSONValue { self.document(id).json }
 
     func document(_ id: RequestID) -> ProblemDocument {
-        ProblemDocument(
+        // S3's message names a header that this API's clients don't send.
+        let detail =
+            self.kind == .wrongSignedDigest
+            ? "The body doesn't have the declared SHA-256" : self.message
+        return ProblemDocument(
             type: "https://holdfast.invalid/problems/\(self.code)", title: "\(self.status.phrase)",
-            status: Int(self.status.rawValue), detail: self.message, requestID: id.text,
+            status: Int(self.status.rawValue), detail: detail, requestID: id.text,
             field: self.field)
     }
 

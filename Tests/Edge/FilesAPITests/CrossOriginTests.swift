@@ -42,6 +42,7 @@ import Testing
                 ("/v1/me", ("Accept", "*/*"), "*"),
                 ("/files/ben:999", ("Accept", "*/*"), "*"),
                 ("/v1/me", ("Authorization", "Bearer expired"), "*"),
+                ("/v1/me", ("Content-Encoding", "br"), "*"),
                 ("/v1/me", ("Authorization", "Basic YTpi"), nil),
                 ("/v1/me", ("Cookie", "holdfast-session=a"), nil),
             ]

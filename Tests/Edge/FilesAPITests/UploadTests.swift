@@ -97,7 +97,9 @@ struct Upload: Sendable {
         try APIClient.run { _, ben in
             let upload = try await Upload(ben, Self.small, ["path": "ben/a"])
             let line = "PUT \(upload.url(0))"
-            try await ben.anonymous.expect(400, line, text: "other").hasCode("wrong-digest")
+            let refused = try await ben.anonymous.expect(400, line, text: "other")
+            refused.hasCode("wrong-digest")
+            expectEqual(refused.string("detail"), "The body doesn't have the declared SHA-256")
             // Neither a session nor a parameter lifts the URL's restriction.
             let other = Array("other".utf8)
             try await ben.expect(400, "\(line)&sha256=\(other.sha256)", body: other)

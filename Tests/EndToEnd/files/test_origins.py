@@ -102,6 +102,7 @@ def test_a_page_of_another_origin_can_use_a_token_but_not_the_cookie(user, brows
 
         assert fetch(credentials="include") == "blocked"
         assert fetch(cache="force-cache") != "secret"
+        assert "not-signed-in" in fetch(cache="no-store")
         # The first preflight succeeds, and the browser remembers it.
         for credentials in ("omit", "include"):
             fetch(method="PUT", body="forged", headers={"X-Requested-With": "page"}, credentials=credentials)
