@@ -23,7 +23,7 @@ package struct FilesAPI: EdgeAPI {
 
     package static func handles(_ head: RequestHead) -> Bool {
         head.path.starts(with: Self.pathPrefix) || SignedURL.isDriveFile(head.path)
-            || FilesRoute.isPresignedCall(head)
+            || FilesRoute.isPresignedCall(head) || FilesRoute.isUploadWithoutToken(head)
     }
 
     package static func classify(_ head: RequestHead) -> RequestClass {

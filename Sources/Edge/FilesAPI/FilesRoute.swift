@@ -53,7 +53,12 @@ package struct FilesRoute: Sendable {
     func captures(of path: [String]) -> [String]? {
         var captures: [String] = []
         for (place, word) in self.pattern.enumerated() {
-            if word == "{*}" { return captures + path[min(place, path.count)...] }
+            if word == "{*}" {
+                // Generated clients send a path as one parameter, with `%2F` for its slashes. No
+                // name contains a slash, so this isn't ambiguous.
+                let names = path.dropFirst(place).flatMap { $0.splitBytes(separator: "/") }
+                return captures + names.map { String($0) }
+            }
             guard place < path.count else { return nil }
             if word == "{}" {
                 captures.append(path[place])

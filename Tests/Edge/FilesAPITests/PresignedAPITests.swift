@@ -18,6 +18,27 @@ import Testing
         return response.requiredHeader("etag").filter { $0 != "\"" }
     }
 
+    @Test func `a call without a token gets 401, unless it is a valid S3 request`() throws {
+        try APIClient.run { _, ben in
+            let visitor = ben.anonymous
+            let id = try await ben.expect(201, "POST /files?name=a", text: "a").string("file_id")
+            for api in Self.prefixes {
+                try await visitor.expect(401, "POST \(api)", text: "b")
+                try await visitor.expect(401, "POST \(api)?name=a", text: "b")
+                try await visitor.expect(403, "DELETE \(api)/\(id)")
+                for path in [id, "metadata/\(id)", "download/\(id)", "\(id)/presigned-url"] {
+                    try await visitor.expect(403, "GET \(api)/\(path)")
+                }
+            }
+            try await visitor.expect(401, "PUT /api/parts/1/1?fileName=a", text: "b")
+            let form = ["Content-Type": "multipart/form-data; boundary=b"]
+            for line in ["POST /files", "POST /dropbox/v1/files?uploads", "PUT /api/parts/1/1"] {
+                let response = try await visitor.request(line, text: "b", headers: form)
+                expectEqual(response.requiredHeader("content-type"), "application/xml")
+            }
+        }
+    }
+
     // MARK: /files
 
     @Test(arguments: Self.prefixes)

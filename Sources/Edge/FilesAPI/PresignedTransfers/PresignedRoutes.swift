@@ -68,6 +68,26 @@ extension FilesRoute {
             }
     }
 
+    /// Returns whether a request is an upload of the presigned API that lacks any credential. S3
+    /// has no such operation, and would answer 501 where the client needs a 401.
+    static func isUploadWithoutToken(_ head: RequestHead) -> Bool {
+        let isPart = head.method == .put && head.path.starts(with: "/api/parts/".utf8)
+        let isFile =
+            head.method == .post
+            && self.presignedPaths.contains { head.path.elementsEqual($0.utf8) }
+        guard isPart || isFile, !head.headers.contains("authorization"),
+            !head.headers.contains("cookie")
+        else { return false }
+        let parameters = QueryParameter.split(head.query ?? [])
+        guard parameters.isEmpty else {
+            let name = isPart ? "fileName" : "name"
+            return parameters.allSatisfy { $0.name.elementsEqual(name.utf8) }
+        }
+        // A form that is posted to a bucket is S3's PostObject.
+        let isForm = head.headers.text("content-type")?.lowercased().hasPrefix("multipart/") == true
+        return isFile && !(isForm && head.path.elementsEqual("/files".utf8))
+    }
+
     /// Returns the length of the prefix that precedes a route's pattern in a path.
     static func presignedPrefixBytes(of path: ArraySlice<UInt8>) -> Int {
         path.starts(with: "/dropbox/v1/".utf8) ? "/dropbox/v1/".utf8.count : 1
