@@ -193,7 +193,7 @@ let table = """
         SignedURLs Signing Telemetry WebDAV WebUI Wire
     Sources/Edge/FilesAPI: APIDocuments Catalog ClusterClient Compression Cryptography Delta
         DriveAccess Formats Gateway HTTPSyntax HTTPTransport Health IORuntime ObjectAccess Placement
-        Primitives Signing Wire
+        Primitives Signing WebApp Wire
     Sources/Edge/Gateway: CachePolicy Catalog ClusterClient Compression Cryptography DriveAccess
         Formats HTTPSyntax HTTPTransport IORuntime ObjectAccess Primitives Signing Telemetry Wire
     Sources/Edge/NextcloudAPI: Catalog ClusterClient Cryptography DriveAccess Formats Gateway

@@ -3,7 +3,8 @@ info:
   title: Holdfast files API
   version: "1"
   description: >
-    Users sign in and store files in drives. Any edge can serve any request.
+    Users sign in and store files in drives. Any edge can serve any request. `ops/guide/api.md` is a guide with
+    examples. Web pages of any origin may call the API with a bearer token or a signed URL.
 
     Send the session token as `Authorization: Bearer TOKEN`, as the password of Basic authentication, or in the cookie
     that is set when you sign in without a `scope`. Write requests that use the cookie require the `X-Requested-With`
@@ -18,21 +19,47 @@ info:
     If the client's network has a cache node that is up, responses name its origin in `Holdfast-Cache-Node`. Download
     through it with `POST /v1/download-urls`, and never send it a session token.
 
+    A *fingerprint* is the SHA-256 of a whole file, as declared by its upload. It can replace the file's ID in GET and
+    HEAD requests under `/files`, `/v1/files` and `/v1/content`, and in `POST /v1/download-urls` and `POST /v1/fetch`.
+    Until the server has verified it, it finds only the user's own upload or file. Downloads wait up to 5 seconds for
+    that, and then return 409 `fingerprint-unverified` with `Retry-After`. During the upload, downloads and
+    `/files/metadata` return 409 `incomplete`.
+
     A request that creates a session, access key, grant or link returns 400 if its body has an unknown member.
 
     Responses honor `Accept-Encoding` with `zstd` or `gzip`, except for ranges and content that is compressed already.
     A compressed file's ETag ends in `-zstd` or `-gzip`, and works in conditions like the plain one, except with `Range`.
 
-    Operations marked *compressible* accept a body with `Content-Encoding: zstd`, and a window of up to 8 MiB. It may
-    decode to 64 MiB, and to exactly `X-Decoded-Content-Length` bytes if that header is set. All sizes and hashes refer
+    Operations marked *compressible* accept a body with `Content-Encoding: gzip`, or `zstd` with a window of up to 8 MiB.
+    It may decode to 64 MiB, and to exactly `X-Decoded-Content-Length` bytes if that header is set. All sizes and hashes refer
     to the decoded bytes. Their responses have `Server-Timing: edge;dur=MILLISECONDS`, the time that the edge took
-    without waiting for the body. Any other coding gets 415, and so can zstd while the edge is busy: send the body
+    without waiting for the body. Any other coding gets 415, and so can these while the edge is busy: send the body
     again uncompressed.
 servers:
-  - url: http://127.0.0.1:9001
+  - {url: /, description: The node that serves this description}
+  - {url: "http://127.0.0.1:9001", description: A local cluster}
+tags:
+  - name: presigned
+    description: >
+      The presigned API uploads chunks to presigned URLs, and downloads by signed URLs. Names are paths in the user's
+      own drive, and missing folders are created. Each call under `/files` also works under `/dropbox/v1/files`.
+
+      Send the session token as `Authorization: Bearer TOKEN`, or as `auth_token` in a JSON body if the URL has no
+      query. Cookies and Basic authentication don't work: a bucket may be named `files`, `api` or `dropbox`, so a
+      request without a token or a signature goes to the S3 API if it could be meant for that.
 security:
   - session: []
 paths:
+  /v1/openapi.yaml:
+    get:
+      summary: Get this description, for the version that the node runs. It is never compressed
+      security: []
+      responses:
+        "200":
+          description: The description
+          content:
+            application/yaml: {schema: {type: object}}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/sessions:
     post:
       summary: Sign in
@@ -2495,7 +2522,7 @@ paths:
         in: path
         required: true
         schema: {type: string}
-        description: The file's path including its slashes, such as ada/photos/a.jpg, or its ID
+        description: The file's path, such as ada/photos/a.jpg, or its ID. Slashes may be sent as `%2F`. Reads also take a fingerprint
         example: "ada:5"
     get:
       summary: Download a file. Range and conditional requests follow RFC 9110
@@ -2505,10 +2532,14 @@ paths:
       responses:
         "200":
           description: The whole file
-          content: {"*/*": {schema: {type: string, format: binary}}}
+          content:
+            application/octet-stream: {schema: {type: string, format: binary}}
+            "*/*": {schema: {type: string, format: binary}}
         "206":
           description: The requested ranges
-          content: {"*/*": {schema: {type: string, format: binary}}}
+          content:
+            application/octet-stream: {schema: {type: string, format: binary}}
+            "*/*": {schema: {type: string, format: binary}}
         "304": {description: The cached copy is current}
         default: {$ref: "#/components/responses/Problem"}
     head:
@@ -2639,7 +2670,9 @@ paths:
                   nullable: true
                   description: >-
                     Defaults to 4 MiB, or more if the file would have over 10,000 chunks. An upload resumed by its
-                    `content_hash` alone keeps its chunk size. Files over 4 GiB, and keeping `blocks`, need a multiple of 4 MiB
+                    `content_hash` alone keeps its chunk size. Keeping `blocks`, and a `content_hash` for a file over
+                    4 GiB, need a multiple of 4 MiB
+                fingerprint: {$ref: "#/components/schemas/Fingerprint"}
                 content_hash:
                   type: string
                   nullable: true
@@ -3089,6 +3122,372 @@ paths:
                         id: {type: string}
                         change: {type: string}
         default: {$ref: "#/components/responses/Problem"}
+  /files:
+    post:
+      tags: [presigned]
+      summary: Upload a file in one request (compressible)
+      description: >
+        The name is the first of the parameter `name`, the form's `name`, and the `filename` of `Content-Disposition`.
+        Without any, the server generates one. An existing file gets a new version.
+      parameters:
+        - {name: name, in: query, schema: {type: string}, example: docs/small.bin}
+      requestBody:
+        content:
+          application/octet-stream: {schema: {type: string, format: binary}}
+          multipart/form-data:
+            schema:
+              type: object
+              required: [file]
+              properties:
+                name: {type: string, description: It must precede the file}
+                file: {type: string, format: binary}
+      responses:
+        "201":
+          description: The file is stored
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [file_id, name, size]
+                properties:
+                  file_id: {type: string}
+                  name: {type: string}
+                  size: {$ref: "#/components/schemas/Size"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        default: {$ref: "#/components/responses/Problem"}
+  /files/presigned-url:
+    post:
+      tags: [presigned]
+      summary: Start or resume an upload by the hashes of its chunks
+      description: >
+        PUT each chunk that has a `url` to that URL, in any order. The file appears when the last one arrives, or at
+        once if none is missing. To resume, repeat this request at any edge. A chunk has no `url` if the drive has it
+        with the same boundaries in an identical file, the previous version or an interrupted upload of yours.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [name, size, chunks]
+              properties:
+                name: {$ref: "#/components/schemas/RelativePath"}
+                size: {$ref: "#/components/schemas/Size"}
+                fingerprint: {$ref: "#/components/schemas/Fingerprint"}
+                mimeType: {type: string, maxLength: 255, nullable: true}
+                chunks:
+                  type: array
+                  maxItems: 10000
+                  description: In the file's order. All have the same size of at least 256 KiB, but the last may be smaller
+                  items:
+                    type: object
+                    required: [id, size]
+                    properties:
+                      id: {$ref: "#/components/schemas/SHA256"}
+                      size: {$ref: "#/components/schemas/Size"}
+            example:
+              name: docs/hashed.txt
+              size: 1
+              chunks: [{id: 2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a4881, size: 1}]
+      responses:
+        "201": {$ref: "#/components/responses/PresignedUpload"}
+        default: {$ref: "#/components/responses/Problem"}
+  /files/upload:
+    post:
+      tags: [presigned]
+      summary: Start an upload in chunks whose size the server chooses
+      description: >
+        Cut the file into chunks of `chunk_size` bytes, and PUT each to its URL. The file appears when the last one
+        arrives.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [metadata]
+              properties:
+                metadata:
+                  type: object
+                  required: [name, size]
+                  properties:
+                    name: {$ref: "#/components/schemas/RelativePath"}
+                    size: {$ref: "#/components/schemas/Size"}
+                    fingerprint: {$ref: "#/components/schemas/Fingerprint"}
+                    type: {type: string, maxLength: 255, nullable: true, description: The media type}
+            example: {metadata: {name: docs/film.mp4, size: 5000000, type: video/mp4}}
+      responses:
+        "201": {$ref: "#/components/responses/PresignedUpload"}
+        default: {$ref: "#/components/responses/Problem"}
+  /files/{id}:
+    get:
+      tags: [presigned]
+      summary: Get a file, or the state of its upload
+      parameters:
+        - {$ref: "#/components/parameters/idOrFingerprint"}
+      responses:
+        "200": {$ref: "#/components/responses/File"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        default: {$ref: "#/components/responses/Problem"}
+    delete:
+      tags: [presigned]
+      summary: Move a file or folder to the trash
+      parameters:
+        - {name: id, in: path, required: true, schema: {type: string}, example: "ada:7"}
+      responses:
+        "200":
+          description: The item is in the trash
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [status]
+                properties:
+                  status: {type: string, enum: [deleted]}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        default: {$ref: "#/components/responses/Problem"}
+  /files/{id}/chunks:
+    patch:
+      tags: [presigned]
+      summary: Check that chunks have arrived
+      description: >
+        This call is optional, since the server records each chunk itself. Whatever `status` says, the response is 409
+        with the type `incomplete` if one of these chunks isn't stored.
+      parameters:
+        - {$ref: "#/components/parameters/idOrFingerprint"}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [chunks]
+              properties:
+                chunks:
+                  type: array
+                  minItems: 1
+                  maxItems: 10000
+                  items:
+                    type: object
+                    required: [id, status]
+                    properties:
+                      id: {$ref: "#/components/schemas/SHA256"}
+                      status: {type: string, enum: [not-uploaded, uploading, uploaded]}
+            example:
+              chunks: [{id: 2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a4881, status: uploaded}]
+      responses:
+        "200": {$ref: "#/components/responses/File"}
+        default: {$ref: "#/components/responses/Problem"}
+  /files/{id}/presigned-url:
+    get:
+      tags: [presigned]
+      summary: Get a signed URL that downloads a file
+      parameters:
+        - {$ref: "#/components/parameters/idOrFingerprint"}
+      responses:
+        "200": {$ref: "#/components/responses/PresignedDownload"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        default: {$ref: "#/components/responses/Problem"}
+  /files/download/{id}:
+    get:
+      tags: [presigned]
+      summary: Get a signed URL that downloads a file
+      description: >
+        This is the same as `GET /files/{id}/presigned-url`.
+      parameters:
+        - {$ref: "#/components/parameters/idOrFingerprint"}
+      responses:
+        "200": {$ref: "#/components/responses/PresignedDownload"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        default: {$ref: "#/components/responses/Problem"}
+  /files/metadata/{id}:
+    get:
+      tags: [presigned]
+      summary: Get a file's metadata
+      parameters:
+        - {$ref: "#/components/parameters/idOrFingerprint"}
+      responses:
+        "200":
+          description: The metadata
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [metadata]
+                properties:
+                  metadata: {$ref: "#/components/schemas/FileMetadata"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        default: {$ref: "#/components/responses/Problem"}
+  /files/share:
+    post:
+      tags: [presigned]
+      summary: Share a file or folder with users or teams
+      description: >
+        Name at least one in `shared_with` or `users`. If a name is unknown, nothing is shared.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [file_id]
+              properties:
+                file_id: {type: string}
+                shared_with: {$ref: "#/components/schemas/Recipients"}
+                users: {$ref: "#/components/schemas/Recipients"}
+                permissions:
+                  type: string
+                  nullable: true
+                  enum: [read, write, uploader, viewer, editor, manager, null]
+                  description: The default is `read`, which is the role `viewer`. `write` is `editor`
+                auth_token: {description: The session token. It is ignored if there is an `Authorization` header}
+            example: {file_id: "ada:5", shared_with: [grace], permissions: read}
+      responses:
+        "201":
+          description: The item is shared
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [share_id, status]
+                properties:
+                  share_id: {type: string, description: The item's ID}
+                  status: {type: string, enum: [shared]}
+        default: {$ref: "#/components/responses/Problem"}
+  /api/initiate-upload:
+    post:
+      tags: [presigned]
+      summary: Start a multipart upload, whose size needn't be known
+      description: >
+        The calls under `/api` need a session with access to all of the user's files.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [fileName]
+              properties:
+                fileName: {$ref: "#/components/schemas/RelativePath"}
+            example: {fileName: docs/parts.bin}
+      responses:
+        "200":
+          description: The upload has started
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [uploadId]
+                properties:
+                  uploadId: {type: string}
+        default: {$ref: "#/components/responses/Problem"}
+  /api/get-presigned-url:
+    post:
+      tags: [presigned]
+      summary: Get the URL for one part
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [fileName, uploadId, partNumber]
+              properties:
+                fileName: {$ref: "#/components/schemas/RelativePath"}
+                uploadId: {type: string}
+                partNumber: {$ref: "#/components/schemas/PartNumber"}
+            example: {fileName: docs/parts.bin, uploadId: "0123456789abcdef0123456789abcdef", partNumber: 1}
+      responses:
+        "200":
+          description: The URL
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [presignedUrl]
+                properties:
+                  presignedUrl: {type: string, description: PUT the part to it within 7 days. It needs no session}
+        default: {$ref: "#/components/responses/Problem"}
+  /api/parts/{uploadId}/{partNumber}:
+    put:
+      tags: [presigned]
+      summary: Upload a part, with a session or to its presigned URL (compressible)
+      parameters:
+        - {name: uploadId, in: path, required: true, schema: {type: string}, example: "0123456789abcdef0123456789abcdef"}
+        - {name: partNumber, in: path, required: true, schema: {type: integer, minimum: 1, maximum: 10000}, example: 1}
+        - {name: fileName, in: query, required: true, schema: {type: string}, example: docs/parts.bin}
+      requestBody:
+        content:
+          application/octet-stream: {schema: {type: string, format: binary}}
+      responses:
+        "200":
+          description: The part is stored
+          headers:
+            ETag: {required: true, schema: {type: string}, description: Needed to complete the upload}
+        default: {$ref: "#/components/responses/Problem"}
+  /api/complete-upload:
+    post:
+      tags: [presigned]
+      summary: Complete a multipart upload
+      description: >
+        The file consists of the listed parts, in the order of their numbers. The response is 409 with the type
+        `incomplete` if one is missing or has another ETag. The request can be repeated.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [fileName, uploadId, parts]
+              properties:
+                fileName: {$ref: "#/components/schemas/RelativePath"}
+                uploadId: {type: string}
+                parts:
+                  type: array
+                  minItems: 1
+                  maxItems: 10000
+                  items:
+                    type: object
+                    required: [PartNumber, ETag]
+                    properties:
+                      PartNumber: {$ref: "#/components/schemas/PartNumber"}
+                      ETag: {type: string, maxLength: 128, description: With or without its quotes}
+            example:
+              fileName: docs/parts.bin
+              uploadId: "0123456789abcdef0123456789abcdef"
+              parts: [{PartNumber: 1, ETag: 9dd4e461268c8034f5c8564e155c67a6}]
+      responses:
+        "200":
+          description: The file is stored
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [status, size, ETag]
+                properties:
+                  status: {type: string, enum: [uploaded]}
+                  size: {$ref: "#/components/schemas/Size"}
+                  ETag: {type: string}
+        default: {$ref: "#/components/responses/Problem"}
+  /dropbox/v1/files:
+    $ref: "#/paths/~1files"
+  /dropbox/v1/files/presigned-url:
+    $ref: "#/paths/~1files~1presigned-url"
+  /dropbox/v1/files/upload:
+    $ref: "#/paths/~1files~1upload"
+  /dropbox/v1/files/{id}:
+    $ref: "#/paths/~1files~1%7Bid%7D"
+  /dropbox/v1/files/{id}/chunks:
+    $ref: "#/paths/~1files~1%7Bid%7D~1chunks"
+  /dropbox/v1/files/{id}/presigned-url:
+    $ref: "#/paths/~1files~1%7Bid%7D~1presigned-url"
+  /dropbox/v1/files/download/{id}:
+    $ref: "#/paths/~1files~1download~1%7Bid%7D"
+  /dropbox/v1/files/metadata/{id}:
+    $ref: "#/paths/~1files~1metadata~1%7Bid%7D"
+  /dropbox/v1/files/share:
+    $ref: "#/paths/~1files~1share"
 components:
   securitySchemes:
     session: {type: http, scheme: bearer}
@@ -3099,6 +3498,13 @@ components:
       schema: {type: integer, minimum: -1440, maximum: 1440, default: 0}
       description: The user's time zone in minutes east of UTC, for photos whose time is known only in UTC
     id: {name: id, in: path, required: true, schema: {type: string}, example: "ada:2"}
+    idOrFingerprint:
+      name: id
+      in: path
+      required: true
+      schema: {type: string}
+      example: "ada:5"
+      description: A file's ID, or its fingerprint
     cursor: {name: cursor, in: query, schema: {type: string}, description: "The next_cursor of the previous page. A page may be short or empty: only a null next_cursor ends a listing"}
     snapshot:
       name: snapshot
@@ -3222,6 +3628,22 @@ components:
                           description: >-
                             The hexadecimal hash of a stored chunk, until the upload is complete. Compare it with your
                             data before you resume an upload
+    PresignedUpload:
+      description: The upload, with a URL for each missing chunk
+      content:
+        application/json: {schema: {$ref: "#/components/schemas/PresignedUpload"}}
+    PresignedDownload:
+      description: The URL of the current version
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [download_url, metadata]
+            properties:
+              download_url:
+                type: string
+                description: GET it within five minutes, without a session. It supports ranges, and may name a cache node
+              metadata: {$ref: "#/components/schemas/FileMetadata"}
     Session:
       description: Signed in. The token can't be retrieved later
       content:
@@ -3258,6 +3680,11 @@ components:
             properties:
               files: {type: array, items: {$ref: "#/components/schemas/File"}}
               next_cursor: {type: string, nullable: true}
+    Forbidden:
+      description: The session may not do this. If the error is XML, the request had no token and went to the S3 API
+      content:
+        application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}
+        application/xml: {}
     Problem:
       description: >-
         An error, and how to resolve it. After a 429 of type `overloaded`, wait for `Retry-After` and repeat the request
@@ -3318,6 +3745,63 @@ components:
       oneOf:
         - {type: integer, minimum: 0}
         - {type: string}
+    SHA256: {type: string, pattern: "^[0-9a-fA-F]{64}$", description: A SHA-256 in hexadecimal}
+    Fingerprint:
+      type: string
+      nullable: true
+      pattern: "^[0-9a-fA-F]{64}$"
+      description: >-
+        The SHA-256 of the whole file in hexadecimal, by which reads can then find the upload and the file. The server
+        verifies it in the background. It is refused until an upgrade from 0.1.0 is confirmed
+    FingerprintStatus:
+      type: string
+      enum: [unverified, verified, mismatch]
+      description: Present if the upload declared a fingerprint. After a mismatch, that is dropped and the file stays
+    RelativePath: {type: string, maxLength: 4096, description: "A name or path in the user's own drive, such as docs/a.txt"}
+    PartNumber:
+      oneOf:
+        - {type: integer, minimum: 1, maximum: 10000}
+        - {type: string, description: The same in decimal digits}
+    Recipients:
+      oneOf:
+        - {type: array, maxItems: 1000, items: {type: string}}
+        - {type: string, nullable: true}
+    PresignedUpload:
+      type: object
+      required: [file_id, upload_id, chunk_size, upload_urls]
+      properties:
+        file_id: {type: string, description: The ID that the file will have}
+        upload_id: {type: string, description: Its ID under `/v1/uploads`}
+        chunk_size: {$ref: "#/components/schemas/Size"}
+        upload_urls:
+          type: array
+          description: >-
+            The URL of each chunk, or null if it is stored. A URL is valid for 7 days and needs no session. It leads to
+            `PUT /v1/uploads/{id}/chunks/{number}`
+          items: {type: string, nullable: true}
+        chunks:
+          type: array
+          description: Present if the request listed the chunks
+          items:
+            type: object
+            required: [index, id, status, url]
+            properties:
+              index: {type: integer, minimum: 0}
+              id: {$ref: "#/components/schemas/SHA256"}
+              status: {type: string, enum: [uploaded, not-uploaded]}
+              url: {type: string, nullable: true, description: It accepts only content with the hash `id`}
+    FileMetadata:
+      type: object
+      required: [name, size, type, upload_date, version_id]
+      properties:
+        name: {type: string}
+        size: {$ref: "#/components/schemas/Size"}
+        type: {type: string, description: The media type}
+        upload_date: {type: string, format: date-time}
+        version_id: {type: string, nullable: true, description: Null for a folder}
+        fingerprint: {type: string, description: "The declared SHA-256 of the file, unless it proved false"}
+        fingerprint_status: {$ref: "#/components/schemas/FingerprintStatus"}
+        sha256: {type: string, description: The SHA-256 that the server computed to verify the fingerprint}
     Role:
       type: string
       enum: [uploader, viewer, editor, manager]
@@ -3694,3 +4178,20 @@ components:
         folders: {$ref: "#/components/schemas/Size"}
         deleted_at: {type: string, format: date-time}
         deleted_by: {type: string}
+        fingerprint: {type: string, description: "The declared SHA-256 of the file, unless it proved false"}
+        fingerprint_status: {$ref: "#/components/schemas/FingerprintStatus"}
+        sha256: {type: string, description: The SHA-256 that the server computed to verify the fingerprint}
+        upload_id: {type: string, description: Present with `chunks`}
+        chunk_size: {$ref: "#/components/schemas/Size"}
+        chunks:
+          type: array
+          description: Present while a file with a fingerprint is uploading. For their URLs, start the upload again
+          items: {$ref: "#/components/schemas/ChunkState"}
+    ChunkState:
+      type: object
+      required: [index, id, size, status]
+      properties:
+        index: {type: integer, minimum: 0}
+        id: {type: string, nullable: true, description: "The chunk's SHA-256, if it was declared or is stored"}
+        size: {$ref: "#/components/schemas/Size"}
+        status: {type: string, enum: [uploaded, not-uploaded]}

@@ -4,6 +4,7 @@ import HTTPSyntax
 /// The endpoints of the files API. `ops/reference/openapi.yaml` documents them.
 extension FilesRoute {
     package static let all: [FilesRoute] = [
+        .init(.get, "openapi.yaml", for: .anyone, APIDescription.get),
         .init(.post, "sessions", for: .anyone, SessionOperations.create),
         .init(.get, "sessions", for: .users, SessionOperations.list),
         .init(.delete, "sessions/{}", setup: true, SessionOperations.revoke),

@@ -1,7 +1,7 @@
 import Foundation
 import PackagePlugin
 
-/// Runs the `bundle` script whenever it, a file of the web app, or a library has changed.
+/// Runs the `bundle` script whenever it, or a file that it embeds, has changed.
 @main
 struct BundleWebApp: BuildToolPlugin {
     /// The script reports those that are missing.
@@ -14,6 +14,7 @@ struct BundleWebApp: BuildToolPlugin {
         let web = context.package.directoryURL.appending(path: "Sources/Web")
         let app = web.appending(path: "app")
         let script = web.appending(path: "Plugin/bundle")
+        let api = context.package.directoryURL.appending(path: "ops/reference/openapi.yaml")
         let sources = try FileManager.default.subpathsOfDirectory(atPath: app.path).sorted()
             .map { app.appending(path: $0) }
             .filter { ["js", "css", "html", "svg", "png", "json"].contains($0.pathExtension) }
@@ -22,7 +23,7 @@ struct BundleWebApp: BuildToolPlugin {
         return [
             .buildCommand(
                 displayName: "Bundling the web app", executable: script, arguments: [output.path],
-                inputFiles: [script] + sources + installed.map { URL(filePath: $0) },
+                inputFiles: [script, api] + sources + installed.map { URL(filePath: $0) },
                 outputFiles: [output.appending(path: "BundledFiles.swift")])
         ]
     }

@@ -6,4 +6,7 @@
 package enum WebApp {
     /// The text of each file by its name under `/ui/`, such as `main.js`. PNG files are in Base64.
     package static let files = bundledFiles
+
+    /// The text of `ops/reference/openapi.yaml`, which `FilesAPI` serves.
+    package static let apiDescription = bundledAPIDescription
 }

@@ -92,11 +92,12 @@ import Testing
         "get /v1/notifications": FolderChangesDocument.self,
     ]
 
-    /// The schemas of all JSON responses, except those that are just a file.
+    /// The schemas of all JSON responses under `/v1`, except those that are just a file. The
+    /// presigned API has no document types, so `test_openapi.py` compares its actual responses.
     private static let schemas: [String: Schema] = {
         var schemas = ["Problem": Schema(named: "Problem"), "Fetched": Schema(named: "Fetched")]
         let paths = Schema(Schema.root)["paths"]
-        for path in paths.keys {
+        for path in paths.keys where path.hasPrefix("/v1/") {
             for method in paths[path].keys {
                 let responses = paths[path][method]["responses"]
                 for status in responses.keys where status.hasPrefix("2") {

@@ -64,6 +64,7 @@ enum RoleTable {
         Row("GET sessions", unscoped),
         Row("DELETE sessions/<0123>", unscoped, 404),
         Row("POST me/file-sessions", "{}", unscoped, 201),
+        Row("GET openapi.yaml", everyone),
         Row("GET sso", everyone),
         // No provider is set.
         Row("POST sso/sign-ins", "{}", everyone, 400),
