@@ -16,11 +16,13 @@ info:
     as app passwords and those of sync clients, can't manage the account or the cluster. Whatever a user may do only as
     an administrator is sensitive too.
 
-    If the client's network has a cache node that is up, responses name its origin in `Holdfast-Cache-Node`. Download
+    A client's cache node is the one assigned to its network, or else the nearest that the operator has opened to
+    signed-in users. If there is one and it is up, responses name its origin in `Holdfast-Cache-Node`. Download
     through it with `POST /v1/download-urls`, and never send it a session token.
 
     A *fingerprint* is the SHA-256 of a whole file, as declared by its upload. It can replace the file's ID in GET and
     HEAD requests under `/files`, `/v1/files` and `/v1/content`, and in `POST /v1/download-urls` and `POST /v1/fetch`.
+    Rewinds and the listings of folders need an ID.
     Until the server has verified it, it finds only the user's own upload or file. Downloads wait up to 5 seconds for
     that, and then return 409 `fingerprint-unverified` with `Retry-After`. During the upload, downloads and
     `/files/metadata` return 409 `incomplete`.
@@ -1282,7 +1284,7 @@ paths:
                   cache_url:
                     type: string
                     nullable: true
-                    description: The cache node to which the caller's network is assigned, if it is up
+                    description: The caller's cache node, if it is up
         default: {$ref: "#/components/responses/Problem"}
   /v1/drives:
     get:
@@ -1535,8 +1537,8 @@ paths:
       summary: Get signed download URLs for files of one drive, or for their thumbnails
       description: >
         A URL serves one version to whoever has it, with GET and HEAD and from any web origin, for as long as you may
-        read the file. Append `&download=true` to get an attachment. `url` names the cache node of your network, if
-        it has one. Cache nodes aren't trusted: check what you get against `content_hash` or `sha256`, and use
+        read the file. Append `&download=true` to get an attachment. `url` names your cache node, if
+        you have one. Cache nodes aren't trusted: check what you get against `content_hash` or `sha256`, and use
         `origin_url` if that fails. An invalid, expired or revoked URL gets 403. If the rules forbid links or require a
         password, a URL must be bound to its session and expire within 15 minutes, which is then the default.
       requestBody:
@@ -3178,7 +3180,9 @@ paths:
                 chunks:
                   type: array
                   maxItems: 10000
-                  description: In the file's order. All have the same size of at least 256 KiB, but the last may be smaller
+                  description: >-
+                    In the file's order. All have the same size of at least 256 KiB, but the last may be smaller. For
+                    an empty file, the list may be empty
                   items:
                     type: object
                     required: [id, size]
@@ -3752,7 +3756,7 @@ components:
       pattern: "^[0-9a-fA-F]{64}$"
       description: >-
         The SHA-256 of the whole file in hexadecimal, by which reads can then find the upload and the file. The server
-        verifies it in the background. It is refused until an upgrade from 0.1.0 is confirmed
+        verifies it in the background. It gets 501 until an upgrade from 0.1.0 is confirmed
     FingerprintStatus:
       type: string
       enum: [unverified, verified, mismatch]
