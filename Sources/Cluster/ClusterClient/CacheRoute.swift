@@ -1,8 +1,10 @@
 import Catalog
 import GeoIP
+import IORuntime
 import Placement
 import Primitives
 import Signing
+import Synchronization
 
 /// The kinds of downloads that differ in which cache nodes may get them.
 package enum DownloadKind: String, CaseIterable, Sendable {
