@@ -249,8 +249,11 @@ package final class DriveAccess: Sendable {
         let destination = BodyDestination(
             key: OpenFileUpload.key, bucket: bucket,
             quotaBytes: try await self.quotaBytes(for: upload, deadline: deadline))
+        var declared = upload.declared
+        // A file from another drive or a backup brings its fingerprint, which this verifies.
+        if upload.details.fingerprint != nil { declared.wantsSHA256 = true }
         let body = try await bodies.write(
-            source, upload.declared, for: destination, on: loop, deadline: deadline)
+            source, declared, for: destination, on: loop, deadline: deadline)
         let file = NewFile(body, attributes: upload.attributes, details: upload.details)
         let subject = try await sender.current(deadline: body.commitDeadline)
         func put(_ content: FileContent) -> PutFile {
