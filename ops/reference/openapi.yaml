@@ -22,6 +22,7 @@ info:
 
     A *fingerprint* is the SHA-256 of a whole file, as declared by its upload. It can replace the file's ID in GET and
     HEAD requests under `/files`, `/v1/files` and `/v1/content`, and in `POST /v1/download-urls` and `POST /v1/fetch`.
+    There, it is looked up in the first entry's drive, and an unknown one fails the whole request.
     Rewinds and the listings of folders need an ID.
     Until the server has verified it, it finds only the user's own upload or file. Downloads wait up to 5 seconds for
     that, and then return 409 `fingerprint-unverified` with `Retry-After`. During the upload, downloads and
@@ -3255,8 +3256,9 @@ paths:
       tags: [presigned]
       summary: Check that chunks have arrived
       description: >
-        This call is optional, since the server records each chunk itself. Whatever `status` says, the response is 409
-        with the type `incomplete` if one of these chunks isn't stored.
+        This call is optional, since the server records each chunk itself. The response is 409 with the type
+        `incomplete` if a chunk with the status `uploaded` isn't stored. Otherwise it is the file without `chunks`,
+        whose `status` is `uploading` until the upload is complete.
       parameters:
         - {$ref: "#/components/parameters/idOrFingerprint"}
       requestBody:

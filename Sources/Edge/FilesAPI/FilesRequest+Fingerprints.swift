@@ -52,22 +52,28 @@ extension FilesRequest {
     }
 
     /// Returns the file and version that a list's entry names by `id` and `version_id`.
-    func content(namedBy entry: JSONBody) async throws -> (FileReference, VersionID?) {
+    ///
+    /// - Parameter drive: That of the earlier entries. A fingerprint is only looked up there.
+    func content(
+        namedBy entry: JSONBody, in drive: BucketName?
+    ) async throws -> (FileReference, VersionID?) {
         guard let sha256 = Self.fingerprint(try entry.requiredText("id")) else {
             return (try entry.file("id"), try entry.text("version_id").map(VersionOperations.id))
         }
-        return try await self.verifiedFile(sha256)
+        return try await self.verifiedFile(sha256, in: drive)
     }
 
     /// Returns a version that has this SHA-256. A program may ask right after its upload, so an
     /// unverified file doesn't wait for background work.
     ///
     /// - Throws: 409 if the file is still being uploaded, or takes too long to read.
-    private func verifiedFile(_ sha256: [UInt8]) async throws -> (FileReference, VersionID?) {
+    private func verifiedFile(
+        _ sha256: [UInt8], in only: BucketName? = nil
+    ) async throws -> (FileReference, VersionID?) {
         let (loop, end) = (self.exchange.loop, self.began + Self.verificationTimeout)
         while true {
-            guard case .file(let found, let drive) = try await self.match(sha256, for: .content)
-            else { throw Refusal.stillUploading }
+            let best = try await self.match(sha256, for: .content, in: only)
+            guard case .file(let found, let drive) = best else { throw Refusal.stillUploading }
             let file = FileReference(drive, ItemPath(from: found.item.number))
             if let head = found.item.file?.head, head.sha256 == sha256 {
                 return (file, head.version)
@@ -86,12 +92,14 @@ extension FilesRequest {
     }
 
     private func match(
-        _ sha256: [UInt8], for purpose: Fingerprints.Purpose
+        _ sha256: [UInt8], for purpose: Fingerprints.Purpose, in drive: BucketName? = nil
     ) async throws -> Fingerprints.Match {
-        let match = try await self.fingerprints.find(sha256, for: purpose, deadline: self.deadline)
+        let match = try await self.fingerprints.find(
+            sha256, for: purpose, in: drive, deadline: self.deadline)
         guard let match else {
             var refusal = Refusal(of: DriveRefusal.noSuchItem)
-            refusal.message = "No file or upload has this fingerprint"
+            let place = drive.map { " in the drive \($0)" } ?? ""
+            refusal.message = "No file or upload\(place) has the fingerprint \(Hex.encode(sha256))"
             throw refusal
         }
         return match

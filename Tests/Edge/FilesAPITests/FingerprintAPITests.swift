@@ -12,13 +12,14 @@ import Testing
     private static let film = bytes(400_000)
 
     private static func announce(
-        _ content: [UInt8], as fingerprint: String? = nil, _ user: APIClient
+        _ content: [UInt8], as fingerprint: String? = nil, named name: String = "film",
+        _ user: APIClient
     ) async throws -> APIResponse {
         let chunks = content.chunks(of: Self.chunkBytes).map { chunk -> JSONValue in
             ["id": .text(chunk.sha256), "size": .integer(chunk.count)]
         }
         let plan: JSONValue = [
-            "name": "film", "size": .integer(content.count), "chunks": .array(chunks),
+            "name": .text(name), "size": .integer(content.count), "chunks": .array(chunks),
             "fingerprint": .text(fingerprint ?? content.sha256),
         ]
         return try await user.expect(201, "POST /files/presigned-url", plan)
@@ -54,7 +55,7 @@ import Testing
             let stored: JSONValue = ["id": .text(chunks[1].sha256), "status": "uploaded"]
             try await ben.at(2).get("/files/\(hash)")
                 .has(["status": "uploading", "path": "ben/film", "chunks": [missing, stored]])
-            try await ben.expect(200, "PATCH /files/\(hash)/chunks", ["chunks": [stored]])
+            try await ben.expect(200, "PATCH /files/\(hash)/chunks", ["chunks": [missing, stored]])
             try await ben.expect(409, "GET /files/download/\(hash)")
 
             let id = try await Self.upload(Self.film, ben.at(1))
@@ -89,6 +90,27 @@ import Testing
             try await ben.get("/files/\(hash)")
                 .has(["status": "uploading", "id": .text(id), "path": "ben/film"])
             try await Self.verified(Self.upload(Self.film, ben), ben)
+        }
+    }
+
+    @Test func `reports of chunks concern the latest upload, not an abandoned one`() throws {
+        try APIClient.run(nodeCount: 1) { _, ben in
+            let id = try await ben.create("ben/film")
+            _ = try await Self.announce(bytes(5), ben)
+            _ = try await Self.announce(Self.film, named: "abandoned", ben)
+            try await ben.wait(.milliseconds(10))
+            let begun = try await Self.announce(Self.film, ben)
+            for (index, chunk) in Self.film.chunks(of: Self.chunkBytes).enumerated() {
+                let url = begun.string("chunks.\(index).url")
+                let report: JSONValue = ["id": .text(chunk.sha256), "status": "uploaded"]
+                let status: JSONValue = index == 0 ? "uploading" : "uploaded"
+                try await ben.expect(409, "PATCH /files/\(id)/chunks", ["chunks": [report]])
+                try await ben.anonymous.expect(200, "PUT \(url)", body: chunk)
+                for name in [id, Self.film.sha256] {
+                    try await ben.expect(200, "PATCH /files/\(name)/chunks", ["chunks": [report]])
+                        .has(["id": .text(id), "status": status])
+                }
+            }
         }
     }
 

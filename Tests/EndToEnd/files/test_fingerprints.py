@@ -31,3 +31,22 @@ def test_a_file_is_resumed_and_at_once_downloaded_by_its_fingerprint(user):
 
     download = user.send("GET", f"/files/{fingerprint}/presigned-url")
     assert sha256(transfer("GET", download["download_url"])) == download["metadata"]["sha256"] == fingerprint
+
+
+def test_a_copy_in_another_drive_is_verified_at_once(cluster, user):
+    other, content = cluster.add_user(), os.urandom(5_000_000)
+    fingerprint = sha256(content)
+    begun = user.send("POST", "/files/presigned-url", status=201, body={
+        "name": "film", "size": len(content), "fingerprint": fingerprint,
+        "chunks": [{"id": fingerprint, "size": len(content)}]})
+    transfer("PUT", begun["chunks"][0]["url"], content)
+    user.send("GET", f"/files/download/{fingerprint}")
+    original = begun["file_id"]
+    user.send("POST", "/files/share", {"file_id": original, "users": [other.name]}, status=201)
+
+    other.send("POST", f"files/{original}/copy", {"path": f"{other.name}/copy"}, status=201)
+    found = other.send("GET", f"/files/{fingerprint}")
+    assert (found["path"], found["fingerprint_status"]) == (f"{other.name}/copy", "verified")
+    # A list must stay in one drive, so the user's own copy doesn't come first here.
+    urls = other.send("POST", "download-urls", {"files": [{"id": original}, {"id": fingerprint}]})
+    assert [file["id"] for file in urls["files"]] == [original, original]

@@ -11,6 +11,14 @@ package struct Fingerprints: Sendable {
     package enum Match: Sendable {
         case file(LocatedItem, in: BucketName)
         case upload(LocatedUpload, in: BucketName)
+
+        /// When the file was stored, or the upload began.
+        var time: Timestamp {
+            switch self {
+            case .file(let file, _): file.item.file?.head.modified ?? file.item.updated
+            case .upload(let found, _): found.upload.opened
+            }
+        }
     }
 
     /// What a lookup is for, which decides between several matches.
@@ -19,7 +27,7 @@ package struct Fingerprints: Sendable {
         case metadata
         /// A verified file comes first.
         case content
-        /// An unfinished upload comes first.
+        /// The user's latest upload comes first, finished or not. Earlier ones may be abandoned.
         case chunks
     }
 
@@ -35,22 +43,27 @@ package struct Fingerprints: Sendable {
 
     /// Returns the best match in the user's drive, their teams' drives and their shares.
     ///
+    /// - Parameter drive: The only drive to search, if any.
     /// - Throws: An `AccessError` if there is no match, and some drive couldn't be searched.
     package func find(
-        _ sha256: [UInt8], for purpose: Purpose, deadline: Instant
+        _ sha256: [UInt8], for purpose: Purpose, in drive: BucketName?, deadline: Instant
     ) async throws -> Match? {
         guard try await self.drives.objects.metadata.hasReached(.secondRelease, deadline: deadline)
         else { return nil }
-        let home = self.subject.scope?.item?.drive ?? self.subject.user.drive
-        var found = try await self.matches(sha256, in: home, deadline: deadline)
-        if self.subject.scope?.item == nil, !found.contains(where: { self.rank($0, purpose) == 0 })
-        {
+        let only = drive ?? self.subject.scope?.item?.drive
+        let first = only ?? self.subject.user.drive
+        var found = try await self.matches(sha256, in: first, deadline: deadline)
+        if only == nil, !found.contains(where: { self.rank($0, purpose) == 0 }) {
             let others = try await self.otherDrives(deadline: deadline)
             let results = await others.concurrentResults(limit: DriveAccess.maxCalls) { drive in
                 try await self.matches(sha256, in: drive, deadline: deadline)
             }
             for case .success(let matches) in results { found += matches }
             for case .failure(let error) in results where found.isEmpty { throw error }
+        }
+        if purpose == .chunks {
+            let own = found.filter { self.rank($0, purpose) <= 1 }
+            if let latest = own.max(by: { $0.time < $1.time }) { return latest }
         }
         return found.min { self.rank($0, purpose) < self.rank($1, purpose) }
     }

@@ -115,7 +115,8 @@ enum DownloadURLOperations {
                 file = try FileReference(path: path, field: "path")
                 version = try member.text("version_id").map(VersionOperations.id)
             } else {
-                (file, version) = try await request.content(namedBy: member)
+                (file, version) = try await request.content(
+                    namedBy: member, in: files.first?.file.drive)
             }
             files.append(
                 Wanted(

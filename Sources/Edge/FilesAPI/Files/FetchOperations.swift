@@ -59,7 +59,7 @@ enum FetchOperations {
         var rangesLeft = Self.maxRanges
         for value in try document.list("files", limit: Self.maxFiles) ?? [] {
             let member = JSONBody(value)
-            let (file, version) = try await request.content(namedBy: member)
+            let (file, version) = try await request.content(namedBy: member, in: drive)
             guard file.drive == drive ?? file.drive else {
                 throw Refusal.invalid("id", "All files must be in the same drive")
             }

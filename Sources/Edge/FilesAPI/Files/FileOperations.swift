@@ -26,22 +26,27 @@ enum FileOperations {
 
     static func get(_ request: FilesRequest) async throws {
         let file = try request.file
-        if let found = request.matchedUpload,
-            let coming = try await UploadOperations.file(found, in: file.drive, request)
-        {
+        if request.matchedUpload == nil {
+            do { return try await self.respond(with: file, request) } catch {
+                guard Refusal(of: error).status == .notFound else { throw error }
+            }
+        }
+        guard let found = try await UploadOperations.unfinishedUpload(of: file, request) else {
+            // The upload may have been completed between the two lookups.
+            return try await self.respond(with: file, request)
+        }
+        if let coming = try await UploadOperations.file(found, in: file.drive, request) {
             return await request.respond(.ok, coming)
         }
-        do { try await self.respond(with: file, request) } catch {
-            guard Refusal(of: error).status == .notFound else { throw error }
-            guard let coming = try await UploadOperations.file(file, request) else {
-                // The upload may have been completed between the two lookups.
-                return try await self.respond(with: file, request)
-            }
-            await request.respond(.ok, coming)
-        }
+        // If it was just cancelled, the file that it would have replaced must not stand in for it.
+        let ended = try await request.uploads.upload(
+            UploadName(bucket: file.drive, id: found.upload.id), of: request.subject,
+            deadline: request.deadline)
+        guard let item = ended.finished?.item else { throw DriveRefusal.noSuchItem }
+        try await self.respond(with: FileReference(file.drive, ItemPath(from: item)), request)
     }
 
-    private static func respond(with file: FileReference, _ request: FilesRequest) async throws {
+    static func respond(with file: FileReference, _ request: FilesRequest) async throws {
         await self.respond(.ok, try await request.find(file).located, in: file.drive, request)
     }
 

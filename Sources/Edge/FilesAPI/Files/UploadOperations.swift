@@ -111,18 +111,18 @@ enum UploadOperations {
         return uploads
     }
 
-    /// Describes a new file that the user is uploading, or returns `nil` if there is no such
-    /// upload.
-    static func file(_ file: FileReference, _ request: FilesRequest) async throws -> FileDocument? {
-        let uploads = try await request.drive(file.drive).uploads()
-        guard file.path.names.isEmpty,
-            let upload = uploads.last(where: {
-                $0.item == file.path.start && $0.isNewItem && $0.finished == nil
-            })
-        else { return nil }
-        let folder = try await request.drive(file.drive).find(ItemPath(from: upload.folder)).located
-        let found = LocatedUpload(upload: upload, place: folder)
-        return try await self.file(found, in: file.drive, request)
+    /// Returns the user's latest unfinished upload of a file, or the one that a fingerprint names.
+    static func unfinishedUpload(
+        of file: FileReference, _ request: FilesRequest
+    ) async throws -> LocatedUpload? {
+        if let matched = request.matchedUpload { return matched }
+        let drive = try request.drive(file.drive)
+        let uploads = try await drive.uploads().filter {
+            $0.item == file.path.start && $0.finished == nil && !$0.plan.isOpenEnded
+        }
+        guard let upload = uploads.last else { return nil }
+        let place = ItemPath(from: upload.isNewItem ? upload.folder : upload.item)
+        return LocatedUpload(upload: upload, place: try await drive.find(place).located)
     }
 
     /// Describes the file that an upload will store, with its chunks if it has a fingerprint.

@@ -41,8 +41,9 @@ enum PresignedOperations {
                 by: request.subject, on: request.exchange.loop, deadline: request.deadline)
         }
         let chunks = try await UploadOperations.chunks(of: upload, name, hashes: hashes, request)
+        let item = upload.finished?.item ?? upload.item
         var members: [JSONValue.Member] = [
-            .init("file_id", .text(FileDocument.id(upload.item, in: name.bucket))),
+            .init("file_id", .text(FileDocument.id(item, in: name.bucket))),
             .init("upload_id", .text(UploadOperations.id(name))),
             .init("chunk_size", upload.plan.chunkBytes.json),
             .init("upload_urls", chunks.map(\.url).json),
@@ -120,43 +121,46 @@ enum PresignedOperations {
         }
     }
 
-    /// `PATCH /files/{id}/chunks {chunks: [{id, status}]}`. The server doesn't trust the reported
-    /// status, and only verifies that the named chunks are stored.
+    /// `PATCH /files/{id}/chunks {chunks: [{id, status}]}` verifies that the chunks which are
+    /// reported as uploaded are stored. Programs call it after each chunk, so it lists none.
     static func checkChunks(_ request: FilesRequest) async throws {
         let file = try request.file
-        let named = try self.hashes(
+        let reported = try self.uploadedHashes(
             in: try await request.document(limitBytes: self.documentLimitBytes))
-        let present = try await self.storedHashes(of: file, request)
-        let missing = named.filter { !present.contains($0) }
-        if let first = missing.first {
-            throw Refusal(
-                .conflict, code: "incomplete",
-                "\(missing.count) of these \(named.count) chunks are missing. The first is "
-                    + Hex.encode(first), field: "chunks")
+        if let found = try await UploadOperations.unfinishedUpload(of: file, request),
+            let hashes = try await request.uploads.hashes(
+                of: UploadName(bucket: file.drive, id: found.upload.id), deadline: request.deadline)
+        {
+            guard let refusal = self.refusal(of: reported, stored: Set(hashes.values)) else {
+                let document = FileDocument.make(found.upload, at: found.place, of: file.drive)
+                return await request.respond(.ok, document)
+            }
+            // If the file was stored since, that upload may be an abandoned one.
+            guard let head = found.place.item.file?.head, head.modified > found.upload.opened else {
+                throw refusal
+            }
         }
-        try await FileOperations.get(request)
+        let stored = try await self.storedHashes(of: file, request)
+        if let refusal = self.refusal(of: reported, stored: stored) { throw refusal }
+        try await FileOperations.respond(with: file, request)
     }
 
-    /// Returns the chunk hashes of the user's unfinished upload of a file, or else of the file.
+    private static func refusal(of reported: [[UInt8]], stored: Set<[UInt8]>) -> Refusal? {
+        let missing = reported.filter { !stored.contains($0) }
+        guard let first = missing.first else { return nil }
+        return Refusal(
+            .conflict, code: "incomplete",
+            "\(missing.count) of these \(reported.count) chunks are missing. The first is "
+                + Hex.encode(first), field: "chunks")
+    }
+
+    /// Returns the hashes of a file's chunks.
     private static func storedHashes(
         of file: FileReference, _ request: FilesRequest
     ) async throws -> Set<[UInt8]> {
-        let uploads = request.uploads
-        let known = try await request.drive(file.drive).uploads()
-        let unfinished =
-            request.matchedUpload?.upload
-            ?? known.last {
-                $0.item == file.path.start && $0.finished == nil && !$0.plan.isOpenEnded
-            }
-        if let unfinished,
-            let hashes = try await uploads.hashes(
-                of: UploadName(bucket: file.drive, id: unfinished.id), deadline: request.deadline)
-        {
-            return Set(hashes.values)
-        }
         let found = try await request.drive(file.drive).find(file.path, withBytes: true)
         guard let stored = found.item.file else { throw DriveRefusal.wrongKind }
-        var hashes = try await uploads.hashes(
+        var hashes = try await request.uploads.hashes(
             of: stored, in: file.drive, deadline: request.deadline)
         // Content that the drive already had may have arrived in other chunks than its blocks.
         if let object = found.object {
@@ -169,13 +173,13 @@ enum PresignedOperations {
 
     private static let chunkStatuses = ["not-uploaded", "uploading", "uploaded"]
 
-    /// Returns the chunk IDs, which are SHA-256s.
-    private static func hashes(in document: JSONBody) throws -> [[UInt8]] {
+    /// Returns the IDs of the chunks with the status `uploaded`, which are SHA-256s.
+    private static func uploadedHashes(in document: JSONBody) throws -> [[UInt8]] {
         let limit = Int(CatalogLimits.partsPerUpload)
         guard let values = try document.list("chunks", limit: limit), !values.isEmpty else {
             throw Refusal.invalid("chunks", "chunks is missing, or empty")
         }
-        return try values.map { value in
+        return try values.compactMap { value -> [UInt8]? in
             guard let hash = value["id"]?.text.flatMap({ Hex.decode($0) }), hash.count == 32 else {
                 throw Refusal.invalid("chunks", "Each chunk needs its SHA-256 in hexadecimal as id")
             }
@@ -184,7 +188,7 @@ enum PresignedOperations {
                     "chunks",
                     "Each chunk needs a status: \(self.chunkStatuses.joined(separator: ", "))")
             }
-            return hash
+            return status == "uploaded" ? hash : nil
         }
     }
 
