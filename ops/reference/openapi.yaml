@@ -3203,7 +3203,7 @@ paths:
       summary: Start an upload in chunks whose size the server chooses
       description: >
         Cut the file into chunks of `chunk_size` bytes, and PUT each to its URL. The file appears when the last one
-        arrives.
+        arrives. The URLs are null if a verified file has the `fingerprint`.
       requestBody:
         required: true
         content:
@@ -3758,7 +3758,9 @@ components:
       pattern: "^[0-9a-fA-F]{64}$"
       description: >-
         The SHA-256 of the whole file in hexadecimal, by which reads can then find the upload and the file. The server
-        verifies it in the background. It gets 501 until an upgrade from 0.1.0 is confirmed
+        verifies it in the background. If you declare no other hash, and can read a verified file with this one in the
+        drive, no chunk needs to be sent. It doesn't resume an upload: for that, send `chunks`, or get the upload by its
+        ID and compare the stored chunks' hashes yourself. It gets 501 until an upgrade from 0.1.0 is confirmed
     FingerprintStatus:
       type: string
       enum: [unverified, verified, mismatch]
@@ -4191,7 +4193,7 @@ components:
         chunk_size: {$ref: "#/components/schemas/Size"}
         chunks:
           type: array
-          description: Present while a file with a fingerprint is uploading. For their URLs, start the upload again
+          description: Present while a file with a fingerprint is uploading. For their URLs, get the upload, or announce its chunks again
           items: {$ref: "#/components/schemas/ChunkState"}
     ChunkState:
       type: object

@@ -145,6 +145,50 @@ import Testing
         }
     }
 
+    @Test func `a fingerprint alone reuses only a verified file that the caller can read`() throws {
+        try APIClient.run { ada, ben in
+            let chunks = Self.chunks(1, 2)
+            let content: [UInt8] = chunks[0] + chunks[1]
+            let note = try await ben.create("ben/in/note")
+            let folder = try await ben.get("files/\(note)").string("parent_id")
+            try await ben.grant("editor", on: folder, to: "ada")
+            let file: JSONValue = [
+                "size": 524_288, "chunk_size": 262_144, "fingerprint": .text(content.sha256),
+            ]
+            let first = file.with(["path": "ben/a"])
+            let stale = try await ben.expect(201, "POST uploads", first).string("id")
+            try await ben.expect(200, "PUT uploads/\(stale)/chunks/1", body: chunks[1])
+            let id = try await ben.expect(201, "POST uploads", first).has(["received": 0])
+                .string("id")
+            for (number, chunk) in zip(1..., chunks) {
+                try await ben.expect(200, "PUT uploads/\(id)/chunks/\(number)", body: chunk)
+            }
+            expectTrue(try await ben.get("content/\(content.sha256)").body == content)
+
+            let copy = file.with(["parent_id": .text(folder), "name": "b"])
+            try await ada.expect(201, "POST uploads", copy).has(["received": 0])
+            let other = JSONValue.text(bytes(1).sha256)
+            let contradictions: [JSONValue] = [["size": 524_287], ["chunks": [other, other]]]
+            for members in contradictions {
+                try await ben.expect(201, "POST uploads", copy.with(members)).has(["received": 0])
+            }
+            try await ben.expect(201, "POST uploads", copy)
+                .has(["received": 2, "file": ["fingerprint_status": "verified"]])
+            expectTrue(try await ben.get("content/ben/in/b").body == content)
+        }
+    }
+
+    @Test func `an upload that an identical file finishes keeps its fingerprint`() throws {
+        try APIClient.run(nodeCount: 1) { _, ben in
+            let chunks = Self.chunks(1)
+            let hash = JSONValue.text(chunks[0].sha256)
+            let plan: JSONValue = ["path": "ben/a", "size": 262_144, "chunks": [hash]]
+            try await ben.expect(201, "POST uploads", plan.with(["fingerprint": hash]))
+            try await Announcement(chunks, "b", by: ben).finish(sending: [0])
+            try await ben.expect(201, "POST uploads", plan).has(["file": ["fingerprint": hash]])
+        }
+    }
+
     @Test func `before an upgrade is confirmed, only the previous version is found`() throws {
         var settings = SimulatedClusterSettings()
         (settings.nodeCount, settings.release) = (3, .bucketTags)

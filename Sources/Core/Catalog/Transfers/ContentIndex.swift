@@ -36,8 +36,6 @@ enum ContentIndex {
     static func file(
         withHash hash: [UInt8], sizeBytes: UInt64, for subject: Subject, in tree: DriveTree
     ) throws(StoreError) -> StoredFile? {
-        // The file may be a damaged one, which this upload is meant to replace.
-        guard try tree.entry.repairLedger().count.chunksWithoutCopy == 0 else { return nil }
         let cursor = tree.entry.view.scan(Tables.filesByContent.prefix(tree.name, hash))
         var visibleCount = 0
         for _ in 0..<Self.maxCandidates {

@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Starts a resumable `FileUpload`, or returns an unfinished one with the same destination and
-/// fingerprint. If the `ContentIndex` has the content, the upload is finished at once.
+/// fingerprint. If the drive has the content, the upload is finished at once.
 @Wire public struct OpenFileUpload: DriveCommand, SubjectCommand {
     public static let rules = CommandRules(
         tag: 80, scope: .dataGroups, proposer: .edge, grows: true)
@@ -168,12 +168,7 @@ import Wire
     /// Attributes and details are the upload's own.
     private func finishIfKnown(_ upload: inout FileUpload, in tree: DriveTree) throws {
         let (entry, size) = (tree.entry, self.plan.sizeBytes)
-        let declared = self.plan.details.contentHash
-        guard let hash = declared ?? (self.plan.namesChunks ? self.plan.fingerprint : nil),
-            let known = try ContentIndex.file(
-                withHash: hash, sizeBytes: size, for: self.subject, in: tree),
-            declared == nil || declared == known.details.contentHash
-        else { return }
+        guard let known = try self.identicalFile(in: tree) else { return }
         let place = try upload.place(at: nil, for: self.subject, in: tree)
         let sharedBytes = place.item?.file?.head.manifest == known.head.manifest ? size : 0
         let progress = try entry.view.progress(of: UploadName(bucket: self.drive, id: upload.id))
@@ -184,12 +179,31 @@ import Wire
         }
         try entry.manifests.retain(known.head.manifest, in: self.drive)
         let head = known.head.copied(as: entry.version, at: entry.now, self.plan.attributes)
-        var details = self.plan.details
+        var details = upload.plan.details
         details.contentHash = known.details.contentHash
         details.chunkListHash = known.details.chunkListHash
         _ = try entry.uploads.finish(
             &upload, as: StoredFile(head: head, details: details), at: place, in: tree,
             by: self.subject, sharedBytes: sharedBytes)
+    }
+
+    /// Returns a file that the subject may read, and for which edges computed the plan's hashes.
+    private func identicalFile(in tree: DriveTree) throws -> StoredFile? {
+        let (size, content) = (self.plan.sizeBytes, self.plan.details.contentHash)
+        var file: StoredFile?
+        // Hashes of the pieces decide alone, so that a false fingerprint can't override them.
+        if let hash = content ?? (self.plan.namesChunks ? self.plan.fingerprint : nil) {
+            file = try ContentIndex.file(
+                withHash: hash, sizeBytes: size, for: self.subject, in: tree)
+        } else if let sha256 = self.plan.details.fingerprint?.sha256 {
+            let index = FingerprintIndex(drive: tree.view, sha256: sha256, subject: self.subject)
+            file = try index.matches().verified?.item.file
+        }
+        guard let file, file.head.size == size,
+            content == nil || content == file.details.contentHash
+        else { return nil }
+        // The file may be a damaged one, which this upload is meant to replace.
+        return try tree.entry.repairLedger().count.chunksWithoutCopy == 0 ? file : nil
     }
 
     /// The placeholder key of the underlying multipart upload. It is no valid path, and S3 refuses

@@ -33,9 +33,7 @@ extension FileUploads {
         upload = try await reuse.run(
             chunkHashes: plan.sizeBytes >= Self.minChunkBytes ? chunkHashes : nil,
             blockHashes: blockHashes, on: loop)
-        guard upload.isComplete, plan.namesChunks || plan.details.contentHash != nil else {
-            return (upload, nil)
-        }
+        guard upload.isComplete else { return (upload, nil) }
         let file = try await self.complete(
             upload, name, by: subject, on: loop, deadline: objects.callDeadline)
         return (try await self.upload(name, of: subject, deadline: objects.callDeadline), file)
