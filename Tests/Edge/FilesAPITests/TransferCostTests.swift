@@ -157,6 +157,36 @@ extension APIClient {
         }
     }
 
+    @Test func `completing an edit in small chunks reads only the changed blocks`() throws {
+        try APIClient.run(nodeCount: 1) { _, ben in
+            let filler = [UInt8].large(999_999)
+            /// Stores a file of the chunks with these marks, and returns the bytes hashed.
+            func store(_ marks: [UInt8], sending numbers: [Int] = []) async throws -> Int {
+                let chunks: [[UInt8]] = marks.map { filler + [$0] }
+                let content: [UInt8] = chunks.reduce([], +)
+                let hashes: [JSONValue] = chunks.map { .text($0.sha256) }
+                let plan: JSONValue = [
+                    "path": "ben/a", "size": .integer(content.count), "chunk_size": 1_000_000,
+                    "chunks": .array(hashes),
+                ]
+                let before = ben.total(Self.hashed)
+                let id = try await ben.expect(201, "POST uploads", plan).string("id")
+                for number in numbers {
+                    try await ben.expect(
+                        200, "PUT uploads/\(id)/chunks/\(number)", body: chunks[number - 1])
+                }
+                try await ben.get("files?path=ben/a")
+                    .has(["content_hash": .text(content.contentHash)])
+                return ben.total(Self.hashed) - before
+            }
+            _ = try await store([1, 2], sending: [1, 2])
+            let block: Int = [UInt8].blockBytes
+            expectEqual(try await store([1, 1, 1, 1, 1, 2]), 6_000_000)
+            expectEqual(try await store([1, 2, 1, 1, 1, 2]), block)
+            expectEqual(try await store([1, 2, 1, 1, 1, 1]), 6_000_000 - block)
+        }
+    }
+
     @Test func `a chunk of several blocks keeps the hash by which its upload resumes`() throws {
         try APIClient.run { _, ben in
             let chunk = [UInt8].large(2 * [UInt8].blockBytes)

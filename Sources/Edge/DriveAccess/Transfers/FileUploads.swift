@@ -347,7 +347,11 @@ package struct FileUploads: Sendable {
     ) async throws -> CompleteFileUpload {
         // If another edge has already completed the upload, the group returns the file anyway.
         let parts = try await self.parts(of: name, deadline: deadline) ?? UploadParts(name: name)
-        let hashes = try await parts.hashes(from: self.drives, on: loop)
+        var base: UploadBase?
+        if !parts.kept.isEmpty {
+            base = try await UploadBase(of: upload, name, for: subject, self.drives, on: loop)
+        }
+        let hashes = try await parts.hashes(from: self.drives, base: base?.reader, on: loop)
         var complete = CompleteFileUpload(
             name.id, try parts.table(), revision: parts.revision, etag: .combining(parts.kept),
             contentHash: hashes.content, checksums: parts.checksums, to: path, in: name.bucket,
@@ -356,11 +360,9 @@ package struct FileUploads: Sendable {
         // A small file is indexed only if it has this hash, so naming chunks always records it.
         complete.chunkListHash = try await parts.chunkListHash(
             unless: upload.plan.namesChunks ? nil : hashes.content, self.drives)
-        if !parts.kept.isEmpty, upload.baseItem == upload.item {
+        if let base, upload.baseItem == upload.item {
             let blocks = FileBlocks(try await parts.read(from: self.drives.objects, on: loop))
-            complete.shared = try await UploadBase(
-                of: upload, name, for: subject, self.drives, on: loop
-            )?.bytesShared(with: blocks)
+            complete.shared = try await base.bytesShared(with: blocks)
         }
         return complete
     }

@@ -37,18 +37,21 @@ package struct UploadParts {
 
     /// Returns the file's hashes. That can take reading 4 GiB, so concurrent and repeated
     /// completions share the work, also if the first client has timed out.
-    func hashes(from drives: DriveAccess, on loop: any EventLoop) async throws -> Hashes {
+    ///
+    /// - Parameter base: A file whose unchanged blocks aren't read again.
+    func hashes(
+        from drives: DriveAccess, base: ObjectReader? = nil, on loop: any EventLoop
+    ) async throws -> Hashes {
         let version = "\(self.revision) \(ObjectETag.combining(self.kept))"
         let key = SHA256.hash(try self.name.encoded + self.table().encoded + Array(version.utf8))
         let hashes = try await drives.uploadHashes.value(
             key, in: drives.environment, deadline: drives.stepDeadline
         ) {
             try await TenantContext.current.detached.run { () -> Hashes in
-                let blocks = FileBlocks(try await self.read(from: drives.objects, on: loop))
+                let reader = try await self.read(from: drives.objects, on: loop)
+                let blocks = FileBlocks(reader, base: base)
                 let content = try await blocks.contentHash(maxReads: SpanningBlocks.maxCount)
-                for block in blocks.spanning.all {
-                    drives.objects.counters.writes.bytesHashed.add(UInt64(block.digest.sizeBytes))
-                }
+                drives.objects.counters.writes.bytesHashed.add(blocks.readBytes)
                 return (content, blocks.spanning)
             }
         }

@@ -17,9 +17,12 @@ package final class FileBlocks {
     package static let maxReadBlocks = 16
 
     private let reader: ObjectReader
+    private let base: FileBlocks?
     private var cursor: BlockCursor?
-    /// The digests of the blocks that had to be read.
+    /// The digests of the blocks that had none.
     package private(set) var spanning = SpanningBlocks()
+    /// The bytes that were read for those digests.
+    package private(set) var readBytes: UInt64 = 0
 
     /// A block whose hashes were recorded.
     package struct Block: Sendable {
@@ -29,7 +32,11 @@ package final class FileBlocks {
         package let chunks: [ChunkReference]
     }
 
-    package init(_ reader: ObjectReader) { self.reader = reader }
+    /// - Parameter base: A file that may share chunks with this one, whose digests save reads.
+    package init(_ reader: ObjectReader, base: ObjectReader? = nil) {
+        self.reader = reader
+        self.base = base.map { FileBlocks($0) }
+    }
 
     /// The number of blocks. An empty file has none.
     package var count: Int {
@@ -149,17 +156,37 @@ package final class FileBlocks {
                 continue
             }
             let range = self.range(ofBlock: index)
-            let part = self.reader.parts?.part(at: range.upperBound - 1)
-            try await self.hashPieces(of: range, pieceBytes: range.count, crc: .crc32) { piece in
-                hashes += piece.sha256
-                guard let part else { return }
-                let digest = BlockDigest(
-                    sizeBytes: UInt32(range.count), sha256: piece.sha256, crc32: piece.crc)
-                let end = range.upperBound - part.range.lowerBound
-                self.spanning.all.append(.init(digest: digest, lastPart: part.number, end: end))
+            var found = try await self.digestFromBase(of: index)
+            if found == nil {
+                self.readBytes += UInt64(range.count)
+                try await self.hashPieces(of: range, pieceBytes: range.count, crc: .crc32) {
+                    found = BlockDigest(
+                        sizeBytes: UInt32(range.count), sha256: $0.sha256, crc32: $0.crc)
+                }
             }
+            guard let digest = found else { throw AccessError.unavailable("a block ended early") }
+            hashes += digest.sha256
+            guard let part = self.reader.parts?.part(at: range.upperBound - 1) else { continue }
+            let end = range.upperBound - part.range.lowerBound
+            self.spanning.all.append(.init(digest: digest, lastPart: part.number, end: end))
         }
         return hashes
+    }
+
+    /// Returns the base's digest of a block, if both files have the same chunks there.
+    private func digestFromBase(of index: Int) async throws -> BlockDigest? {
+        let range = self.range(ofBlock: index)
+        guard let base = self.base, index < base.count, base.range(ofBlock: index) == range
+        else { return nil }
+        var position = range.lowerBound
+        while position < range.upperBound {
+            guard let own = try await self.location(at: position),
+                let other = try await base.location(at: position),
+                own.chunk.name == other.chunk.name, own.chunkStart == other.chunkStart
+            else { return nil }
+            position = own.chunkStart + UInt64(own.chunk.plainLength)
+        }
+        return try await base.digest(of: index)
     }
 
     // MARK: Reading
