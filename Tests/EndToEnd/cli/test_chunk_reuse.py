@@ -2,6 +2,9 @@
 
 import hashlib
 import json
+import random
+import socket
+import urllib.parse
 import urllib.request
 
 import pytest
@@ -52,6 +55,26 @@ def test_only_new_chunks_are_sent_and_the_files_sync(ada, new_device, size, has_
     device = new_device(ada, f"{ada}/work")
     device.sync()
     assert [file_fingerprint(device / name) for name in "ab"] == [fingerprint(first), fingerprint(edited)]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("size", [256 << 10, 5_000_000])
+def test_an_upload_survives_a_broken_connection_at_every_chunk(ada, size):
+    for total in size - 1, size, size + 1, 2 * size, 3 * size - 1, 3 * size + 1:
+        content = random.randbytes(total)
+        chunks = [content[start:start + size] for start in range(0, total, size)]
+        plan = {"name": "a", "size": total, "fingerprint": fingerprint(chunks),
+                "chunks": [{"id": fingerprint([each]), "size": len(each)} for each in chunks]}
+        for index, body in enumerate(chunks):
+            answer = ada.api.send("POST", "/files/presigned-url", plan, status=201)
+            url = urllib.parse.urlsplit(answer["chunks"][index]["url"])
+            head = f"PUT {url.path}?{url.query} HTTP/1.1\r\nHost: {url.netloc}\r\nContent-Length: {len(body)}\r\n\r\n"
+            with socket.create_connection((url.hostname, url.port)) as connection:
+                connection.sendall(head.encode() + body[:random.randrange(len(body))])
+            assert upload(ada.api, "a", chunks, limit=1)[0] == [index]
+        download = ada.api.send("GET", f"/files/{fingerprint(chunks)}/presigned-url")
+        with urllib.request.urlopen(download["download_url"], timeout=120) as response:
+            assert fingerprint([response.read()]) == fingerprint(chunks)
 
 
 @pytest.mark.long
