@@ -60,6 +60,15 @@ static enum reading read_coordinates(MMDB_entry_s *entry, holdfast_coordinates *
     return result == FOUND && found->latitude == 0 && found->longitude == 0 ? ABSENT : result;
 }
 
+// A run of 0xff reads as maps within maps. In libmaxminddb 1.7, MMDB_aget_value would overflow the
+// stack in skipping them, while decoding a whole record has a limit on the depth.
+static bool is_well_formed(MMDB_entry_s *entry) {
+    MMDB_entry_data_list_s *values = NULL;
+    int status = MMDB_get_entry_data_list(entry, &values);
+    MMDB_free_entry_data_list(values);
+    return status == MMDB_SUCCESS;
+}
+
 // MMDB_open reads only the metadata. Millions of networks share far fewer records, so `seen` has
 // a bit for each offset in the data section.
 static const char *verify(const MMDB_s *mmdb, uint8_t *seen) {
@@ -77,7 +86,8 @@ static const char *verify(const MMDB_s *mmdb, uint8_t *seen) {
             if (seen[entry.offset / 8] & (1 << entry.offset % 8)) continue;
             seen[entry.offset / 8] |= 1 << entry.offset % 8;
             holdfast_coordinates found;
-            enum reading result = read_coordinates(&entry, &found);
+            enum reading result =
+                is_well_formed(&entry) ? read_coordinates(&entry, &found) : DAMAGED;
             if (result == DAMAGED) return "its records are damaged";
             has_coordinates |= result == FOUND;
         }

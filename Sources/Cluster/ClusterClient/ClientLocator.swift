@@ -10,8 +10,10 @@ import Telemetry
 package final class ClientLocator: Sendable {
     /// How often the file is checked for changes.
     package static let period: Duration = .seconds(2)
-    /// How long a check may take before it is reported, and when a rejected file is read again.
-    package static let timeout: Duration = .seconds(30)
+    /// How long a check may take before it is reported.
+    private static let timeout: Duration = .seconds(30)
+    /// When a rejected file is read again, although it seems unchanged.
+    private static let retryDelay: Duration = .seconds(600)
 
     private struct State {
         var database: GeoIPDatabase?
@@ -39,7 +41,7 @@ package final class ClientLocator: Sendable {
     package func problem(at now: Instant) -> String? {
         let state = self.state.withLock { $0 }
         return now - (state.checkBegan ?? now) > Self.timeout
-            ? "its disk doesn't respond" : state.problem
+            ? "it is still loading; its disk may be hung" : state.problem
     }
 
     /// Loads a database whenever its file changes, until the task is cancelled.
@@ -74,8 +76,8 @@ package final class ClientLocator: Sendable {
                     logger.info("loaded the GeoIP database", ["path": path])
                 }
             } catch {
-                // Finding damage again costs a whole copy, unlike failing to open the file.
-                retry = error is GeoIPError ? now + Self.timeout : now
+                // Finding damage again takes seconds, unlike failing to open the file.
+                retry = error is GeoIPError ? now + Self.retryDelay : now
                 self.report("\(error)", logger)
             }
             self.state.withLock { $0.checkBegan = nil }
