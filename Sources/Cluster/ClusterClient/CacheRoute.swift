@@ -68,6 +68,12 @@ package struct CacheRoute {
                 verdict += " (no cache node is assigned or known to be nearer)"
             }
             lines.append("\(kind.rawValue): \(verdict)")
+            if let chosen {
+                if kind.isRedirect { lines.append("  except curl, which is never redirected") }
+                let secure = CacheRoute(for: self.client, isSecure: true, in: self.cluster)
+                let url = secure.url(for: kind) ?? "the cluster"
+                if url != chosen.site.url { lines.append("  over HTTPS: \(url)") }
+            }
             lines += skipped
         }
         return lines

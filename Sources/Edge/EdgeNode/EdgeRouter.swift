@@ -121,9 +121,8 @@ final class EdgeRouter: HTTPResponder {
             let head = self.hot.head(
                 of: hit.response, body: body, for: request.head, as: hit.use, id: id,
                 commonHeaders: headers),
-            !hit.isPublicObject
-                || request.cacheForRedirect(
-                    of: .publicObject, at: self.hosts.publicURL, in: self.cluster) == nil,
+            request.cacheForRedirect(
+                with: requestClass.credential, at: self.hosts.publicURL, in: self.cluster) == nil,
             self.limits.admitHot(request)
         else { return nil }
         self.leases.record(hit, client: request.clientAddress, on: transport.loop)

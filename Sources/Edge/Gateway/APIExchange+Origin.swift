@@ -58,23 +58,19 @@ extension APIExchange {
         return CacheRoute(for: client, isSecure: self.isSecure, in: cluster).url(for: kind)
     }
 
-    /// Returns the origin of the cache node to which a share link's download may be redirected.
+    /// Returns the origin of the cache node to which this download may be redirected.
     package func cacheForRedirect(in cluster: ClusterClient) -> String? {
-        guard self.head.path.starts(with: "/s/".utf8) else { return nil }
-        return self.request.cacheForRedirect(of: .link, at: self.publicURL, in: cluster)
-    }
-
-    /// Like `cacheForRedirect`, for a public object. A cache node lacks the host names of buckets.
-    func cacheForPublicObject(in cluster: ClusterClient) -> String? {
+        // A cache node lacks the host names of buckets.
         guard self.bucketPrefix.isEmpty else { return nil }
-        return self.request.cacheForRedirect(of: .publicObject, at: self.publicURL, in: cluster)
+        return self.request.cacheForRedirect(
+            with: self.requestClass.credential, at: self.publicURL, in: cluster)
     }
 
     /// Redirects the read of a public object to the client's cache node, and returns whether it
     /// did. That needs `allowReuse`, since the node could neither cache nor authorize other reads.
     package func redirectPublicObject(in cluster: ClusterClient) async -> Bool {
         let sent = self.request.head
-        guard self.leaseDraft?.reuse != nil, let origin = self.cacheForPublicObject(in: cluster)
+        guard self.leaseDraft?.reuse != nil, let origin = self.cacheForRedirect(in: cluster)
         else { return false }
         var target = Array(sent.path)
         if let query = sent.query { target += [UInt8(ascii: "?")] + query }

@@ -7,17 +7,18 @@ import Signing
 extension HTTPRequest {
     /// How the `User-Agent` of S3 libraries begins. They take a redirect for a change of region.
     private static let s3Agents = ["aws-", "Boto", "MinIO", "rclone/"]
-    /// Headers that only they send. A cache node would send the last two back to the cluster.
-    private static let s3Headers: [StaticString] = [
-        "amz-sdk-invocation-id", "x-amz-checksum-mode", "x-amz-expected-bucket-owner",
-    ]
+    /// How the headers begin that only they send.
+    private static let s3Headers = ["amz-sdk-", "x-amz-"]
 
     /// Returns the origin of the cache node to which this download may be redirected.
     ///
     /// - Parameter url: The cluster's public URL.
     package func cacheForRedirect(
-        of kind: DownloadKind, at url: PublicURL?, in cluster: ClusterClient
+        with credential: RequestClass.Credential, at url: PublicURL?, in cluster: ClusterClient
     ) -> String? {
+        // Cookies don't follow a client to another host, and a signature may cover this one.
+        guard credential == .shareLink || credential == .anonymous else { return nil }
+        let kind: DownloadKind = credential == .shareLink ? .link : .publicObject
         guard self.peer == nil, self.head.method == .get, cluster.hasCacheNodes,
             self.followsRedirects(of: kind), let client = IPAddress(self.clientAddress)
         else { return nil }
@@ -34,7 +35,9 @@ extension HTTPRequest {
         // A script's request would arrive with an origin that the bucket's CORS rules don't expect.
         let mode = headers.text("sec-fetch-mode")
         if headers.contains("origin") || mode == "cors" || mode == "same-origin" { return false }
-        return !Self.s3Headers.contains { headers.contains($0) }
-            && !Self.s3Agents.contains { agent.starts(with: $0.utf8) }
+        if Self.s3Agents.contains(where: { agent.starts(with: $0.utf8) }) { return false }
+        return !(0..<headers.count).contains { index in
+            Self.s3Headers.contains { headers.name(at: index).starts(with: $0.utf8) }
+        }
     }
 }

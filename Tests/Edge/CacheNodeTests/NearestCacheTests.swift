@@ -43,6 +43,7 @@ import Testing
             let lines = CacheRoute(for: network.address, isSecure: false, in: globe.edge)
                 .explanation
             expectTrue(lines.contains("  not node \(auckland.id): it is down"), "\(lines)")
+            expectTrue(lines.contains("  over HTTPS: the cluster"), "\(lines)")
         }
     }
 
@@ -57,6 +58,12 @@ import Testing
                 ).string("files.0.url")
                 expectEqual(url.hasPrefix(globe.sydney.url), isAllowed)
                 try await globe.expect(nil, editable)
+                for link in [globe.link, editable] {
+                    let page = try await globe.ben.anonymous.expect(
+                        200, "GET \(link)",
+                        headers: ["X-Forwarded-For": Globe.melbourne, "Accept": "text/html"])
+                    expectEqual(page.text.contains(globe.sydney.url), link == globe.link)
+                }
             }
         }
     }
@@ -67,6 +74,9 @@ import Testing
                 {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Principal": "*",
                 "Action": "s3:GetObject", "Resource": "arn:aws:s3:::site/*"}]}
                 """
+            let ada = try await APIClient(globe.testbed, "ada")
+            try await ada.expect(204, "PATCH users/ben", ["may_create_buckets": true])
+            try await globe.ben.wait(.seconds(2))
             try await globe.ben.expect(200, "PUT /site")
             try await globe.ben.expect(200, "PUT /site/a", body: [1])
             try await globe.ben.expect(204, "PUT /site?policy", body: Array(policy.utf8))
@@ -74,6 +84,7 @@ import Testing
             for headers in [
                 ["User-Agent": "curl/8.5.0"], ["User-Agent": "Boto3/1.44"],
                 ["Origin": "https://example.org"], ["Sec-Fetch-Mode": "cors"],
+                ["x-amz-request-payer": "requester"],
             ] {
                 try await globe.expect(nil, "/site/a", headers: headers)
             }
@@ -87,8 +98,11 @@ import Testing
             let moved = try GeoIPFile.database([Globe.melbourne: GeoIPFile.city(48.86, 2.35)])
             var badTree = moved
             badTree[80] = 0xff
+            // A record that an erased block cuts off after its first key.
+            let erased: [UInt8] = [0xe1, 0x41, 0x61] + [UInt8](repeating: 0xff, count: 2 << 20)
             let updates: [([UInt8], String)] = [
                 ([], "is empty"), (Array(moved.prefix(500)), "truncated"), (badTree, "search tree"),
+                (try GeoIPFile.database([Globe.paris: erased]), "records"),
                 (bytes(5_000), "not an .mmdb file"),
                 (try GeoIPFile.database([Globe.paris: [0x38, 0xff, 0, 0, 0]]), "records"),
                 (try GeoIPFile.database([Globe.paris: GeoIPFile.country]), "no coordinates"),
@@ -108,7 +122,7 @@ import Testing
         try Globe.run { globe in
             globe.disk.state = .hung
             try await globe.testbed.wait("the report") { _ in globe.problem != nil }
-            expectEqual(globe.problem, "its disk doesn't respond")
+            expectEqual(globe.problem, "it is still loading; its disk may be hung")
             try await globe.expect(globe.sydney)
             globe.disk.state = .working
             try await globe.testbed.wait("the recovery") { _ in globe.problem == nil }
@@ -156,7 +170,7 @@ private struct Globe: Sendable {
     static func run(_ test: @escaping @Sendable (Globe) async throws -> Void) throws {
         var settings = SimulatedClusterSettings()
         settings.nodeCount = 3
-        settings.buckets += ["ben", "root", "site"].compactMap { BucketName($0) }
+        settings.buckets += ["ada", "ben", "root", "site"].compactMap { BucketName($0) }
         settings.edge.geoIPDatabase = Self.path
         settings.edge.location = GeoLocation("52.52, 13.4")
         settings.edge.http.trustedProxies.networks = [try #require(IPNetwork("10.0.1.0/24"))]

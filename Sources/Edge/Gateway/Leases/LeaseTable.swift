@@ -38,10 +38,6 @@ package final class LeaseTable: Sendable {
 
         package var response: ReadyResponse { self.lease.response }
         package var content: ReadableContent { self.lease.content }
-        /// Signed URLs always expire, and share links need a read index.
-        package var isPublicObject: Bool {
-            self.lease.options?.reuse.until == nil && !self.needsReadIndex
-        }
     }
 
     /// The lifetime of a lease whose URL and object don't limit it.
@@ -101,8 +97,6 @@ package final class LeaseTable: Sendable {
             let hit = self.find(key, for: exchange.request, at: exchange.loop.now),
             exchange.cacheForRedirect(in: self.access.metadata.cluster) == nil
         else { return false }
-        let cluster = self.access.metadata.cluster
-        if hit.isPublicObject, exchange.cacheForPublicObject(in: cluster) != nil { return false }
         if hit.needsReadIndex {
             for group in hit.lease.options?.groups ?? [] {
                 guard await self.streams.catchUp(with: group) else { return false }
