@@ -56,6 +56,7 @@ async function upload(file, description) {
 }
 
 async function main({username, password, file, recipient}) {
+    // Only a page on localhost may sign in. Elsewhere, use an app password as the token.
     const session = await retry(call, "/v1/sessions", {username, password});
     headers.Authorization = `Bearer ${session.token}`;
     const {cursor} = await retry(call, "/v1/changes");

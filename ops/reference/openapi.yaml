@@ -4,7 +4,8 @@ info:
   version: "1"
   description: >
     Users sign in and store files in drives. Any edge can serve any request. `ops/guide/api.md` is a guide with
-    examples. Web pages of any origin may call the API with a bearer token or a signed URL.
+    examples. Web pages of any origin may call the API with a bearer token or a signed URL, but only those on
+    localhost may sign in.
 
     Send the session token as `Authorization: Bearer TOKEN`, as the password of Basic authentication, or in the cookie
     that is set when you sign in without a `scope`. Write requests that use the cookie require the `X-Requested-With`
@@ -49,7 +50,8 @@ tags:
 
       Send the session token as `Authorization: Bearer TOKEN`, or as `auth_token` in a JSON body if the URL has no
       query. Cookies and Basic authentication don't work: a bucket may be named `files`, `api` or `dropbox`, so a
-      request without a token or a signature goes to the S3 API if it could be meant for that.
+      request without a token or a signature goes to the S3 API first. If that refuses it, the response is 401.
+      S3's XML error remains for a form without the parameter `name`, and for a malformed ID.
 security:
   - session: []
 paths:
@@ -3156,7 +3158,6 @@ paths:
                   file_id: {type: string}
                   name: {type: string}
                   size: {$ref: "#/components/schemas/Size"}
-        "403": {$ref: "#/components/responses/Forbidden"}
         default: {$ref: "#/components/responses/Problem"}
   /files/presigned-url:
     post:
@@ -3232,7 +3233,6 @@ paths:
         - {$ref: "#/components/parameters/idOrFingerprint"}
       responses:
         "200": {$ref: "#/components/responses/File"}
-        "403": {$ref: "#/components/responses/Forbidden"}
         default: {$ref: "#/components/responses/Problem"}
     delete:
       tags: [presigned]
@@ -3249,7 +3249,6 @@ paths:
                 required: [status]
                 properties:
                   status: {type: string, enum: [deleted]}
-        "403": {$ref: "#/components/responses/Forbidden"}
         default: {$ref: "#/components/responses/Problem"}
   /files/{id}/chunks:
     patch:
@@ -3292,7 +3291,6 @@ paths:
         - {$ref: "#/components/parameters/idOrFingerprint"}
       responses:
         "200": {$ref: "#/components/responses/PresignedDownload"}
-        "403": {$ref: "#/components/responses/Forbidden"}
         default: {$ref: "#/components/responses/Problem"}
   /files/download/{id}:
     get:
@@ -3304,7 +3302,6 @@ paths:
         - {$ref: "#/components/parameters/idOrFingerprint"}
       responses:
         "200": {$ref: "#/components/responses/PresignedDownload"}
-        "403": {$ref: "#/components/responses/Forbidden"}
         default: {$ref: "#/components/responses/Problem"}
   /files/metadata/{id}:
     get:
@@ -3322,7 +3319,6 @@ paths:
                 required: [metadata]
                 properties:
                   metadata: {$ref: "#/components/schemas/FileMetadata"}
-        "403": {$ref: "#/components/responses/Forbidden"}
         default: {$ref: "#/components/responses/Problem"}
   /files/share:
     post:
@@ -3686,11 +3682,6 @@ components:
             properties:
               files: {type: array, items: {$ref: "#/components/schemas/File"}}
               next_cursor: {type: string, nullable: true}
-    Forbidden:
-      description: The session may not do this. If the error is XML, the request had no token and went to the S3 API
-      content:
-        application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}
-        application/xml: {}
     Problem:
       description: >-
         An error, and how to resolve it. After a 429 of type `overloaded`, wait for `Retry-After` and repeat the request

@@ -1,5 +1,6 @@
 import Catalog
 import ClusterClient
+import FilesAPI
 import Gateway
 import HTTPSyntax
 import HTTPTransport
@@ -144,6 +145,7 @@ final class EdgeRouter: HTTPResponder {
         let (head, hostNamesBucket) = (exchange.head, !exchange.bucketPrefix.isEmpty)
         let match = self.apis.first { type(of: $0) == exchange.requestClass.api }
         let api = match ?? self.s3
+        let isPathStyleS3 = match == nil && !hostNamesBucket
         do {
             if isStarting { throw Refusal(.unavailable, cause: "node is starting") }
             if let wait = self.limits.admit(exchange) {
@@ -161,7 +163,10 @@ final class EdgeRouter: HTTPResponder {
             }
             let bucketPath = type(of: api).bucketNameOffset.map { exchange.path.dropFirst($0) }
             if let bucketPath {
-                if try await self.crossOrigin.apply(to: exchange, bucketPath: bucketPath) { return }
+                let isAnswered = try await self.crossOrigin.apply(
+                    to: exchange, bucketPath: bucketPath,
+                    requiresRule: isPathStyleS3 && FilesAPI.mayHaveAnsweredPreflight(of: head))
+                if isAnswered { return }
             } else if head.hasContentEncoding {
                 // Only buckets store a content coding with the bytes.
                 try exchange.decodeBody(isAllowed: type(of: api).acceptsCompressedBody(head))
@@ -171,10 +176,15 @@ final class EdgeRouter: HTTPResponder {
             let isReused = try await self.leases.reuse(for: exchange)
             if !isReused { try await api.respond(to: exchange) }
         } catch {
-            let isPage = match == nil && !hostNamesBucket && Self.isUnsignedPageLoad(head)
-            let kind = Refusal(of: error).kind
-            if isPage, [.forbidden, .noSuchKey].contains(kind) {
+            let isPage = isPathStyleS3 && Self.isUnsignedPageLoad(head)
+            let refusal = Refusal(of: error)
+            if isPage, [.forbidden, .noSuchKey].contains(refusal.kind) {
                 await self.web.sendFallback(exchange)
+            } else if isPathStyleS3,
+                let missing = FilesAPI.missingToken(in: head, refusedWith: refusal.status),
+                let files = self.apis.first(where: { $0 is FilesAPI })
+            {
+                await files.refuse(missing, exchange)
             } else {
                 await (isPage ? self.web : api).refuse(error, exchange)
             }

@@ -1,5 +1,5 @@
 // FilesAPI is the JSON API under `/v1` that the web app, the command line and users' own programs
-// call. `ops/reference/openapi.yaml` is its reference. `Presigned/` adapts it to a second API.
+// call. `ops/reference/openapi.yaml` is its reference. `PresignedTransfers/` is a second API.
 //
 // Start with `Routes.swift`, which lists every endpoint and its function. `FilesAPI` authenticates
 // and routes a request, and passes it to that function as a `FilesRequest`. Whatever it throws is
@@ -23,7 +23,7 @@ package struct FilesAPI: EdgeAPI {
 
     package static func handles(_ head: RequestHead) -> Bool {
         head.path.starts(with: Self.pathPrefix) || SignedURL.isDriveFile(head.path)
-            || FilesRoute.isPresignedCall(head) || FilesRoute.isUploadWithoutToken(head)
+            || FilesRoute.isPresignedCall(head)
     }
 
     package static func classify(_ head: RequestHead) -> RequestClass {
@@ -140,6 +140,10 @@ package struct FilesAPI: EdgeAPI {
         guard !head.headers.contains("cookie"),
             head.hasBearerToken || !head.headers.contains("authorization")
         else { return nil }
+        // Otherwise any site could try passwords at a server behind its visitor's firewall.
+        guard request.isFromLocalhost || !Self.isForSigningIn(head, method: request.method) else {
+            return nil
+        }
         // Any other credential is one that the page knows. With "*", the preflight of a request
         // with cookies fails, so `X-Requested-With` still proves that the web app sent it.
         return CrossOriginRule(
@@ -147,9 +151,17 @@ package struct FilesAPI: EdgeAPI {
             maxAgeSeconds: 3_600)
     }
 
-    private static func route(
-        _ head: RequestHead, isSignedIn: Bool
-    ) throws -> (FilesRoute, [String]) {
+    /// Returns whether a call needs no token, like signing in and resetting a password. The API's
+    /// description doesn't count, since it says nothing about the cluster.
+    private static func isForSigningIn(_ head: RequestHead, method: String) -> Bool {
+        (Self.routes(at: head) ?? []).contains { route, _ in
+            route.audience == .anyone && route.method.description == method
+                && route.pattern != ["openapi.yaml"]
+        }
+    }
+
+    /// Returns the routes of a request's path with their captures, or `nil` if it is malformed.
+    static func routes(at head: RequestHead) -> [(FilesRoute, [String])]? {
         let (routes, prefix) =
             if head.path.starts(with: Self.pathPrefix) {
                 (FilesRoute.all, Self.pathPrefix.count)
@@ -162,17 +174,23 @@ package struct FilesAPI: EdgeAPI {
         for segment in head.path.dropFirst(prefix)
             .split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: true)
         {
-            guard let text = PercentCoding.decodeText(segment) else {
-                throw Refusal.invalid("path", "The URL's path is not percent-encoded UTF-8")
-            }
+            guard let text = PercentCoding.decodeText(segment) else { return nil }
             path.append(text)
         }
-        var known = routes.compactMap { route in
+        let known = routes.compactMap { route in
             route.captures(of: path).map { (route, $0) }
         }
         // Literal segments win over captures.
         let fewest = known.map(\.1.count).min()
-        known.removeAll { $0.1.count != fewest }
+        return known.filter { $0.1.count == fewest }
+    }
+
+    private static func route(
+        _ head: RequestHead, isSignedIn: Bool
+    ) throws -> (FilesRoute, [String]) {
+        guard let known = Self.routes(at: head) else {
+            throw Refusal.invalid("path", "The URL's path is not percent-encoded UTF-8")
+        }
         let found = known.first { $0.0.method == head.method }
         if let found { return found }
         // Unauthenticated clients learn only how to sign in.

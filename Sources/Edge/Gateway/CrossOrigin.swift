@@ -11,6 +11,11 @@ import Signing
     /// The lowercased names in `Access-Control-Request-Headers`. Only a preflight has them.
     package private(set) var headers: [String] = []
 
+    /// Whether the page is served by the browser's own machine.
+    package var isFromLocalhost: Bool {
+        ["localhost", "127.0.0.1", "[::1]"].contains(PublicURL(self.origin)?.name ?? "")
+    }
+
     /// Returns `nil` if the request has no `Origin`, or is a preflight that names no method, or
     /// more headers than a request may have.
     package init?(_ head: RequestHead) {
@@ -153,11 +158,13 @@ package struct CrossOriginGate: Sendable {
     /// Responds to a preflight, which is never signed, or adds the CORS headers to the response of
     /// any other request.
     ///
-    /// - Parameter path: The part of the path that begins with the bucket name.
+    /// - Parameters:
+    ///   - path: The part of the path that begins with the bucket name.
+    ///   - requiresRule: Whether to refuse the request as its preflight would have been.
     /// - Returns: Whether a response was sent.
     /// - Throws: 400 for an incomplete preflight, or 403 if no rule allows it.
     package func apply(
-        to exchange: APIExchange, bucketPath path: ArraySlice<UInt8>
+        to exchange: APIExchange, bucketPath path: ArraySlice<UInt8>, requiresRule: Bool
     ) async throws -> Bool {
         let isPreflight = exchange.head.method == .options
         guard isPreflight || exchange.head.headers.contains("origin"),
@@ -170,7 +177,7 @@ package struct CrossOriginGate: Sendable {
         }
         let rules = await self.buckets.crossOriginRules(of: bucket)
         guard let rule = rules.first(allowing: request) else {
-            guard isPreflight else { return false }
+            guard isPreflight || requiresRule else { return false }
             throw Refusal(
                 .forbiddenOrigin,
                 rules.isEmpty

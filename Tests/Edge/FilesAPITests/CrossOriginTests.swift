@@ -12,7 +12,7 @@ import Testing
     {
         try APIClient.run(withSlotsFor: ["files", "api"]) { _, ben in
             let cases: [(method: String, target: String, names: String, allowed: String?)] = [
-                ("POST", "/v1/sessions", "content-type", "*"),
+                ("GET", "/v1/sessions", "authorization", "*"),
                 ("PUT", "/v1/uploads/ben:1/chunks/1", "content-encoding", "*"),
                 ("POST", "/files?name=a", "authorization", "*"),
                 ("PATCH", "/files/ben:2/chunks", "authorization,content-type", "*"),
@@ -36,10 +36,26 @@ import Testing
         }
     }
 
+    @Test func `only a page on localhost learns the result of a call that needs no token`() throws {
+        try APIClient.run { _, ben in
+            let origins: [(String, String?)] = [
+                ("http://localhost:3000", "*"), ("http://[::1]", "*"), ("null", nil),
+                ("https://localhost.example.org", nil), ("http://bucket.localhost:9001", nil),
+            ]
+            for (origin, allowed) in origins {
+                for line in ["POST sessions", "POST %73essions/", "PUT password-reset", "GET sso"] {
+                    let response = try await ben.request(line, headers: ["Origin": origin])
+                    expectEqual(response.headers.text("access-control-allow-origin"), allowed, line)
+                }
+            }
+        }
+    }
+
     @Test func `any origin may read a response, unless the browser added the credentials`() throws {
         try APIClient.run { _, ben in
             let cases: [(target: String, header: (String, String), allowed: String?)] = [
                 ("/v1/me", ("Accept", "*/*"), "*"),
+                ("/v1/openapi.yaml", ("Accept", "*/*"), "*"),
                 ("/files/ben:999", ("Accept", "*/*"), "*"),
                 ("/v1/me", ("Authorization", "Bearer expired"), "*"),
                 ("/v1/me", ("Content-Encoding", "br"), "*"),

@@ -18,16 +18,18 @@ import Testing
         return response.requiredHeader("etag").filter { $0 != "\"" }
     }
 
-    @Test func `a call without a token gets 401, unless it is a valid S3 request`() throws {
-        try APIClient.run { _, ben in
+    @Test func `a call without a token gets 401, unless it looks like an S3 request`() throws {
+        try APIClient.run(withSlotsFor: ["files", "dropbox", "api"]) { _, ben in
             let visitor = ben.anonymous
             let id = try await ben.expect(201, "POST /files?name=a", text: "a").string("file_id")
             for api in Self.prefixes {
                 try await visitor.expect(401, "POST \(api)", text: "b")
                 try await visitor.expect(401, "POST \(api)?name=a", text: "b")
-                try await visitor.expect(403, "DELETE \(api)/\(id)")
+                try await visitor.expect(401, "DELETE \(api)/\(id)")
+                try await visitor.expect(401, "GET \(api)/\(String(repeating: "a", count: 64))")
+                try await visitor.expect(403, "GET \(api)/a.txt")
                 for path in [id, "metadata/\(id)", "download/\(id)", "\(id)/presigned-url"] {
-                    try await visitor.expect(403, "GET \(api)/\(path)")
+                    try await visitor.expect(401, "GET \(api)/\(path)")
                 }
             }
             try await visitor.expect(401, "PUT /api/parts/1/1?fileName=a", text: "b")
@@ -181,8 +183,7 @@ import Testing
             let file = "\(api)/\(try await ben.create("ben/a"))"
             try await ben.expect(200, "DELETE \(file)").has(["status": "deleted"])
             try await ben.get(file).has(["status": "deleted"])
-            // Without a session, the path names an S3 bucket.
-            try await ben.anonymous.expect(403, "GET \(file)")
+            try await ben.anonymous.expect(401, "GET \(file)")
         }
     }
 

@@ -51,12 +51,6 @@ def test_responses_conform_to_the_description(own_cluster, tmp_path, phases):
     for example, name in ("ada:2", "photos"), ("ada:5", "notes"), ("ada:7", "old"):
         description = description.replace(f'"{example}"', '"%s"' % ada.send("GET", f"files?path=ada/{name}")["id"])
     (tmp_path / "openapi.yaml").write_text(description)
-    # Without a token these are valid S3 requests, which get S3's 403 where this check demands 401.
-    (tmp_path / "schemathesis.toml").write_text("""
-        [[operations]]
-        include-name-regex = "^(GET|DELETE) (/dropbox/v1)?/files/"
-        checks.missing_required_header.enabled = false
-    """)
     result = subprocess.run(
         [SCHEMATHESIS, "run", tmp_path / "openapi.yaml", "--url", ada.at(1).url,
          "--header", f"Authorization: Bearer {ada.token}", "--phases", phases,

@@ -32,7 +32,9 @@ def cluster(tmp_path_factory):
 def cors(user, origin, method="GET", path="me", **headers):
     """Returns the origin, credentials and headers that the response allows."""
     page = Client(user.cluster)
-    page.send(method, path, status=None, Cookie=f"holdfast-session={user.token}", Origin=origin, **headers)
+    if method != "OPTIONS":
+        headers["Cookie"] = f"holdfast-session={user.token}"
+    page.send(method, path, status=None, Origin=origin, **headers)
     assert "Origin" in page.headers["Vary"]
     return [page.headers[f"Access-Control-Allow-{name}"] for name in ("Origin", "Credentials", "Headers")]
 
@@ -87,7 +89,7 @@ def test_other_origins_may_not_use_the_session(user, other_edge):
                    other_edge.replace("127.0.0.1", "localhost"), f"{other_edge}0", "null"):
         for path in ("me", f"files/{user.name}:1", f"uploads/{user.name}:1"):
             assert cors(user, origin, path=path) == [None] * 3, (origin, path)
-            assert cors(user, origin, "OPTIONS", path, **PREFLIGHT) == [None] * 3, (origin, path)
+            assert cors(user, origin, "OPTIONS", path, **PREFLIGHT)[:2] == ["*", None], (origin, path)
 
 
 def test_a_page_of_another_origin_can_use_a_token_but_not_the_cookie(user, browser, tmp_path):
@@ -107,6 +109,21 @@ def test_a_page_of_another_origin_can_use_a_token_but_not_the_cookie(user, brows
         for credentials in ("omit", "include"):
             fetch(method="PUT", body="forged", headers={"X-Requested-With": "page"}, credentials=credentials)
         assert fetch(headers={"Authorization": f"Bearer {user.token}"}) == "secret"
+
+
+def test_a_page_cannot_replace_the_cookie_and_signs_in_only_from_localhost(user, browser, tmp_path):
+    with open_page(browser, tmp_path) as page:
+        def sign_in(**options):
+            # A blob has no type, and so needs no preflight.
+            script = """([url, body, options]) => fetch(url, {method: "POST", body: new Blob([JSON.stringify(body)]), ...options})
+                .then(response => response.status, () => "blocked")"""
+            return page.evaluate(script, [f"{user.url}/v1/sessions", {"username": user.name, "password": user.password}, options])
+
+        assert sign_in(headers={"X-Requested-With": "page"}) == 201
+        assert sign_in(headers={"X-Requested-With": "page"}, credentials="include") == "blocked"
+        assert page.context.cookies() == []
+        page.goto(page.url.replace("127.0.0.1", "site.localhost"))
+        assert sign_in() == "blocked"
 
 
 def test_only_the_web_app_may_open_a_websocket_with_the_cookie(user, other_edge):

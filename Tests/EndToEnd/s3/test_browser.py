@@ -2,6 +2,7 @@
 
 import base64
 import hashlib
+import json
 import os
 
 import pytest
@@ -92,3 +93,20 @@ def test_without_cors_rules_a_page_cannot_read_an_object_but_a_link_opens_it(clu
         send(page, s3.generate_presigned_url("get_object", name))
     page.goto(link(cluster, f"{bucket}/note.txt"))
     assert page.inner_text("body") == text
+
+
+def test_a_public_bucket_named_like_the_presigned_api_keeps_its_objects_and_cors_rules(cluster, s3, page):
+    key = "v1/files/" + hashlib.sha256(b"kept").hexdigest()
+    s3.create_bucket(Bucket="dropbox")
+    s3.put_object(Bucket="dropbox", Key=key, Body=b"kept")
+    s3.put_bucket_policy(Bucket="dropbox", Policy=json.dumps({"Version": "2012-10-17", "Statement": [{
+        "Effect": "Allow", "Principal": "*", "Action": ["s3:GetObject", "s3:PutObject"], "Resource": "arn:aws:s3:::dropbox/*",
+        "Condition": {"IpAddress": {"aws:SourceIp": "127.0.0.0/8"}}}]}))
+    cluster.wait_at_every_edge("the object is public", lambda url: fetch(f"{url}/dropbox/{key}").status == 200)
+    url = f"{cluster.url(0)}/dropbox/{key}"
+    # The browser remembers this call's preflight, and sends the next PUT without one.
+    assert send(page, url, "PUT", Authorization="Bearer none")["status"] == 401
+    for method in ("GET", "PUT"):
+        with pytest.raises(Error, match="Failed to fetch"):
+            send(page, url, method, b"forged")
+    assert s3.get_object(Bucket="dropbox", Key=key)["Body"].read() == b"kept"

@@ -1,3 +1,4 @@
+import Catalog
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -29,13 +30,15 @@ extension FilesRoute {
     private static let presignedPrefixes = ["/files/", "/dropbox/v1/files/", "/api/"]
     private static let presignedPaths = ["/files", "/dropbox/v1/files"]
 
+    fileprivate static func hasPresignedPath(_ head: RequestHead) -> Bool {
+        self.presignedPaths.contains { head.path.elementsEqual($0.utf8) }
+            || self.presignedPrefixes.contains { head.path.starts(with: $0.utf8) }
+    }
+
     /// Returns whether a request is a call of the presigned API. Buckets may have the same names,
     /// but S3 clients authenticate differently.
     static func isPresignedCall(_ head: RequestHead) -> Bool {
-        guard
-            self.presignedPaths.contains(where: { head.path.elementsEqual($0.utf8) })
-                || self.presignedPrefixes.contains(where: { head.path.starts(with: $0.utf8) })
-        else { return false }
+        guard self.hasPresignedPath(head) else { return false }
         return head.hasBearerToken || SignedURL.isPresent(in: head.query)
             || self.mayHaveTokenInBody(head) || self.isPreflightWithToken(head)
     }
@@ -68,29 +71,34 @@ extension FilesRoute {
             }
     }
 
-    /// Returns whether a request is an upload of the presigned API that lacks any credential. S3
-    /// has no such operation, and would answer 501 where the client needs a 401.
-    static func isUploadWithoutToken(_ head: RequestHead) -> Bool {
-        let isPart = head.method == .put && head.path.starts(with: "/api/parts/".utf8)
-        let isFile =
-            head.method == .post
-            && self.presignedPaths.contains { head.path.elementsEqual($0.utf8) }
-        guard isPart || isFile, !head.headers.contains("authorization"),
-            !head.headers.contains("cookie")
-        else { return false }
-        let parameters = QueryParameter.split(head.query ?? [])
-        guard parameters.isEmpty else {
-            let name = isPart ? "fileName" : "name"
-            return parameters.allSatisfy { $0.name.elementsEqual(name.utf8) }
-        }
-        // A form that is posted to a bucket is S3's PostObject.
-        let isForm = head.headers.text("content-type")?.lowercased().hasPrefix("multipart/") == true
-        return isFile && !(isForm && head.path.elementsEqual("/files".utf8))
-    }
-
     /// Returns the length of the prefix that precedes a route's pattern in a path.
     static func presignedPrefixBytes(of path: ArraySlice<UInt8>) -> Int {
         path.starts(with: "/dropbox/v1/".utf8) ? "/dropbox/v1/".utf8.count : 1
+    }
+}
+
+/// Requests to the presigned API's paths that have no credential, and so go to the S3 API.
+extension FilesAPI {
+    /// Returns whether an anonymous S3 write may have passed this API's preflight instead of its
+    /// bucket's. A browser remembers a preflight for the URL, whatever headers it then omits.
+    package static func mayHaveAnsweredPreflight(of head: RequestHead) -> Bool {
+        (head.method == .put || head.method == .delete) && FilesRoute.hasPresignedPath(head)
+            && head.isUnsigned
+    }
+
+    /// Returns the 401 that replaces S3's error, if the request is a call that lacks its token.
+    /// That doesn't depend on whether the bucket or the file exists.
+    package static func missingToken(in head: RequestHead, refusedWith status: Status) -> Refusal? {
+        guard FilesRoute.hasPresignedPath(head), head.isUnsigned,
+            let captures = Self.routes(at: head)?.first(where: { $0.0.method == head.method })?.1
+        else { return nil }
+        if status == .notImplemented { return Refusal.notSignedIn }
+        // A form has its S3 signature in the body.
+        let isForm = head.headers.text("content-type")?.lowercased().hasPrefix("multipart/") == true
+        guard status == .forbidden, head.query == nil, !isForm,
+            captures.allSatisfy({ DriveItem(id: $0) != nil || FilesRequest.fingerprint($0) != nil })
+        else { return nil }
+        return Refusal.notSignedIn
     }
 }
 
