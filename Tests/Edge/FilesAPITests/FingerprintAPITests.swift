@@ -134,7 +134,8 @@ import Testing
             let plan: JSONValue = [
                 "name": "a", "size": 0, "chunks": [], "fingerprint": .text(hash),
             ]
-            try await ben.expect(201, "POST /files/presigned-url", plan)
+            let begun = try await ben.expect(201, "POST /files/presigned-url", plan)
+            expectEqual(begun.list("upload_urls").count, 0)
             expectEqual(try await ben.get("content/\(hash)").body, [])
         }
     }

@@ -34,13 +34,15 @@ enum PresignedOperations {
         ).upload
         let name = UploadName(bucket: target.drive, id: upload.id)
         try await request.fingerprints.recordChunkIDs(hashes, of: upload, name)
+        var chunks: [UploadOperations.Chunk] = []
         // A client that has cut an empty file into no chunks will send none.
         if hashes?.isEmpty == true, upload.finished == nil {
             _ = try await request.uploads.store(
                 .min, of: upload, name, BytesSource([]), declared: DeclaredBody(),
                 by: request.subject, on: request.exchange.loop, deadline: request.deadline)
+        } else {
+            chunks = try await UploadOperations.chunks(of: upload, name, hashes: hashes, request)
         }
-        let chunks = try await UploadOperations.chunks(of: upload, name, hashes: hashes, request)
         let item = upload.finished?.item ?? upload.item
         var members: [JSONValue.Member] = [
             .init("file_id", .text(FileDocument.id(item, in: name.bucket))),
