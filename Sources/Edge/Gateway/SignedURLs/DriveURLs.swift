@@ -106,7 +106,7 @@ package struct DriveURLs: Sendable {
     /// - Throws: 403 unless the URL is signed for a drive and allows this request.
     package func authenticate(_ exchange: APIExchange) async throws -> Verified {
         let signedURL = try await self.urls.authenticURL(exchange)
-        // The owner of a bucket named `api` can get signed URLs with the paths of the presigned API.
+        // The owner of a bucket named `api` can get signed URLs with the presigned API's paths.
         guard let holder = signedURL.policy.user, let name = UserName(holder.name) else {
             throw self.urls.refused(.wrongPath)
         }
