@@ -55,7 +55,8 @@ package struct CacheRoute {
             lines.append("\(address) has no location: \(reason)")
         }
         if let problem = locator.problem(at: self.cluster.environment.now) {
-            lines.append("cannot use the GeoIP database: \(problem)")
+            let action = locator.isLoaded ? "update" : "load"
+            lines.append("cannot \(action) the GeoIP database: \(problem)")
         }
         for kind in DownloadKind.allCases {
             var skipped: [String] = []

@@ -76,7 +76,6 @@ import Testing
                 """
             let ada = try await APIClient(globe.testbed, "ada")
             try await ada.expect(204, "PATCH users/ben", ["may_create_buckets": true])
-            try await globe.ben.wait(.seconds(2))
             try await globe.ben.expect(200, "PUT /site")
             try await globe.ben.expect(200, "PUT /site/a", body: [1])
             try await globe.ben.expect(204, "PUT /site?policy", body: Array(policy.utf8))

@@ -93,7 +93,8 @@ def test_s3_tools_curl_and_requests_with_credentials_stay_at_the_cluster(tmp_pat
             [sys.executable, "-m", "awscli", "--no-sign-request", "--endpoint-url", cluster.url(),
              "s3", "cp", f"s3://{name}", "-"],
             ["rclone", "--config", os.devnull, "--s3-provider", "Other", "--s3-endpoint", cluster.url(),
-             "cat", f":s3:{name}"],
+             "cat", "--no-traverse", "--files-from", "-", f":s3:{site.bucket}"],
         ]:
-            assert subprocess.check_output(command, env={"PATH": os.environ["PATH"]}, timeout=60) == b"open"
+            output = subprocess.check_output(command, input=b"open\n", env={"PATH": os.environ["PATH"]}, timeout=60)
+            assert output == b"open"
         assert is_redirected(url)
