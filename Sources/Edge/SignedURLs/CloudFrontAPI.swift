@@ -70,6 +70,10 @@ package struct CloudFrontAPI: EdgeAPI {
     }
 
     package func refuse(_ error: any Error, _ exchange: APIExchange) async {
+        // A shared cache may store a 404 unasked, and would serve it to clients without cookies.
+        if exchange.requestClass.credential == .cloudFrontCookies {
+            exchange.extendHeaders { $0.addChecked("Cache-Control", "private") }
+        }
         await self.signedURLs.refuse(error, exchange)
     }
 }

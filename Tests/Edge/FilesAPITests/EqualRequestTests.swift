@@ -62,6 +62,8 @@ import Wire
                 for response in responses {
                     expectEqual(response.requiredHeader("cache-control"), "private, max-age=600")
                 }
+                let missing = try await reader.expect(404, "\(line)-missing", headers: valid)
+                expectEqual(missing.requiredHeader("cache-control"), "private")
                 try await reader.expect(withoutCookies, line)
                 try await reader.expect(
                     403, line, headers: ["Cookie": "CloudFront-Signature=AAAA; \(cookies)"])
