@@ -148,7 +148,7 @@ package struct S3API: EdgeAPI {
         if let user = try await self.users.requester(exchange) { return user }
         do { return try await self.authenticator.authenticate(exchange) } catch {
             // The URL may have been signed for the cluster's host.
-            if exchange.isFromUntrustedNode, Refusal(of: error).kind == .wrongSignature {
+            if exchange.isFromUntrustedNode, Refusal(of: error).s3Code == "SignatureDoesNotMatch" {
                 exchange.referToEdge()
             }
             throw error

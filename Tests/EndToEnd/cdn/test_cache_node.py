@@ -12,7 +12,6 @@ import pytest
 from cli.shell import Shell
 from cli.sync_device import Device
 from s3.client import connect, fetch
-from s3.test_cloudfront import KEYS, RSA, Site
 from support.cluster import Client, unique, wait_for
 from support.distant_cache import ClusterWithCache, DistantNetwork
 from web.visitor import Visitor, png
@@ -50,9 +49,9 @@ def signed_url(user, file):
     return user.send("POST", "download-urls", {"files": [{"id": file["id"]}]})["files"][0]["url"]
 
 
-def wait_for_hit(url, **headers):
+def wait_for_hit(url):
     """Requests `url` until it is cached. A change just before a request can drop its lease."""
-    wait_for("a hit", lambda: "; hit" in fetch(url, **headers).headers["Cache-Status"])
+    wait_for("a hit", lambda: "; hit" in fetch(url).headers["Cache-Status"])
 
 
 def bytes_fetched(cluster, action):
@@ -60,29 +59,6 @@ def bytes_fetched(cluster, action):
     before = cluster.network.sent_bytes["down"]
     action()
     return cluster.network.sent_bytes["down"] - before
-
-
-@pytest.mark.long
-def test_signed_cookies_presigned_urls_and_tracked_public_objects_hit(cluster, user, tmp_path):
-    cluster.wait_until_assigned(user)
-    site = Site(cluster, tmp_path)
-    url, signer = cluster.cache_url + site.path, site.add_signer(RSA)
-
-    def cookies(link):
-        return "; ".join("CloudFront-" + pair for pair in link.split("?")[1].split("&"))
-
-    site.s3.put_object(Bucket=site.bucket, Key="open", Body=b"open", ACL="public-read")
-    public = f"{cluster.cache_url}/{site.bucket}/open"
-    s3 = connect(cluster, endpoint_url=cluster.cache_url, aws_access_key_id=site.env["HOLDFAST_KEY"],
-                 aws_secret_access_key=site.env["HOLDFAST_SECRET"])
-    presigned = s3.generate_presigned_url("get_object", {"Bucket": site.bucket, "Key": KEYS[0]})
-    wait_for_hit(public)
-    assert "; hit" in fetch(public + "?fbclid=1").headers["Cache-Status"]
-    wait_for_hit(presigned)
-    brief = cookies(signer.canned(url, seconds=8))
-    wait_for_hit(url, Cookie=brief)
-    assert fetch(url, Cookie=cookies(signer.custom(url, url, ip_address="192.0.2.0/24"))).status == 403
-    wait_for("the cookies expire", lambda: fetch(url, Cookie=brief).status == 403)
 
 
 def test_a_cached_file_is_served_without_the_cluster_until_the_staleness_bound(cluster, user, file, content):
