@@ -59,7 +59,7 @@ package struct FilesAPI: EdgeAPI {
     }
 
     package func respond(to exchange: APIExchange) async throws {
-        let isDownloadURL = SignedURL.isDriveFile(exchange.head.path)
+        let isDownloadURL = exchange.requestClass.credential == .signedURL
         if isDownloadURL {
             if await CrossOriginRule.allowAnyOrigin(exchange) { return }
         } else if let request = CrossOriginRequest(exchange.head),
