@@ -24,7 +24,7 @@ package final class APIExchange {
     package let began: Instant
     private let callTimeout: Duration
     /// The event loop that serves the request.
-    package let loop: any EventLoop
+    package var loop: any EventLoop { self.exchange.loop }
     /// The request's authorization. Bodies stop in both directions once it is revoked.
     package let authorization: LiveAuthorization
 
@@ -91,7 +91,6 @@ package final class APIExchange {
         self.began = exchange.loop.now
         self.callTimeout = callTimeout
         self.commonHeaders = commonHeaders
-        self.loop = exchange.loop
         self.authorization = LiveAuthorization(
             on: exchange.loop, hasClientClosed: exchange.hasClientClosed)
     }

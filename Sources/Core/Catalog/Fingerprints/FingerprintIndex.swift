@@ -64,8 +64,8 @@ struct FingerprintIndex {
             guard let id = try cursor.next()?.fields().2 else { break }
             guard let upload = try view.get(Tables.fileUploads[name, id]) else { continue }
             for number in [upload.item, upload.folder] {
-                if let place = try self.locate(number), place.isPresent, place.role >= .editor {
-                    return LocatedUpload(upload: upload, place: place)
+                if let target = try self.locate(number), target.isPresent, target.role >= .editor {
+                    return LocatedUpload(upload: upload, target: target)
                 }
             }
         }

@@ -29,5 +29,5 @@ import Wire
 @Wire public struct LocatedUpload: WireMessage, Equatable {
     public let upload: FileUpload
     /// The file that it replaces, or else its folder.
-    public let place: LocatedItem
+    public let target: LocatedItem
 }

@@ -39,24 +39,24 @@ extension FileDocument {
 
     /// Describes a file whose upload is still in progress.
     ///
-    /// - Parameter place: See `LocatedUpload.place`.
+    /// - Parameter target: See `LocatedUpload.target`.
     static func make(
-        _ upload: FileUpload, at place: LocatedItem, of drive: BucketName
+        _ upload: FileUpload, at target: LocatedItem, of drive: BucketName
     ) -> Self {
         let begun = JSONValue.text(ISOTime.text(upload.opened))
-        let (isNew, path) = (place.item.isFolder, self.path(ofFolder: place, in: drive))
-        let name = isNew ? upload.name : place.item.name
-        let folder = JSONValue.text(self.id(isNew ? upload.folder : place.item.folder, in: drive))
-        let parent: JSONValue = isNew || place.item.number != place.top ? folder : .null
+        let (isNew, path) = (target.item.isFolder, self.path(ofFolder: target, in: drive))
+        let name = isNew ? upload.name : target.item.name
+        let folder = JSONValue.text(self.id(isNew ? upload.folder : target.item.folder, in: drive))
+        let parent: JSONValue = isNew || target.item.number != target.top ? folder : .null
         let type = name.mediaType(with: upload.plan.attributes)
         return Self([
             .id: .text(self.id(upload.item, in: drive)), .kind: "file",
             .name: .text(name.description),
             .path: .text(isNew ? "\(path)/\(name)" : path),
             .parentID: parent, .size: upload.plan.sizeBytes.json,
-            .mimeType: .text(type), .contentHash: .null, .owner: .text(place.owner.text),
+            .mimeType: .text(type), .contentHash: .null, .owner: .text(target.owner.text),
             .uploadedBy: .text(upload.user.text), .status: "uploading", .createdAt: begun,
-            .updatedAt: begun, .change: "0", .role: .text("\(place.role)"),
+            .updatedAt: begun, .change: "0", .role: .text("\(target.role)"),
         ])
     }
 

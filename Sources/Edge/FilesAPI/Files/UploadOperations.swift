@@ -122,7 +122,7 @@ enum UploadOperations {
         }
         guard let upload = uploads.last else { return nil }
         let place = ItemPath(from: upload.isNewItem ? upload.folder : upload.item)
-        return LocatedUpload(upload: upload, place: try await drive.find(place).located)
+        return LocatedUpload(upload: upload, target: try await drive.find(place).located)
     }
 
     /// Describes the file that an upload will store, with its chunks if it has a fingerprint.
@@ -131,7 +131,7 @@ enum UploadOperations {
         _ found: LocatedUpload, in drive: BucketName, _ request: FilesRequest
     ) async throws -> FileDocument? {
         let (upload, name) = (found.upload, UploadName(bucket: drive, id: found.upload.id))
-        var document = FileDocument.make(upload, at: found.place, of: drive)
+        var document = FileDocument.make(upload, at: found.target, of: drive)
         guard let declared = upload.plan.details.fingerprint else { return document }
         let numbers = try await self.reserveChunkList(of: upload, request)
         let ids = try await request.fingerprints.chunkIDs(

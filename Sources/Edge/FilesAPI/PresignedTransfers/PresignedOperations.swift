@@ -134,11 +134,12 @@ enum PresignedOperations {
                 of: UploadName(bucket: file.drive, id: found.upload.id), deadline: request.deadline)
         {
             guard let refusal = self.refusal(of: reported, stored: Set(hashes.values)) else {
-                let document = FileDocument.make(found.upload, at: found.place, of: file.drive)
+                let document = FileDocument.make(found.upload, at: found.target, of: file.drive)
                 return await request.respond(.ok, document)
             }
             // If the file was stored since, that upload may be an abandoned one.
-            guard let head = found.place.item.file?.head, head.modified > found.upload.opened else {
+            guard let head = found.target.item.file?.head, head.modified > found.upload.opened
+            else {
                 throw refusal
             }
         }

@@ -94,7 +94,8 @@ extension FilesAPI {
         else { return nil }
         if status == .notImplemented { return Refusal.notSignedIn }
         // A form has its S3 signature in the body.
-        let isForm = head.headers.text("content-type")?.lowercased().hasPrefix("multipart/") == true
+        let isForm =
+            head.headers.text("content-type")?.lowercased().hasBytePrefix("multipart/") == true
         guard status == .forbidden, head.query == nil, !isForm,
             captures.allSatisfy({ DriveItem(id: $0) != nil || FilesRequest.fingerprint($0) != nil })
         else { return nil }
