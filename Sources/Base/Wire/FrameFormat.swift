@@ -89,10 +89,13 @@ public struct FrameHeader: Equatable, Sendable {
         let start = bytes.count
         bytes.append(contentsOf: Self.blank)
         write(&bytes)
-        let payload = bytes[(start + Self.sizeBytes)...]
-        let header = FrameHeader(
-            kind: kind, isLast: isLast, tag: tag, call: call, lengthBytes: payload.count,
-            payloadChecksum: CRC32C.of(payload))
+        // A slice that is alive when the header is stored would make that copy all of `bytes`.
+        let header = bytes.withUnsafeBytes { all -> FrameHeader in
+            let payload = UnsafeRawBufferPointer(rebasing: all[(start + Self.sizeBytes)...])
+            return FrameHeader(
+                kind: kind, isLast: isLast, tag: tag, call: call, lengthBytes: payload.count,
+                payloadChecksum: CRC32C.of(payload))
+        }
         header.store(at: start, in: &bytes)
     }
 

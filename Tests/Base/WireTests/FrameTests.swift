@@ -16,6 +16,17 @@ import Wire
                 + "313233343536373839")
     }
 
+    @Test func `appending a frame does not copy the frames before it`() {
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(4_096)
+        let address = bytes.withUnsafeBytes { Int(bitPattern: $0.baseAddress) }
+        for _ in 0..<3 {
+            Frame(kind: .message, payload: [1, 2, 3]).append(to: &bytes)
+            let current = bytes.withUnsafeBytes { Int(bitPattern: $0.baseAddress) }
+            #expect(current == address)
+        }
+    }
+
     @Test func `the raw values of frame kinds never change`() {
         #expect(FrameKind.allCases.map(\.rawValue) == [1, 2, 3, 4, 5, 6, 7, 8, 9, 10])
     }
