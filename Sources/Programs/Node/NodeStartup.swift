@@ -138,6 +138,9 @@ struct NodeStartup: Sendable {
         peers.setAddresses(
             self.security.known.addresses(besides: self.configuration),
             routes: self.configuration.routes)
+        peers.useBulkFormats { [weak cluster] in
+            cluster?.versions?.current ?? .first >= .secondRelease
+        }
         let book = self.makeAddressBook(peers: peers)
         cluster.onNodesChange { [weak cluster] records in
             book.update(by: records)

@@ -9,13 +9,16 @@ internal import Primitives
 /// and would cost both sides a pass over the data and three copies. Such payloads are sent
 /// unchanged in *sealed records* between the TLS records. These are authenticated, so they cannot
 /// be modified, dropped, replayed or reordered.
+///
+/// If both sides pass `isAuthenticated: false`, the tag covers only the record's place in the
+/// sequence, and the receiver must verify the payload. See ops/design/transport.md.
 public protocol SealedRecordTransport: AnyObject, Sendable {
     /// Writes `plain` normally, followed by `payload` as a sealed record. `plain` has at most
-    /// `SealedRecord.plainLimitBytes`.
+    /// `SealedRecord.plainLimitBytes`. The payload is retained until it is sent, and not copied.
     ///
     /// - Returns: False if nothing was written because the buffer is full. Wait for `writable`.
     func writeNow(
-        _ plain: UnsafeRawBufferPointer, thenSealed payload: UnsafeRawBufferPointer
+        _ plain: ArraySlice<UInt8>, thenSealed payload: ArraySlice<UInt8>, isAuthenticated: Bool
     ) throws(StreamError) -> Bool
 
     /// Continues reading a sealed record that the sender has announced into `payload`, which has
@@ -25,7 +28,7 @@ public protocol SealedRecordTransport: AnyObject, Sendable {
     ///   reported only after the whole record is authenticated.
     /// - Throws: `StreamError.insecure` if the record is missing or fails authentication.
     func readSealedNow(
-        into payload: UnsafeMutableRawBufferPointer, from filled: Int
+        into payload: UnsafeMutableRawBufferPointer, from filled: Int, isAuthenticated: Bool
     ) throws(StreamError) -> Int?
 }
 
@@ -36,11 +39,43 @@ public protocol SealedRecordTransport: AnyObject, Sendable {
 ///     5   tag      16 bytes
 ///     21  payload
 public enum SealedRecord {
-    public static let payloadLimitBytes = (128 << 10) + 32
+    public static let payloadLimitBytes = (1 << 20) + 256
     /// The maximum size of the plain bytes that are written together with a payload.
     public static let plainLimitBytes = 4 << 10
     static let headSizeBytes = 21
     static let type: UInt8 = 0
+}
+
+/// The part of a sealed record that the stream has yet to accept.
+struct UnsentRecord {
+    /// The TLS records that precede it, and its header.
+    var head: ArraySlice<UInt8> = []
+    var payload: ArraySlice<UInt8> = []
+
+    var countBytes: Int { self.head.count + self.payload.count }
+
+    /// Sends without waiting. Returns true if nothing is left.
+    mutating func send(to stream: any ByteStream) throws(StreamError) -> Bool {
+        while self.countBytes > 0 {
+            let count = try self.write(to: stream).get()
+            if count == 0 { return false }
+            self.payload = self.payload.dropFirst(max(0, count - self.head.count))
+            self.head = self.head.dropFirst(count)
+            // An empty slice would still retain its array.
+            if self.countBytes == 0 { self = UnsentRecord() }
+        }
+        return true
+    }
+
+    private func write(to stream: any ByteStream) -> Result<Int, StreamError> {
+        self.head.withUnsafeBytes { head in
+            self.payload.withUnsafeBytes { payload -> Result<Int, StreamError> in
+                do throws(StreamError) {
+                    return .success(try stream.writeNow([head, payload]))
+                } catch { return .failure(error) }
+            }
+        }
+    }
 }
 
 /// Computes the tags of one direction's sealed records with GMAC (NIST SP 800-38D §3). The nonce is
@@ -98,7 +133,7 @@ struct SealedRecordTags: Sendable {
 /// Follows the framing of incoming TLS records to find where a sealed record starts.
 public struct RecordScanner: Sendable {
     /// The remaining bytes of the current TLS record.
-    private var missingBytes = 0
+    private(set) var missingBytes = 0
     /// The bytes seen of the current TLS header: type, version and length (RFC 8446 §5.1).
     private var headBytes = 0
 
@@ -140,13 +175,20 @@ struct SealedTraffic: Sendable {
     /// Bytes that were read for OpenSSL but lie beyond the start of a sealed record.
     private var held: [UInt8] = []
     private var heldStart = 0
+    private var hasReceivedRecord = false
+
+    /// Enough for the small TLS record that announces a sealed one.
+    private static let readAheadBytes = 1 << 10
+    private static var nothing: UnsafeRawBufferPointer { .init(start: nil, count: 0) }
 
     // MARK: Sending
 
-    mutating func makeHead(of payload: UnsafeRawBufferPointer) -> [UInt8]? {
+    mutating func makeHead(of payload: UnsafeRawBufferPointer, isAuthenticated: Bool) -> [UInt8]? {
         invariant(
-            payload.count <= SealedRecord.payloadLimitBytes, "a sealed payload exceeds the limit")
-        guard let tag = self.sent?.next(of: payload) else { return nil }
+            (1...SealedRecord.payloadLimitBytes).contains(payload.count),
+            "a sealed payload must not be empty or exceed the limit")
+        let covered = isAuthenticated ? payload : Self.nothing
+        guard let tag = self.sent?.next(of: covered) else { return nil }
         var head = [SealedRecord.type]
         head.reserveCapacity(SealedRecord.headSizeBytes)
         withUnsafeBytes(of: UInt32(payload.count).bigEndian) { head += $0 }
@@ -154,6 +196,11 @@ struct SealedTraffic: Sendable {
     }
 
     // MARK: Receiving
+
+    /// How much OpenSSL may read at once. What it reads of a sealed record is copied twice.
+    var readLimitBytes: Int {
+        self.hasReceivedRecord ? self.scan.missingBytes + Self.readAheadBytes : .max
+    }
 
     /// Returns how many of the bytes just read belong to OpenSSL, and holds back the rest.
     mutating func pass(_ bytes: UnsafeRawBufferPointer) -> Int {
@@ -195,8 +242,10 @@ struct SealedTraffic: Sendable {
     var payloadBytes: Int { self.head[1..<5].reduce(0) { $0 << 8 | Int($1) } }
 
     /// Finishes a record and returns whether it is authentic. Scanning resumes after it.
-    mutating func end(_ payload: UnsafeRawBufferPointer) -> Bool {
-        let isValid = self.received?.verify(payload, tag: self.head[5...]) ?? false
+    mutating func end(_ payload: UnsafeRawBufferPointer, isAuthenticated: Bool) -> Bool {
+        let covered = isAuthenticated ? payload : Self.nothing
+        let isValid = self.received?.verify(covered, tag: self.head[5...]) ?? false
+        self.hasReceivedRecord = true
         self.head.removeAll(keepingCapacity: true)
         self.isNext = false
         return isValid

@@ -25,6 +25,8 @@ final class TLSChannel: SecureChannel, SealedRecordTransport, @unchecked Sendabl
     private var waitingWriter: UnsafeContinuation<Void, Never>?
     /// Whether the writer has a sealed record, which needs an empty output buffer.
     private var writesSealed = false
+    /// It precedes the connection's output, so that no TLS record lands inside it.
+    private var unsent = UnsentRecord()
 
     init(_ connection: TLSConnection, check: PeerVerifier, over stream: any ByteStream) {
         self.connection = connection
@@ -173,9 +175,11 @@ final class TLSChannel: SecureChannel, SealedRecordTransport, @unchecked Sendabl
     }
 
     func writable(by deadline: Instant) async throws(StreamError) {
+        let unsentBytes = self.unsent.countBytes
         while true {
             if let error = self.writeError { throw error }
-            if self.mayWrite { return }
+            // On a slow link, a large record may outlast the deadline without having stalled.
+            if self.mayWrite || self.unsent.countBytes < unsentBytes { return }
             if self.loop.now >= deadline { throw .deadlineExceeded }
             await self.waitForSpace(deadline)
         }
@@ -213,16 +217,13 @@ final class TLSChannel: SecureChannel, SealedRecordTransport, @unchecked Sendabl
             self.writeError = error
             throw error
         }
-        self.beginDraining()
-    }
-
-    private func beginDraining() {
         self.isDraining = true
         self.loop.spawn { await self.drain() }
     }
 
     /// Sends buffered output without waiting. Returns true if none is left.
     private func sendOutput() throws(StreamError) -> Bool {
+        guard try self.unsent.send(to: self.stream) else { return false }
         while !self.connection.output.isEmpty {
             let count = try self.stream.writeNow([self.connection.output])
             if count == 0 { return false }
@@ -254,54 +255,25 @@ final class TLSChannel: SecureChannel, SealedRecordTransport, @unchecked Sendabl
     private static let unannounced = StreamError.insecure("unexpected sealed record")
 
     func writeNow(
-        _ plain: UnsafeRawBufferPointer, thenSealed payload: UnsafeRawBufferPointer
+        _ plain: ArraySlice<UInt8>, thenSealed payload: ArraySlice<UInt8>, isAuthenticated: Bool
     ) throws(StreamError) -> Bool {
         if let failure = self.writeError { throw failure }
         if self.hasFinishedWriting { throw .closed }
-        if !self.isDraining, !self.connection.hasSpaceForSealed { try self.flush() }
+        if !self.isDraining { try self.flush() }
         self.writesSealed = self.isDraining
         if self.isDraining { return false }
-        var cursor = GatheringCursor([plain])
-        while cursor.remaining > 0 {
-            guard case .bytes(1...) = self.connection.encode(&cursor) else {
-                brokenInvariant("a TLS 1.3 write into free buffer space must succeed")
-            }
-        }
-        do throws(StreamError) {
-            try self.send(self.connection.sealedHead(of: payload), payload)
-        } catch {
-            self.writeError = error
-            throw error
-        }
-        if !self.connection.output.isEmpty { self.beginDraining() }
+        self.unsent = self.connection.seal(payload, after: plain, isAuthenticated: isAuthenticated)
+        try self.flush()
         return true
     }
 
-    /// Sends the buffered output, header and payload in one vectored write, and buffers whatever
-    /// the stream does not accept.
-    private func send(
-        _ head: [UInt8], _ payload: UnsafeRawBufferPointer
-    ) throws(StreamError) {
-        let output = self.connection.output
-        let result: Result<Void, StreamError> = head.withUnsafeBytes { head in
-            do throws(StreamError) {
-                let sent = try self.stream.writeNow([output, head, payload])
-                let ofHead = min(head.count, max(0, sent - output.count))
-                let ofPayload = max(0, sent - output.count - head.count)
-                self.connection.sent(min(sent, output.count))
-                self.connection.keep(UnsafeRawBufferPointer(rebasing: head[ofHead...]))
-                self.connection.keep(UnsafeRawBufferPointer(rebasing: payload[ofPayload...]))
-                return .success(())
-            } catch { return .failure(error) }
-        }
-        try result.get()
-    }
-
     func readSealedNow(
-        into payload: UnsafeMutableRawBufferPointer, from filled: Int
+        into payload: UnsafeMutableRawBufferPointer, from filled: Int, isAuthenticated: Bool
     ) throws(StreamError) -> Int? {
         if let error = self.readError { throw error }
-        switch self.connection.readSealed(into: payload, from: filled) {
+        let outcome = self.connection.readSealed(
+            into: payload, from: filled, isAuthenticated: isAuthenticated)
+        switch outcome {
         case .bytes(let count): return count
         case .needsInput:
             self.mayHaveMore = false

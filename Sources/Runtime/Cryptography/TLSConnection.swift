@@ -183,11 +183,13 @@ final class TLSConnection: @unchecked Sendable {
 
     /// Reads ciphertext for OpenSSL. Returns 0 if none is available or the input has ended.
     private func pull(into destination: UnsafeMutableRawBufferPointer) -> Int {
-        guard let isSealedNext = self.sealed?.isNext else {
+        guard let limit = self.sealed?.readLimitBytes else {
             return self.takeArrived(into: destination)
         }
-        if isSealedNext { return 0 }
-        let count = self.takeArrived(into: destination)
+        if self.isSealedNext { return 0 }
+        let count = self.takeArrived(
+            into: UnsafeMutableRawBufferPointer(
+                rebasing: destination[..<min(limit, destination.count)]))
         return self.sealed?.pass(UnsafeRawBufferPointer(rebasing: destination[..<count])) ?? count
     }
 
@@ -258,7 +260,9 @@ final class TLSConnection: @unchecked Sendable {
     var isSealedNext: Bool { self.sealed?.isNext ?? false }
 
     /// Implements `SealedRecordTransport.readSealedNow`.
-    func readSealed(into payload: UnsafeMutableRawBufferPointer, from filled: Int) -> Outcome {
+    func readSealed(
+        into payload: UnsafeMutableRawBufferPointer, from filled: Int, isAuthenticated: Bool
+    ) -> Outcome {
         if !self.isSealedNext {
             // TLS protocol messages may precede the record.
             let outcome = withUnsafeTemporaryAllocation(byteCount: 1, alignment: 1) {
@@ -286,39 +290,35 @@ final class TLSConnection: @unchecked Sendable {
             into: UnsafeMutableRawBufferPointer(rebasing: payload[filled...]))
         if count == 0 { return .needsInput }
         if filled + count == payload.count {
-            guard self.sealed?.end(UnsafeRawBufferPointer(payload)) == true else {
+            let whole = UnsafeRawBufferPointer(payload)
+            guard self.sealed?.end(whole, isAuthenticated: isAuthenticated) == true else {
                 return .failed(.insecure("sealed record failed authentication"))
             }
         }
         return .bytes(count)
     }
 
-    /// Whether the output buffer can hold a whole sealed record and the plain bytes before it.
-    var hasSpaceForSealed: Bool {
-        self.freeBytes >= SealedRecord.payloadLimitBytes + SealedRecord.headSizeBytes
-            + SealedRecord.plainLimitBytes + Self.outputReserveBytes
-    }
-
-    /// Returns the record header for `payload`, which must be the next one sent.
-    func sealedHead(of payload: UnsafeRawBufferPointer) -> [UInt8] {
-        guard let head = self.sealed?.makeHead(of: payload) else {
-            brokenInvariant("only peer connections carry sealed records")
+    /// Encrypts `plain`, and returns it with the record for `payload`, which must be sent next.
+    ///
+    /// - Precondition: The output buffer is empty.
+    func seal(
+        _ payload: ArraySlice<UInt8>, after plain: ArraySlice<UInt8>, isAuthenticated: Bool
+    ) -> UnsentRecord {
+        plain.withUnsafeBytes { (bytes: UnsafeRawBufferPointer) in
+            var cursor = GatheringCursor([bytes])
+            while cursor.remaining > 0 {
+                guard case .bytes(1...) = self.encode(&cursor) else {
+                    brokenInvariant("a TLS 1.3 write into free buffer space must succeed")
+                }
+            }
         }
-        return head
-    }
-
-    /// Appends bytes that the stream did not accept to the output buffer.
-    func keep(_ bytes: UnsafeRawBufferPointer) {
-        guard !bytes.isEmpty else { return }
-        self.allocateOutput()
-        let end = self.buffers.pointee.out_end
-        invariant(
-            end + bytes.count <= Self.outputCapacityBytes, "unsent bytes must fit the output buffer"
-        )
-        guard let out = self.buffers.pointee.out else { return }
-        UnsafeMutableRawPointer(out + end).copyMemory(
-            from: bytes.baseAddress ?? UnsafeRawPointer(out), byteCount: bytes.count)
-        self.buffers.pointee.out_end += bytes.count
+        let head = payload.withUnsafeBytes {
+            self.sealed?.makeHead(of: $0, isAuthenticated: isAuthenticated)
+        }
+        guard let head else { brokenInvariant("only peer connections carry sealed records") }
+        let bytes = [UInt8](self.output) + head
+        self.sent(self.output.count)
+        return UnsentRecord(head: bytes[...], payload: payload)
     }
 
     // MARK: Errors

@@ -5,11 +5,11 @@ import Wire
 extension CallClient {
     /// Handles a frame from the server. Frames of abandoned calls are ignored.
     mutating func receive(
-        _ frame: Frame, now: Instant, budget: FairBudget, into effects: inout ClientEffects
+        _ frame: inout Frame, now: Instant, budget: FairBudget, into effects: inout ClientEffects
     ) throws(PeerLinkError) {
         switch frame.kind {
         case .responseHead: try self.receiveHead(frame, budget: budget, into: &effects)
-        case .responsePart: try self.receivePart(frame, into: &effects)
+        case .responsePart: try self.receivePart(&frame, into: &effects)
         case .refusal:
             do throws(FormatError) {
                 let failure = try RefusalCause.error(code: frame.tag, payload: frame.payload)
@@ -46,6 +46,7 @@ extension CallClient {
         let size = head.body.sizeBytes
         var response = Response(
             head: Array(head.head), missingBytes: size, hasCredit: !head.body.waitsForCredit)
+        response.isJoined = call.verifiesResponse && size <= PeerLimits.largePartBytes
         if head.body.waitsForCredit {
             let ticket = budget.newTicket()
             response.ticket = ticket
@@ -63,15 +64,15 @@ extension CallClient {
     }
 
     private mutating func receivePart(
-        _ frame: Frame, into effects: inout ClientEffects
+        _ frame: inout Frame, into effects: inout ClientEffects
     ) throws(PeerLinkError) {
         guard self.calls[frame.call] != nil else { return }
         guard self.calls[frame.call]?.response?.hasCredit == true,
             let missing = self.calls[frame.call]?.response?.missingBytes,
             frame.payload.count <= missing, frame.isLast == (frame.payload.count == missing)
         else { throw .unexpected(frame.kind) }
-        self.calls[frame.call]?.response?.missingBytes -= frame.payload.count
-        self.calls[frame.call]?.response?.body.append(frame.payload)
+        let part = exchange(&frame.payload, with: [])
+        self.calls[frame.call]?.response?.append(part)
         guard frame.isLast, let whole = self.calls[frame.call]?.response else { return }
         let result = PeerResponse(head: whole.head, body: whole.body)
         self.finish(frame.call, .success(result), into: &effects)

@@ -4,7 +4,6 @@ import Wire
 
 /// The outcome of a call.
 typealias CallResult = Result<PeerResponse, CallError>
-typealias CallContinuation = UnsafeContinuation<CallResult, Never>
 
 /// The actions that a `CallClient` requests. They are performed outside its lock, in this order.
 struct ClientEffects {
@@ -14,7 +13,8 @@ struct ClientEffects {
     var armDeadline: Instant?
     var claims: [(ticket: FairBudget.Ticket, sizeBytes: Int, call: UInt64)] = []
     var releases: [FairBudget.Ticket] = []
-    var finished: [(caller: CallContinuation, result: CallResult)] = []
+    /// The callers whose results are ready for `takeResult`.
+    var finished: [UnsafeContinuation<Void, Never>] = []
 }
 
 /// The client state machine for one lane to one peer: its queued and in-flight calls, and its
@@ -35,8 +35,10 @@ struct CallClient: Sendable {
     }
 
     struct Call {
-        let caller: CallContinuation
+        let caller: UnsafeContinuation<Void, Never>
         let deadline: Instant
+        let responseFormat: PartFormat
+        let verifiesResponse: Bool
         var stage: Stage
         var eagerBytes = 0
         var response: Response?
@@ -60,6 +62,19 @@ struct CallClient: Sendable {
         var ticket: FairBudget.Ticket?
         /// Whether the body may be sent. Parts that arrive earlier violate the protocol.
         var hasCredit: Bool
+        /// Whether the parts are joined into one array.
+        var isJoined = false
+
+        mutating func append(_ part: [UInt8]) {
+            if self.isJoined, !self.body.isEmpty {
+                let sizeBytes = self.body[0].count + self.missingBytes
+                self.body[0].reserveCapacity(sizeBytes)
+                self.body[0] += part
+            } else {
+                self.body.append(part)
+            }
+            self.missingBytes -= part.count
+        }
     }
 
     private let node: NodeID
@@ -67,6 +82,9 @@ struct CallClient: Sendable {
     private(set) var phase = Phase.idle
     var sendQueue = SendQueue()
     var calls: [UInt64: Call] = [:]
+    /// Callers fetch their results. Whoever passed one to a caller on another thread would still
+    /// refer to its body for a moment, so decrypting that in place would copy it.
+    private var results: [UInt64: CallResult] = [:]
     var waiting = Fifo<UInt64>()
     private var eagerBytes = 0
     private var writer: UnsafeContinuation<Void, Never>?
@@ -87,14 +105,17 @@ struct CallClient: Sendable {
     // MARK: Calls
 
     mutating func begin(
-        _ id: UInt64, _ request: PeerRequest, deadline: Instant, now: Instant,
-        caller: CallContinuation, into effects: inout ClientEffects
+        _ id: UInt64, _ request: PeerRequest, format: PartFormat, deadline: Instant, now: Instant,
+        caller: UnsafeContinuation<Void, Never>, into effects: inout ClientEffects
     ) {
         if let error = self.refusal(of: request, deadline: deadline, now: now) {
-            effects.finished.append((caller, .failure(error)))
+            self.results[id] = .failure(error)
+            effects.finished.append(caller)
             return
         }
-        self.calls[id] = Call(caller: caller, deadline: deadline, stage: .waiting(request))
+        self.calls[id] = Call(
+            caller: caller, deadline: deadline, responseFormat: format,
+            verifiesResponse: request.verifiesResponse, stage: .waiting(request))
         self.waiting.append(id)
         self.unusedPings = 0
         self.arm(deadline, into: &effects)
@@ -138,7 +159,9 @@ struct CallClient: Sendable {
             size <= PeerLimits.eagerBodyBytes
             && self.eagerBytes + size <= self.limits.eagerWindowBytes
             && (size == 0 || !RarePath.bodyWaitsForCredit.isForced)
-        let body = BodyAnnouncement(sizeBytes: size, waitsForCredit: !isEager)
+        let format = self.calls[id]?.responseFormat ?? .small
+        let body = BodyAnnouncement(
+            sizeBytes: size, waitsForCredit: !isEager, responseFormat: format)
         let timeLeft = (self.calls[id]?.deadline ?? now) - now
         self.sendQueue.stage(.requestHead, isLast: size == 0, tag: request.kind, call: id) {
             CallRequestHead.append(timeLeft: timeLeft, body: body, head: request.head, to: &$0)
@@ -149,7 +172,7 @@ struct CallClient: Sendable {
         }
         let stream = OutgoingStream(
             kind: .requestPart, call: id, pieces: request.body, sizeBytes: size,
-            isSealed: request.isSealed)
+            isSealed: request.isSealed, format: format == .small ? .small : .large)
         if isEager {
             self.eagerBytes += size
             self.calls[id]?.eagerBytes = size
@@ -203,7 +226,15 @@ struct CallClient: Sendable {
         guard let call = self.calls.removeValue(forKey: id) else { return }
         self.eagerBytes -= call.eagerBytes
         if let ticket = call.response?.ticket { effects.releases.append(ticket) }
-        effects.finished.append((call.caller, result))
+        self.results[id] = result
+        effects.finished.append(call.caller)
+    }
+
+    mutating func takeResult(of id: UInt64) -> CallResult {
+        guard let result = self.results.removeValue(forKey: id) else {
+            brokenInvariant("a caller is resumed only once it has a result")
+        }
+        return result
     }
 
     private mutating func arm(_ deadline: Instant, into effects: inout ClientEffects) {

@@ -6,6 +6,8 @@ import Wire
 ///
 /// version UInt16 · lane UInt8 · sender UInt32 · addressee UInt32 · cluster 16 bytes ·
 /// and if the sender listens: ID UInt64 · uptime in ms UInt64 · progress UInt64 · address in UTF-8
+///
+/// The upper four bits of the lane are its `index`.
 @Memberwise struct Hello: WireMessage, Equatable {
     /// The version of the transport. Different ones refuse to connect, so it doesn't change with
     /// releases: new messages and formats are introduced by a `ClusterVersion`.
@@ -18,6 +20,8 @@ import Wire
     var cluster: ClusterID
     /// The sender's process, or `nil` if it has no listener, like an operator's command.
     var process: Process?
+    /// Tells a sender's bulk lanes apart. Any but 0 needs `ClusterVersion.secondRelease`.
+    var index: UInt8 = 0
 
     struct Process: Equatable {
         /// A random number that is drawn at every start.
@@ -33,7 +37,7 @@ import Wire
 
     func encode(into writer: inout ByteWriter) {
         writer.write(self.version)
-        writer.write(self.lane.rawValue)
+        writer.write(self.lane.rawValue | self.index << 4)
         writer.write(self.sender.rawValue)
         writer.write(self.addressee.rawValue)
         writer.writeRaw(self.cluster.bytes)
@@ -50,10 +54,12 @@ import Wire
             throw .unknownVersion(Int(self.version))
         }
         let at = reader.offset
-        guard let lane = Lane(rawValue: try reader.read()) else {
+        let byte = try reader.read(UInt8.self)
+        guard let lane = Lane(rawValue: byte & 15), lane == .bulk || byte < 16 else {
             throw .invalid(field: "lane", offset: at)
         }
         self.lane = lane
+        self.index = byte >> 4
         self.sender = NodeID(try reader.read())
         self.addressee = NodeID(try reader.read())
         guard let cluster = ClusterID(bytes: Array(try reader.readRaw(16))) else {
@@ -77,7 +83,48 @@ struct BodyAnnouncement: Equatable {
     var sizeBytes: Int
     /// Whether the sender waits for credit before sending the body.
     var waitsForCredit: Bool
+    /// In a request, the format that the caller accepts for the response. It shares the byte of
+    /// `waitsForCredit`, from bit 1.
+    var responseFormat = PartFormat.small
+}
 
+/// How the parts of a sealed body are sent. Any but `small` needs `ClusterVersion.secondRelease`.
+/// The raw values are on the wire and must never change.
+enum PartFormat: UInt8 {
+    /// As the payloads of frames.
+    case small = 0
+    /// As `LargePart`s.
+    case large = 1
+    /// As `LargePart`s whose bytes the transport doesn't authenticate.
+    case unauthenticated = 2
+}
+
+/// A part of a body in a sealed record that follows its frame, so that the receiver can choose the
+/// memory for it. The frame's tag is the `PartFormat`, and its payload is the size as a UInt32.
+struct LargePart {
+    let sizeBytes: Int
+    let isAuthenticated: Bool
+
+    /// Returns the part that `frame` announces, or `nil` if it is another frame.
+    static func announced(by frame: Frame) throws(FormatError) -> LargePart? {
+        guard frame.kind == .requestPart || frame.kind == .responsePart, frame.tag != 0 else {
+            return nil
+        }
+        var reader = ByteReader(frame.payload)
+        let size = Int(try reader.read(UInt32.self))
+        guard let format = PartFormat(rawValue: UInt8(clamping: frame.tag)), reader.remaining == 0,
+            (1...PeerLimits.largePartBytes).contains(size)
+        else { throw .invalid(field: "part", offset: 0) }
+        return LargePart(sizeBytes: size, isAuthenticated: format != .unauthenticated)
+    }
+
+    /// Appends the frame for a part that was just taken from `stream`.
+    static func announce(sizeBytes: Int, of stream: OutgoingStream, to bytes: inout [UInt8]) {
+        FrameHeader.appendFrame(
+            stream.kind, isLast: stream.remainingBytes == 0, tag: UInt16(stream.format.rawValue),
+            call: stream.call, to: &bytes
+        ) { $0.appendLittleEndian(UInt32(sizeBytes)) }
+    }
 }
 
 /// The payload of a request head: remaining microseconds UInt64 · body bytes UInt32 · waits for
@@ -112,7 +159,8 @@ public struct CallResponseHead: Equatable, Sendable {
 
     static func append(body: BodyAnnouncement, head: [UInt8], to bytes: inout [UInt8]) {
         bytes.appendLittleEndian(UInt32(body.sizeBytes))
-        bytes.append(body.waitsForCredit ? 1 : 0)
+        let credit: UInt8 = body.waitsForCredit ? 1 : 0
+        bytes.append(credit | body.responseFormat.rawValue << 1)
         bytes.append(contentsOf: head)
     }
 
@@ -129,7 +177,11 @@ extension BodyAnnouncement {
         guard size <= PeerLimits.bodyLimitBytes else {
             throw .tooLarge(field: "body", size: size, limit: PeerLimits.bodyLimitBytes)
         }
-        self.init(sizeBytes: size, waitsForCredit: try reader.readBool(field: "credit"))
+        let flags = try reader.read(UInt8.self)
+        guard let format = PartFormat(rawValue: flags >> 1) else {
+            throw .invalid(field: "credit", offset: reader.offset - 1)
+        }
+        self.init(sizeBytes: size, waitsForCredit: flags & 1 == 1, responseFormat: format)
         // Only small bodies may be sent without credit.
         guard self.waitsForCredit || size <= eagerBytes else {
             throw .tooLarge(field: "eager body", size: size, limit: eagerBytes)

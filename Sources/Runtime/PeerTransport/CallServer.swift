@@ -19,7 +19,10 @@ struct CallServer: Sendable {
         let kind: UInt16
         let head: [UInt8]
         let deadline: Instant
+        let responseFormat: PartFormat
         var body: [[UInt8]] = []
+        /// Takes the place of `body`, if the responder asks for that.
+        var alignedBody: AlignedBody?
         var missingBytes: Int
         let eagerBytes: Int
         let ticket: FairBudget.Ticket?
@@ -30,6 +33,7 @@ struct CallServer: Sendable {
     private struct Running {
         /// The responder's task, or `nil` until it has been spawned.
         var task: SpawnedTask?
+        let responseFormat: PartFormat
         let eagerBytes: Int
         let ticket: FairBudget.Ticket?
     }
@@ -58,12 +62,14 @@ struct CallServer: Sendable {
 
     /// Handles a frame from the client.
     mutating func receive(
-        _ frame: Frame, now: Instant, budget: FairBudget, into effects: inout ServerEffects
+        _ frame: Frame, placedBytes: Int, now: Instant, budget: FairBudget,
+        into effects: inout ServerEffects
     ) throws(PeerLinkError) {
         guard self.isOpen else { throw .stream(.closed) }
         switch frame.kind {
         case .requestHead: try self.receiveHead(frame, now: now, budget: budget, into: &effects)
-        case .requestPart: try self.receivePart(frame, now: now, into: &effects)
+        case .requestPart:
+            try self.receivePart(frame, placedBytes: placedBytes, now: now, into: &effects)
         case .message: try self.receiveMessage(frame, into: &effects)
         case .cancel: self.cancel(frame.call, into: &effects)
         case .credit:
@@ -100,8 +106,8 @@ struct CallServer: Sendable {
         }
         let incoming = Incoming(
             kind: frame.tag, head: Array(head.head), deadline: now + head.timeLeft,
-            missingBytes: head.body.sizeBytes, eagerBytes: eager,
-            ticket: isEager ? nil : budget.newTicket(), hasCredit: isEager)
+            responseFormat: head.body.responseFormat, missingBytes: head.body.sizeBytes,
+            eagerBytes: eager, ticket: isEager ? nil : budget.newTicket(), hasCredit: isEager)
         self.eagerBytes += eager
         if let ticket = incoming.ticket {
             effects.claims.append((ticket, head.body.sizeBytes, id))
@@ -110,16 +116,30 @@ struct CallServer: Sendable {
         if frame.isLast { self.start(id, now: now, into: &effects) }
     }
 
-    private mutating func receivePart(
-        _ frame: Frame, now: Instant, into effects: inout ServerEffects
-    ) throws(PeerLinkError) {
+    /// Checks a part of a request body, and returns where it belongs.
+    func destination(ofBytes count: Int, in frame: Frame) throws(PeerLinkError) -> PartDestination {
         // Parts of a refused or cancelled call may still have been in transit.
-        guard let missing = self.incoming[frame.call]?.missingBytes else { return }
-        guard self.incoming[frame.call]?.hasCredit == true, frame.payload.count <= missing,
-            frame.isLast == (frame.payload.count == missing)
+        guard let call = self.incoming[frame.call] else { return .payload }
+        guard call.hasCredit, count <= call.missingBytes,
+            frame.isLast == (count == call.missingBytes)
         else { throw .unexpected(frame.kind) }
-        self.incoming[frame.call]?.missingBytes -= frame.payload.count
-        self.incoming[frame.call]?.body.append(frame.payload)
+        guard let body = call.alignedBody else { return .payload }
+        let start = body.bytes.count - call.missingBytes
+        return .body(body, start..<start + count)
+    }
+
+    private mutating func receivePart(
+        _ frame: Frame, placedBytes: Int, now: Instant, into effects: inout ServerEffects
+    ) throws(PeerLinkError) {
+        let count = frame.payload.count + placedBytes
+        switch try self.destination(ofBytes: count, in: frame) {
+        case .payload: self.incoming[frame.call]?.body.append(frame.payload)
+        case .body(let body, let range):
+            frame.payload.withUnsafeBytes {
+                UnsafeMutableRawBufferPointer(rebasing: body.bytes[range]).copyMemory(from: $0)
+            }
+        }
+        self.incoming[frame.call]?.missingBytes -= count
         if frame.isLast { self.start(frame.call, now: now, into: &effects) }
     }
 
@@ -132,9 +152,11 @@ struct CallServer: Sendable {
             return
         }
         self.running[id] = Running(
-            task: nil, eagerBytes: whole.eagerBytes, ticket: whole.ticket)
-        effects.starts.append(
-            (id, PeerRequest(kind: whole.kind, head: whole.head, body: whole.body)))
+            task: nil, responseFormat: whole.responseFormat, eagerBytes: whole.eagerBytes,
+            ticket: whole.ticket)
+        let request = PeerRequest(
+            kind: whole.kind, head: whole.head, body: whole.body, alignedBody: whole.alignedBody)
+        effects.starts.append((id, request))
     }
 
     private mutating func receiveMessage(
@@ -179,9 +201,14 @@ struct CallServer: Sendable {
     ///
     /// - Returns: False if the call has ended, in which case the claim must be released.
     mutating func granted(
-        _ ticket: FairBudget.Ticket, to id: UInt64, into effects: inout ServerEffects
+        _ ticket: FairBudget.Ticket, to id: UInt64, for responder: any PeerResponder,
+        into effects: inout ServerEffects
     ) -> Bool {
-        guard self.incoming[id]?.ticket == ticket else { return false }
+        guard let call = self.incoming[id], call.ticket == ticket else { return false }
+        if let headroom = responder.headroom(forKind: call.kind, head: call.head) {
+            self.incoming[id]?.alignedBody = AlignedBody(
+                headroomBytes: headroom, sizeBytes: call.missingBytes)
+        }
         self.incoming[id]?.hasCredit = true
         self.sendQueue.stage(.credit, call: id)
         self.wakeWriterIfNeeded(into: &effects)
@@ -206,13 +233,13 @@ struct CallServer: Sendable {
         self.eagerBytes -= running.eagerBytes
         if let ticket = running.ticket { effects.releases.append(ticket) }
         switch reply {
-        case .response(let response): self.stage(response, to: id)
+        case .response(let response): self.stage(response, to: id, as: running.responseFormat)
         case .refused(let code, let message): self.refuse(id, .application, code: code, message)
         }
         self.wakeWriterIfNeeded(into: &effects)
     }
 
-    private mutating func stage(_ response: PeerResponse, to id: UInt64) {
+    private mutating func stage(_ response: PeerResponse, to id: UInt64, as format: PartFormat) {
         guard !response.isTooLarge else { return self.refuse(id, .responseTooLarge) }
         let size = response.body.reduce(0) { $0 + $1.count }
         let waits =
@@ -224,7 +251,7 @@ struct CallServer: Sendable {
         guard size > 0 else { return }
         let stream = OutgoingStream(
             kind: .responsePart, call: id, pieces: response.body, sizeBytes: size,
-            isSealed: response.isSealed)
+            isSealed: response.isSealed, format: format)
         if waits { self.parked[id] = stream } else { self.sendQueue.append(body: stream) }
     }
 

@@ -79,7 +79,7 @@ final class IncomingPeerLink: Sendable {
     }
 
     private func granted(_ ticket: FairBudget.Ticket, to call: UInt64) {
-        let isWanted = self.change { $0.granted(ticket, to: call, into: &$1) }
+        let isWanted = self.change { $0.granted(ticket, to: call, for: self.responder, into: &$1) }
         if !isWanted { self.budget.release(ticket) }
     }
 }
@@ -93,12 +93,23 @@ extension IncomingPeerLink: PeerLinkEndpoint {
         self.change { $0.park(writer: writer, into: &$1) }
     }
 
-    func receive(_ frame: Frame) throws(PeerLinkError) {
+    func destination(of part: LargePart, in frame: Frame) throws(PeerLinkError) -> PartDestination {
+        // A store has no key with which to verify a request's body.
+        guard frame.kind == .requestPart, part.isAuthenticated else {
+            throw .unexpected(frame.kind)
+        }
+        return try self.end.withLock { end throws(PeerLinkError) -> PartDestination in
+            try end.destination(ofBytes: part.sizeBytes, in: frame)
+        }
+    }
+
+    func receive(_ frame: inout Frame, placedBytes: Int) throws(PeerLinkError) {
         let now = self.channel.loop.now
         var effects = ServerEffects()
         defer { self.perform(effects) }
         try self.end.withLock { end throws(PeerLinkError) in
-            try end.receive(frame, now: now, budget: self.budget, into: &effects)
+            try end.receive(
+                frame, placedBytes: placedBytes, now: now, budget: self.budget, into: &effects)
         }
     }
 

@@ -6,6 +6,8 @@ import Telemetry
 /// Delivers a node's calls and messages to itself, with the same limits, deadlines and errors as a
 /// connection.
 final class LocalLane: Sendable {
+    private typealias CallContinuation = UnsafeContinuation<CallResult, Never>
+
     private struct Call {
         let caller: CallContinuation
         let deadline: Instant

@@ -11,6 +11,7 @@ struct PeerAdmission {
     struct Connection {
         let link: UInt64
         let lane: Lane
+        let index: UInt8
         let host: String
         let process: Hello.Process
         let opened: Instant
@@ -24,7 +25,7 @@ struct PeerAdmission {
         /// A copy of a running machine has the same ID, but no process opens a lane twice.
         func isRival(of other: Self) -> Bool {
             self.process.id != other.process.id
-                || (self.lane == other.lane && self.host != other.host)
+                || (self.lane == other.lane && self.index == other.index && self.host != other.host)
         }
 
         /// Peers must agree despite network delays, so the IDs decide between similar ages.

@@ -14,14 +14,14 @@ import Wire
     public var address: SocketAddress?
 }
 
-/// A node's connections to its peers. It makes calls over two lanes per peer, serves the peers'
+/// A node's connections to its peers. It makes calls over `PeerLanes`, serves the peers'
 /// calls, and passes calls to itself directly to its responder.
 ///
 /// It can be called from any loop. The connections run on `loop`, so callers there avoid a thread
 /// switch. Bulk lanes, in both directions, run on the other loops.
 public final class PeerConnections: Peers {
     private struct State {
-        var peers: [NodeID: Peer] = [:]
+        var peers: [NodeID: PeerLanes] = [:]
         var links: [UInt64: IncomingPeerLink] = [:]
         /// The addresses that `setAddresses` was last given.
         var addresses: [NodeID: SocketAddress] = [:]
@@ -31,6 +31,7 @@ public final class PeerConnections: Peers {
         /// The nodes that are neither served nor called.
         var revoked: Set<NodeID> = []
         var listeners: [any Listener] = []
+        var usesBulkFormats: @Sendable () -> Bool = { false }
         var isDraining = false
         var isClosed = false
         var rejections: (second: UInt64, count: Int) = (0, 0)
@@ -43,21 +44,8 @@ public final class PeerConnections: Peers {
                     ?? self.addresses[node]
             else { return }
             let origin = self.routes[node] == nil ? self.admissions[node]?.open.last?.host : nil
-            for lane in Lane.allCases { peer.lane(lane).move(to: address, origin: origin) }
+            for lane in peer.all { lane.move(to: address, origin: origin) }
         }
-    }
-
-    private struct Peer {
-        let control: PeerLane
-        let bulk: PeerLane
-        func lane(_ lane: Lane) -> PeerLane {
-            switch lane {
-            case .control: self.control
-            case .bulk: self.bulk
-            }
-        }
-
-        func close() { for lane in Lane.allCases { self.lane(lane).close() } }
     }
 
     private let context: PeerContext
@@ -125,7 +113,23 @@ public final class PeerConnections: Peers {
         }
         guard let peer else { return .failure(.unreachable(node)) }
         let isBulk = lane == .bulk || request.bodyBytes >= PeerLimits.bulkSizeBytes
-        return await (isBulk ? peer.bulk : peer.control).call(request, deadline: deadline)
+        guard isBulk, self.usesBulkFormats else {
+            return await peer.lane(isBulk ? .bulk : .control)
+                .call(request, format: .small, deadline: deadline)
+        }
+        let format: PartFormat = request.verifiesResponse ? .unauthenticated : .large
+        return await peer.idlestBulk.call(request, format: format, deadline: deadline)
+    }
+
+    /// Lets this node's calls use large parts, unauthenticated responses and several bulk lanes
+    /// while `isAllowed` returns true. Release 0.1.0 can't serve such calls.
+    public func useBulkFormats(if isAllowed: @escaping @Sendable () -> Bool) {
+        self.state.withLock { $0.usesBulkFormats = isAllowed }
+    }
+
+    private var usesBulkFormats: Bool {
+        let isAllowed = self.state.withLock { $0.usesBulkFormats }
+        return isAllowed()
     }
 
     public func send(_ node: NodeID, kind: UInt16, _ message: [UInt8], lane: Lane) {
@@ -153,7 +157,7 @@ public final class PeerConnections: Peers {
     /// Pings reveal a broken link within `PeerLimits.idleTimeout`, even if it is idle.
     public var reachability: [(node: NodeID, isReachable: Bool)] {
         let used = self.state.withLock { $0.peers }.compactMap { node, peer in
-            (peer.control.isConnected ?? peer.bulk.isConnected).map {
+            (peer.control.isConnected ?? peer.lane(.bulk).isConnected).map {
                 (node: node, isReachable: $0)
             }
         }
@@ -182,10 +186,10 @@ public final class PeerConnections: Peers {
     public func setAddresses(
         _ addresses: [NodeID: SocketAddress], routes: [NodeID: SocketAddress] = [:]
     ) {
-        let closed = self.state.withLock { state -> [Peer] in
+        let closed = self.state.withLock { state -> [PeerLanes] in
             guard !state.isClosed else { return [] }
             (state.addresses, state.routes) = (addresses, routes)
-            var closed: [Peer] = []
+            var closed: [PeerLanes] = []
             for node in state.peers.keys.sorted() where addresses[node] == nil {
                 if let peer = state.peers.removeValue(forKey: node) { closed.append(peer) }
             }
@@ -195,8 +199,8 @@ public final class PeerConnections: Peers {
                 state.redirect(node)
             }
             let isLarge = state.peers.count >= PeerLimits.maxMeshNodes
-            for lane in state.peers.values.flatMap({ [$0.control, $0.bulk] }) {
-                lane.closesWhenUnused.store(isLarge, ordering: .relaxed)
+            for lane in state.peers.values.flatMap(\.all) {
+                lane.closesWhenUnused.store(isLarge || lane.index > 0, ordering: .relaxed)
             }
             return closed
         }
@@ -205,7 +209,7 @@ public final class PeerConnections: Peers {
 
     /// Permanently disconnects and rejects these nodes, in addition to those revoked earlier.
     public func revoke(_ nodes: [NodeID]) {
-        let (peers, links) = self.state.withLock { state -> ([Peer], [IncomingPeerLink]) in
+        let (peers, links) = self.state.withLock { state -> ([PeerLanes], [IncomingPeerLink]) in
             let new = nodes.filter { state.revoked.insert($0).inserted }
             let peers = new.compactMap { state.peers.removeValue(forKey: $0) }
             let links = state.links.sorted { $0.key < $1.key }.map(\.value)
@@ -215,12 +219,12 @@ public final class PeerConnections: Peers {
         for link in links { link.close() }
     }
 
-    private func peer(_ node: NodeID, at address: SocketAddress) -> Peer {
-        func lane(_ lane: Lane) -> PeerLane {
+    private func peer(_ node: NodeID, at address: SocketAddress) -> PeerLanes {
+        func lane(_ lane: Lane, index: UInt8) -> PeerLane {
             PeerLane(
-                node: node, lane: lane, address: address,
-                context: self.context.context(for: lane, to: node), budget: self.responseBudget,
-                events: self.events
+                node: node, lane: lane, index: index, address: address,
+                context: self.context.context(for: lane, index: index, to: node, isIncoming: false),
+                budget: self.responseBudget, events: self.events
             ) { [weak self] process in
                 guard let self else { return false }
                 let now = self.context.environment.now
@@ -228,7 +232,10 @@ public final class PeerConnections: Peers {
                     ?? true
             }
         }
-        return Peer(control: lane(.control), bulk: lane(.bulk))
+        let count = min(self.context.environment.loopRoles.bulk.count, PeerLimits.maxBulkLanes)
+        return PeerLanes(
+            control: lane(.control, index: 0),
+            bulk: (0..<count).map { lane(.bulk, index: UInt8($0)) })
     }
 
     // MARK: Server
@@ -291,7 +298,9 @@ public final class PeerConnections: Peers {
             let hello: Hello
             do throws(PeerLinkError) {
                 hello = try await self.readHello(from: channel, &decoder, by: deadline)
-                let loop = self.context.context(for: hello.lane, to: hello.sender).loop
+                let loop = self.context.context(
+                    for: hello.lane, index: hello.index, to: hello.sender, isIncoming: true
+                ).loop
                 do throws(StreamError) { try await channel.move(to: loop) } catch {
                     throw .stream(error)
                 }
@@ -322,7 +331,7 @@ public final class PeerConnections: Peers {
         } catch { return self.rejected(channel.remoteAddress, error) }
         // The peer is evidently up, so redial it now.
         if let peer = self.state.withLock({ $0.peers[hello.sender] }) {
-            for lane in Lane.allCases.map(peer.lane) {
+            for lane in peer.all {
                 if let process = hello.process { lane.follow(process: process.id) }
                 lane.skipBackoff()
             }
@@ -375,8 +384,8 @@ public final class PeerConnections: Peers {
             if let process = hello.process {
                 verdict = state.admissions[hello.sender, default: PeerAdmission()].admit(
                     .init(
-                        link: number, lane: hello.lane, host: host, process: process, opened: now
-                    ),
+                        link: number, lane: hello.lane, index: hello.index, host: host,
+                        process: process, opened: now),
                     progress: progress, idleTimeout: self.context.limits.idleTimeout)
                 state.redirect(hello.sender)
             }
@@ -425,7 +434,7 @@ public final class PeerConnections: Peers {
             (Array($0.peers.values), Array($0.links.values))
         }
         return self.local.callsInFlight == 0
-            && peers.allSatisfy { $0.control.callsInFlight + $0.bulk.callsInFlight == 0 }
+            && peers.flatMap(\.all).allSatisfy { $0.callsInFlight == 0 }
             && links.allSatisfy(\.isIdle)
     }
 

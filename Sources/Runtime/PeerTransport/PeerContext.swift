@@ -29,12 +29,13 @@ struct PeerContext: Sendable {
     }
 
     /// Returns the context for a connection. Bulk lanes have loops of their own, so that
-    /// chunks don't delay Raft messages.
-    func context(for lane: Lane, to node: NodeID) -> PeerContext {
+    /// chunks don't delay Raft messages. Those of one peer are spread over them.
+    func context(for lane: Lane, index: UInt8, to node: NodeID, isIncoming: Bool) -> PeerContext {
         let others = self.environment.loopRoles.bulk.filter { $0 !== self.loop }
         guard lane == .bulk, !others.isEmpty else { return self }
         var context = self
-        context.loop = others[Int(node.rawValue) % others.count]
+        let place = Int(node.rawValue) + Int(index) + (isIncoming ? others.count / 2 : 0)
+        context.loop = others[place % others.count]
         return context
     }
 }

@@ -13,6 +13,8 @@ import Wire
 final class PeerLane: Sendable {
     let node: NodeID
     let lane: Lane
+    /// The number of this lane among the bulk lanes to its peer.
+    let index: UInt8
     private let context: PeerContext
     private let budget: FairBudget
     private let timer: DeadlineTimer
@@ -37,13 +39,14 @@ final class PeerLane: Sendable {
     }
 
     init(
-        node: NodeID, lane: Lane, address: SocketAddress, context: PeerContext, budget: FairBudget,
-        events: @escaping @Sendable (PeerEvent) -> Void,
+        node: NodeID, lane: Lane, index: UInt8, address: SocketAddress, context: PeerContext,
+        budget: FairBudget, events: @escaping @Sendable (PeerEvent) -> Void,
         mayCall: @escaping @Sendable (_ process: UInt64) -> Bool
     ) {
         self.mayCall = mayCall
         self.node = node
         self.lane = lane
+        self.index = index
         self.context = context
         self.budget = budget
         self.timer = DeadlineTimer(loop: context.loop)
@@ -59,14 +62,15 @@ final class PeerLane: Sendable {
         self.dialing.withLock { $0.channel != nil ? true : $0.hasFailed ? false : nil }
     }
 
-    func call(_ request: PeerRequest, deadline: Instant) async -> CallResult {
+    func call(_ request: PeerRequest, format: PartFormat, deadline: Instant) async -> CallResult {
         let id = self.lastCall.wrappingAdd(1, ordering: .relaxed).newValue
-        return await withTaskCancellationHandler {
-            await withUnsafeContinuation { (caller: CallContinuation) in
+        await withTaskCancellationHandler {
+            await withUnsafeContinuation { (caller: UnsafeContinuation<Void, Never>) in
                 let now = self.context.loop.now
                 self.change {
                     $0.begin(
-                        id, request, deadline: deadline, now: now, caller: caller, into: &$1)
+                        id, request, format: format, deadline: deadline, now: now, caller: caller,
+                        into: &$1)
                 }
                 // A cancellation before `begin` found no call to cancel.
                 if Task.isCancelled { self.cancel(id) }
@@ -74,6 +78,7 @@ final class PeerLane: Sendable {
         } onCancel: {
             self.cancel(id)
         }
+        return self.end.withLock { $0.takeResult(of: id) }
     }
 
     private func cancel(_ id: UInt64) {
@@ -140,7 +145,7 @@ final class PeerLane: Sendable {
             }
         }
         for ticket in effects.releases { self.budget.release(ticket) }
-        for (caller, result) in effects.finished { caller.resume(returning: result) }
+        for caller in effects.finished { caller.resume() }
     }
 
     private func deadlinePassed() {
@@ -259,7 +264,8 @@ final class PeerLane: Sendable {
                 context.metrics.refusedIdentities.add()
                 throw .wrongPeer(claimed: self.node)
             }
-            let hello = context.hello(to: self.node, on: self.lane)
+            var hello = context.hello(to: self.node, on: self.lane)
+            hello.index = self.index
             try await hello.write(to: channel, deadline: deadline)
             let reply = try await Hello.read(from: channel, &decoder, deadline: deadline)
             guard reply.sender == self.node, reply.addressee == context.node,
@@ -302,12 +308,21 @@ extension PeerLane: PeerLinkEndpoint {
         self.change { $0.park(writer: writer, into: &$1) }
     }
 
-    func receive(_ frame: Frame) throws(PeerLinkError) {
+    func destination(of part: LargePart, in frame: Frame) throws(PeerLinkError) -> PartDestination {
+        // The parts of an abandoned call are read and dropped.
+        let format = self.end.withLock { $0.calls[frame.call]?.responseFormat }
+        guard part.isAuthenticated || format == nil || format == .unauthenticated else {
+            throw .unexpected(frame.kind)
+        }
+        return .payload
+    }
+
+    func receive(_ frame: inout Frame, placedBytes: Int) throws(PeerLinkError) {
         let now = self.context.loop.now
         var effects = ClientEffects()
         defer { self.perform(effects) }
         try self.end.withLock { end throws(PeerLinkError) in
-            try end.receive(frame, now: now, budget: self.budget, into: &effects)
+            try end.receive(&frame, now: now, budget: self.budget, into: &effects)
         }
     }
 

@@ -15,10 +15,14 @@ public struct PeerLimits: Sendable {
     /// The maximum part of a body or message per frame, which bounds the delay for other calls.
     /// It fits two frames of a chunk with their tags, so that a reader needn't join them.
     public static let partSizeBytes = (128 << 10) + 32
+    /// The maximum part of a sealed body on a bulk lane: one block, which is 16 frames of a chunk.
+    public static let largePartBytes = 8 * Self.partSizeBytes
+    /// The maximum number of bulk connections to a peer.
+    static let maxBulkLanes = 4
     /// Bodies up to this size may be sent eagerly. Larger ones wait for the receiver's credit.
     public static let eagerBodyBytes = 256 << 10
     /// The largest eager sealed response: one block, for which its reader has reserved memory.
-    static let eagerSealedBytes = 8 * Self.partSizeBytes
+    static let eagerSealedBytes = Self.largePartBytes
 
     /// The maximum total size of eager bodies without a response, per connection.
     public var eagerWindowBytes = 4 << 20

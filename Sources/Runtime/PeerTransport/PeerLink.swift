@@ -12,6 +12,26 @@ enum WriterStep {
     case stop
 }
 
+/// The memory into which a `LargePart` is read.
+enum PartDestination {
+    /// A new array, which becomes its frame's payload.
+    case payload
+    case body(AlignedBody, Range<Int>)
+
+    func withBytes<Value>(
+        payload: inout [UInt8], _ use: (UnsafeMutableRawBufferPointer) -> Value
+    ) -> Value {
+        switch self {
+        case .payload: return payload.withUnsafeMutableBytes { use($0) }
+        case .body(let body, let range):
+            // Another loop may close the link meanwhile, which releases the call's reference.
+            return withExtendedLifetime(body) {
+                use(UnsafeMutableRawBufferPointer(rebasing: body.bytes[range]))
+            }
+        }
+    }
+}
+
 /// The client or server side of a connection, as `PeerLink` sees it.
 protocol PeerLinkEndpoint: AnyObject, Sendable {
     /// Returns the writer's next action.
@@ -19,7 +39,12 @@ protocol PeerLinkEndpoint: AnyObject, Sendable {
     /// - Parameter needsChecksums: Whether parts of bodies and messages carry a checksum.
     func writerStep(spare: inout [UInt8], needsChecksums: Bool) -> WriterStep
     func park(writer: UnsafeContinuation<Void, Never>)
-    func receive(_ frame: Frame) throws(PeerLinkError)
+    /// Returns where to read the part that `frame` announces, or throws if it is not allowed.
+    func destination(of part: LargePart, in frame: Frame) throws(PeerLinkError) -> PartDestination
+    /// Handles a frame, and may take its payload.
+    ///
+    /// - Parameter placedBytes: The size of a part that was read into its body instead.
+    func receive(_ frame: inout Frame, placedBytes: Int) throws(PeerLinkError)
     func ping()
     /// The number of batches taken by the writer, which shows whether it has been idle.
     var batchesTaken: UInt64 { get }
@@ -77,21 +102,68 @@ struct PeerLink {
         var decoder = first
         decoder.allowsUncheckedPayloads = self.channel.sealedRecords != nil
         var turn = 0
-        try self.deliver(from: &decoder)
         while true {
-            let count = try await Self.readMore(
-                from: self.channel, into: &decoder, by: self.limits.idleTimeout)
-            try self.deliver(from: &decoder)
-            turn += count
+            turn += try await self.deliver(from: &decoder)
             if turn >= Self.turnBytes {
                 turn = 0
                 await self.yield()
             }
+            turn += try await Self.readMore(
+                from: self.channel, into: &decoder, by: self.limits.idleTimeout)
         }
     }
 
-    private func deliver(from decoder: inout FrameDecoder) throws(PeerLinkError) {
-        while let frame = try Self.next(of: &decoder) { try self.end.receive(frame) }
+    /// Delivers the complete frames, and returns the number of bytes read for their large parts.
+    private func deliver(from decoder: inout FrameDecoder) async throws(PeerLinkError) -> Int {
+        var count = 0
+        while var frame = try Self.next(of: &decoder) {
+            var placedBytes = 0
+            if let part = try Self.part(announcedBy: frame) {
+                placedBytes = try await self.read(part, of: &frame)
+                count += part.sizeBytes
+            }
+            try self.end.receive(&frame, placedBytes: placedBytes)
+        }
+        return count
+    }
+
+    private static func part(announcedBy frame: Frame) throws(PeerLinkError) -> LargePart? {
+        do throws(FormatError) { return try LargePart.announced(by: frame) } catch {
+            throw .format(error)
+        }
+    }
+
+    /// Reads a part from the socket into its final memory. Returns its size if that is a body.
+    private func read(_ part: LargePart, of frame: inout Frame) async throws(PeerLinkError) -> Int {
+        guard let transport = self.channel.sealedRecords else { throw .unexpected(frame.kind) }
+        let destination = try self.end.destination(of: part, in: frame)
+        frame.payload = []
+        if case .payload = destination {
+            // Left uninitialized, because the frame is not delivered until it is complete.
+            frame.payload = [UInt8](unsafeUninitializedCapacity: part.sizeBytes) { _, count in
+                count = part.sizeBytes
+            }
+        }
+        var filled = 0
+        do throws(StreamError) {
+            while filled < part.sizeBytes {
+                let result = destination.withBytes(payload: &frame.payload) {
+                    bytes -> Result<Int?, StreamError> in
+                    do throws(StreamError) {
+                        return .success(
+                            try transport.readSealedNow(
+                                into: bytes, from: filled, isAuthenticated: part.isAuthenticated))
+                    } catch { return .failure(error) }
+                }
+                if let count = try result.get() {
+                    filled += count
+                } else {
+                    let deadline = self.channel.loop.now + self.limits.idleTimeout
+                    try await self.channel.readable(by: deadline)
+                }
+            }
+        } catch { throw .stream(error) }
+        return part.sizeBytes - frame.payload.count
     }
 
     private static func next(of decoder: inout FrameDecoder) throws(PeerLinkError) -> Frame? {
@@ -120,7 +192,7 @@ struct PeerLink {
     ) throws(StreamError) -> Int? {
         if decoder.awaitsSealed, let transport = channel.sealedRecords {
             return try decoder.fillSealed { payload, filled throws(StreamError) -> Int? in
-                try transport.readSealedNow(into: payload, from: filled)
+                try transport.readSealedNow(into: payload, from: filled, isAuthenticated: true)
             }
         }
         return try decoder.fill { destination throws(StreamError) -> Int? in
@@ -169,7 +241,10 @@ struct PeerLink {
             // `frames` ends with the header of the sealed part.
             let ahead = min(batch.frames.count, SealedRecord.plainLimitBytes)
             try await self.write(batch, from: &written, to: batch.frames.count - ahead)
-            while try !Self.writeSealedNow(batch, from: written, through: transport) {
+            while try !transport.writeNow(
+                batch.frames[written...], thenSealed: batch.part,
+                isAuthenticated: batch.isPartAuthenticated)
+            {
                 try await self.writable()
             }
         } else {
@@ -189,20 +264,6 @@ struct PeerLink {
             written += count
             if count == 0 { try await self.writable() }
         }
-    }
-
-    private static func writeSealedNow(
-        _ batch: OutgoingBatch, from start: Int, through transport: any SealedRecordTransport
-    ) throws(StreamError) -> Bool {
-        let result: Result<Bool, StreamError> = batch.frames.withUnsafeBytes { frames in
-            batch.part.withUnsafeBytes { part in
-                let ahead = UnsafeRawBufferPointer(rebasing: frames[start...])
-                do throws(StreamError) {
-                    return .success(try transport.writeNow(ahead, thenSealed: part))
-                } catch { return .failure(error) }
-            }
-        }
-        return try result.get()
     }
 
     private func writeNow(

@@ -17,6 +17,12 @@ import Primitives
     /// Whether the body is already encrypted, so that the transport only authenticates it. The
     /// receiver does not see this flag.
     public var isSealed: Bool = false
+    /// Whether the caller authenticates the response's body, so that the transport need not if it
+    /// is sealed. A body of one piece of up to `PeerLimits.largePartBytes` then arrives from
+    /// another node as one uniquely referenced array. The receiver does not see this flag.
+    public var verifiesResponse: Bool = false
+    /// The received body, in place of `body`, if `PeerResponder.headroom` has asked for that.
+    public var alignedBody: AlignedBody? = nil
 }
 
 /// The response to a `PeerRequest`.
@@ -49,6 +55,10 @@ public protocol PeerResponder: Sendable {
     /// caller cancels or times out.
     func respond(to request: PeerRequest, from caller: Caller) async -> PeerReply
 
+    /// Returns the bytes to leave free before a large request body, which then arrives as
+    /// `alignedBody`, or `nil` to receive it in pieces. It is called under a lock, on any loop.
+    func headroom(forKind kind: UInt16, head: [UInt8]) -> Int?
+
     /// Receives a one-way message, in order per connection. It must return quickly, because it
     /// blocks reading from that connection.
     func receive(_ message: [UInt8], kind: UInt16, from caller: Caller)
@@ -61,6 +71,8 @@ public protocol PeerResponder: Sendable {
 }
 
 extension PeerResponder {
+    public func headroom(forKind kind: UInt16, head: [UInt8]) -> Int? { nil }
+
     public func adopt(_ channel: any SecureChannel, of node: NodeID) async { channel.close() }
 
     public func enroll(_ applicant: Applicant, over channel: any SecureChannel) async {
@@ -68,7 +80,7 @@ extension PeerResponder {
     }
 }
 
-/// One of the two connections from a node to a peer, which keep small calls from queuing behind
+/// The kinds of connections from a node to a peer, which keep small calls from queuing behind
 /// large ones. The raw values are on the wire and must never change.
 public enum Lane: UInt8, Sendable, CaseIterable, CustomStringConvertible {
     /// Small calls, Raft messages and heartbeats.

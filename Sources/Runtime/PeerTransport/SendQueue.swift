@@ -8,6 +8,7 @@ struct OutgoingStream {
     let call: UInt64
     /// Whether the bytes are already encrypted and can bypass TLS encryption.
     let isSealed: Bool
+    let format: PartFormat
     private let pieces: [[UInt8]]
     private var piece = 0
     private var offset = 0
@@ -18,8 +19,9 @@ struct OutgoingStream {
 
     init(
         kind: FrameKind, tag: UInt16 = 0, call: UInt64, pieces: [[UInt8]], sizeBytes: Int,
-        isSealed: Bool = false
+        isSealed: Bool = false, format: PartFormat = .small
     ) {
+        self.format = format
         self.isSealed = isSealed
         self.kind = kind
         self.tag = tag
@@ -29,12 +31,12 @@ struct OutgoingStream {
     }
 
     /// Returns the next frame's payload. Large pieces are sliced without copying.
-    mutating func nextPart() -> ArraySlice<UInt8> {
+    mutating func nextPart(upTo limit: Int) -> ArraySlice<UInt8> {
         guard self.remainingBytes > 0 else { return [] }
         self.skipEmptyPieces()
         let left = self.pieces[self.piece].count - self.offset
         if left >= Self.gatherBytes || left == self.remainingBytes {
-            return self.take(upTo: PeerLimits.partSizeBytes)
+            return self.take(upTo: limit)
         }
         var gathered: [UInt8] = []
         while gathered.count < Self.gatherBytes, self.remainingBytes > 0 {
@@ -67,6 +69,7 @@ struct OutgoingBatch {
     var part: ArraySlice<UInt8> = []
     /// Whether the part is sent in a sealed record.
     var isPartSealed = false
+    var isPartAuthenticated = true
     /// The call whose body this batch completes.
     var finishedBody: UInt64?
     var countBytes: Int { self.frames.count + self.part.count }
@@ -167,16 +170,23 @@ struct SendQueue {
         guard
             var stream = isMessage ? self.messages.popFirst() : self.bodies.popFirst()
         else { return }
-        batch.part = stream.nextPart()
-        batch.isPartSealed =
-            !withChecksum && stream.isSealed && batch.part.count >= Self.minSealedBytes
+        let maySeal = !withChecksum && stream.isSealed
+        let isLarge = maySeal && stream.format != .small
+        batch.part = stream.nextPart(
+            upTo: isLarge ? PeerLimits.largePartBytes : PeerLimits.partSizeBytes)
+        batch.isPartSealed = maySeal && batch.part.count >= Self.minSealedBytes
         let isLast = stream.remainingBytes == 0
-        FrameHeader(
-            kind: stream.kind, isLast: isLast, tag: stream.tag, call: stream.call,
-            lengthBytes: batch.part.count,
-            payloadChecksum: withChecksum ? CRC32C.of(batch.part) : nil,
-            isSealed: batch.isPartSealed
-        ).append(to: &batch.frames)
+        if isLarge, batch.isPartSealed {
+            batch.isPartAuthenticated = stream.format != .unauthenticated
+            LargePart.announce(sizeBytes: batch.part.count, of: stream, to: &batch.frames)
+        } else {
+            FrameHeader(
+                kind: stream.kind, isLast: isLast, tag: stream.tag, call: stream.call,
+                lengthBytes: batch.part.count,
+                payloadChecksum: withChecksum ? CRC32C.of(batch.part) : nil,
+                isSealed: batch.isPartSealed
+            ).append(to: &batch.frames)
+        }
         if isMessage {
             self.messageBytes -= batch.part.count
             if !isLast { self.messages.prepend(stream) }

@@ -30,6 +30,7 @@ import Testing
     private struct Saying: Equatable {
         var plain: [UInt8]
         var payload: [UInt8]
+        var isAuthenticated = true
 
         init(_ plain: [UInt8], _ payload: [UInt8]) {
             self.plain = plain
@@ -46,20 +47,12 @@ import Testing
         _ saying: Saying, over channel: any SecureChannel, by deadline: Instant
     ) async throws(StreamError) {
         guard let passage = channel.sealedRecords else { throw .closed }
-        while try !Self.sendNow(saying, passage) { try await channel.writable(by: deadline) }
-    }
-
-    private static func sendNow(
-        _ saying: Saying, _ passage: any SealedRecordTransport
-    ) throws(StreamError) -> Bool {
-        let result: Result<Bool, StreamError> = saying.plain.withUnsafeBytes { plain in
-            saying.payload.withUnsafeBytes { payload in
-                do throws(StreamError) {
-                    return .success(try passage.writeNow(plain, thenSealed: payload))
-                } catch { return .failure(error) }
-            }
+        while try !passage.writeNow(
+            saying.plain[...], thenSealed: saying.payload[...],
+            isAuthenticated: saying.isAuthenticated)
+        {
+            try await channel.writable(by: deadline)
         }
-        return try result.get()
     }
 
     /// Reads messages with the lengths of `expected`.
@@ -74,7 +67,7 @@ import Testing
         var payload = [UInt8](repeating: 0, count: expected.payload.count)
         var filled = 0
         while filled < payload.count {
-            if let count = try Self.readNow(passage, into: &payload, from: filled) {
+            if let count = try Self.readNow(passage, like: expected, into: &payload, from: filled) {
                 filled += count
             } else {
                 try await channel.readable(by: deadline)
@@ -84,11 +77,14 @@ import Testing
     }
 
     private static func readNow(
-        _ passage: any SealedRecordTransport, into payload: inout [UInt8], from filled: Int
+        _ passage: any SealedRecordTransport, like expected: Saying, into payload: inout [UInt8],
+        from filled: Int
     ) throws(StreamError) -> Int? {
         let result: Result<Int?, StreamError> = payload.withUnsafeMutableBytes { destination in
             do throws(StreamError) {
-                return .success(try passage.readSealedNow(into: destination, from: filled))
+                return .success(
+                    try passage.readSealedNow(
+                        into: destination, from: filled, isAuthenticated: expected.isAuthenticated))
             } catch { return .failure(error) }
         }
         return try result.get()
@@ -97,7 +93,7 @@ import Testing
     /// Sends everything from the client, and returns what the server read until it finished or
     /// failed.
     private static func carry(
-        _ sayings: [Saying], over handshake: Handshake,
+        _ sayings: [Saying], expecting expected: [Saying]? = nil, over handshake: Handshake,
         meanwhile change: @escaping @Sendable (MemoryPipe) -> Void = { _ in }
     ) throws -> (read: [Saying], error: StreamError?) {
         let (client, server) = (try handshake.client.get(), try handshake.server.get())
@@ -120,7 +116,7 @@ import Testing
                 change(pipe.value)
             }
             do throws(StreamError) {
-                for saying in sayings {
+                for saying in expected ?? sayings {
                     read.value.append(
                         try await Self.receive(like: saying, from: server, by: deadline))
                 }
@@ -166,6 +162,41 @@ import Testing
             ) { $0.bytes[place] ^= 1 << UInt8(place % 8) }
             #expect(read.isEmpty && error != nil, "byte \(place)")
         }
+    }
+
+    @Test func `a payload goes unverified only if both sides say so`() throws {
+        let strict = Saying(0, 20_000, seed: 12)
+        var lax = strict
+        lax.isAuthenticated = false
+        for (sent, expected) in [(lax, strict), (strict, lax)] {
+            let (_, error) = try Self.carry(
+                [sent], expecting: [expected], over: self.handshake(capacity: 4_000_000))
+            #expect(error == .insecure("sealed record failed authentication"))
+        }
+        let (read, _) = try Self.carry([lax, strict], over: self.handshake(capacity: 4_000_000)) {
+            $0.bytes[21] ^= 1
+        }
+        lax.payload[0] ^= 1
+        #expect(read.map(\.payload) == [lax.payload, strict.payload])
+    }
+
+    @Test func `a block takes one write, and TLS reads at most 1 KiB of it`() throws {
+        let handshake = self.handshake(capacity: 4_000_000)
+        let (client, server) = (try handshake.client.get(), try handshake.server.get())
+        let (loop, stream) = (handshake.loop, handshake.streams.client)
+        let first = Saying([1], [2])
+        let block = Saying([3], [UInt8](repeating: 4, count: SealedRecord.payloadLimitBytes))
+        let writesBefore = stream.writes.count
+        try loop.run {
+            let deadline = loop.now + .seconds(1)
+            try await Self.send(first, over: client, by: deadline)
+            _ = try await Self.receive(like: first, from: server, by: deadline)
+            try await Self.send(block, over: client, by: deadline)
+            _ = try await server.readAll(limit: 1, by: deadline)
+        }
+        #expect(stream.writes.count - writesBefore == 2)
+        let readAhead = block.payload.count - stream.outgoing.bytes.count
+        #expect(readAhead <= 1_024)
     }
 
     @Test func `records cannot be reordered, dropped or replayed`() throws {

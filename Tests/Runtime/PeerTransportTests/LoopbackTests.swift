@@ -78,12 +78,13 @@ import Testing
         }
     }
 
-    @Test(.timeLimit(.minutes(5)), arguments: Security.allCases)
-    func `calls of all sizes cross real sockets`(security: Security) async throws {
+    @Test(.timeLimit(.minutes(5)), arguments: Security.allCases, [false, true])
+    func `calls of all sizes cross real sockets`(security: Security, isNew: Bool) async throws {
         let pair = try Pair(security)
         defer { pair.stop() }
         let loop = pair.environments[0].loops[0]
         let asker = pair.switchboards[0]
+        asker.useBulkFormats { isNew }
         let good = Mutex(0)
         await loop.spawn {
             await withTaskGroup(of: Bool.self) { group in
@@ -93,7 +94,8 @@ import Testing
                         let isSealed = number % 40 < 20
                         let request = PeerRequest(
                             kind: 1, head: [isSealed ? 0 : 1] + patterned(number * 3, number),
-                            body: [patterned(size, number)], isSealed: isSealed)
+                            body: [patterned(size, number)], isSealed: isSealed,
+                            verifiesResponse: number % 3 == 0)
                         let result = await asker.result(2, request, within: .seconds(300), on: loop)
                         guard case .success(let response) = result else { return false }
                         return response.head == request.head

@@ -15,12 +15,12 @@ final class PeerWorld {
     let cluster: ClusterID
     var limits = PeerLimits()
 
-    init(seed: UInt64 = 1, nodes count: Int = 2) throws {
+    init(seed: UInt64 = 1, nodes count: Int = 2, loops: Int = 2) throws {
         let simulator = Simulator(seed: seed)
         self.simulator = simulator
         self.cluster = try #require(ClusterID(bytes: [UInt8](repeating: 7, count: 16)))
         self.machines = (1...count).map {
-            simulator.makeNode("n\($0)", host: "10.0.0.\($0)")
+            simulator.makeNode("n\($0)", host: "10.0.0.\($0)", loops: loops)
         }
     }
 
@@ -37,17 +37,18 @@ final class PeerWorld {
     @discardableResult
     func start(
         _ number: UInt32, _ responder: any PeerResponder = ClosureResponder.echo,
-        identity: PeerIdentity? = nil,
+        identity: PeerIdentity? = nil, security: (any ChannelSecurity)? = nil,
         requiresNode: Bool = true, journal: Journal = Journal(), log: Logger = .silent
     ) -> PeerConnections {
         let node = NodeID(number)
         let environment = self.machine(node).environment
         let loop = environment.loops[0]
-        let security = PlaintextChannelSecurity(
+        let plaintext: any ChannelSecurity = PlaintextChannelSecurity(
             identity: identity ?? .node(node, cluster: self.cluster), requiresNode: requiresNode)
         let connections = PeerConnections(
             environment: environment, loop: loop,
-            identity: PeerCredentials(node: node, cluster: self.cluster, security: security),
+            identity: PeerCredentials(
+                node: node, cluster: self.cluster, security: security ?? plaintext),
             responder: responder, limits: self.limits, metrics: PeerMetrics(journal.metrics),
             log: log
         ) { event in
@@ -107,12 +108,15 @@ final class Journal: Sendable {
 
 /// A responder implemented by closures.
 struct ClosureResponder: PeerResponder {
+    var headroomBytes: Int?
     var onMessage: @Sendable ([UInt8], UInt16, NodeID) -> Void = { _, _, _ in }
     var onRequest: @Sendable (PeerRequest, NodeID) async -> PeerReply
 
     func respond(to request: PeerRequest, from caller: Caller) async -> PeerReply {
         await self.onRequest(request, caller.node)
     }
+
+    func headroom(forKind kind: UInt16, head: [UInt8]) -> Int? { self.headroomBytes }
 
     func receive(_ message: [UInt8], kind: UInt16, from caller: Caller) {
         self.onMessage(message, kind, caller.node)
