@@ -101,6 +101,9 @@ extension BlockingLane {
     /// and one for the next. Computation gets a thread per event loop, and at least two.
     static let diskThreads = 4
     static let logThreads = 2
+    /// The further threads of a chunk disk on a large machine. An SSD could use more, but on a hard
+    /// disk each call would then take so long that it looked like a stall.
+    static let maxExtraDiskThreads = 8
     /// One thread may be busy with a long flush while the others apply and read.
     static let metadataThreads = 3
     /// One more than tenants may occupy.

@@ -53,9 +53,10 @@ public final class RealEnvironment: Environment {
     private func pool(of lane: BlockingLane) -> BlockingPool {
         self.pools.withLock { pools in
             if let pool = pools[lane] { return pool }
-            // The lanes that compute grow with the loops, and so with the machine.
+            // The lanes that compute or checksum grow with the loops, and so with the machine.
             let extra = max(0, self.loopRoles.clients.count - BlockingLane.computeThreads)
-            let count = lane.threadCount + (lane == .handshake || lane == .compute ? extra : 0)
+            var count = lane.threadCount + (lane == .handshake || lane == .compute ? extra : 0)
+            if case .chunkDisk = lane { count += min(extra, BlockingLane.maxExtraDiskThreads) }
             let pool = BlockingPool(name: lane.name, threadCount: count)
             pools[lane] = pool
             return pool
