@@ -206,7 +206,7 @@ private struct HolePunching: Sendable {
             if case .notFound = error { self.dead += all }
             return
         }
-        do throws(FileError) { try file.sync() } catch {
+        do throws(FileError) { try files.sync(file) } catch {
             self.failure = error
             return
         }

@@ -13,7 +13,7 @@ import Telemetry
 
 /// Stores one disk's encrypted chunks in append-only segment files.
 ///
-/// A single writer appends records. Chunks that arrive during a sync share the next one (group
+/// A single writer orders records. Chunks that arrive during a sync share the next one (group
 /// commit), and a put is acknowledged only after its sync. A failed sync stops all writes, because
 /// the disk's contents are then unknown.
 package actor ChunkStore {
@@ -95,7 +95,8 @@ package actor ChunkStore {
         _ clock: @escaping @Sendable () -> Timestamp
     ) {
         self.clock = clock
-        self.counters = Counters(registry)
+        let counters = Counters(registry)
+        self.counters = counters
         self.lane = lane
         self.failed = failed
         self.findings = opened.findings
@@ -106,7 +107,8 @@ package actor ChunkStore {
         self.index = opened.index
         self.lock = opened.lock
         self.writer = SegmentWriter(
-            files: opened.files, index: opened.index, settings: settings, findings: opened.findings)
+            files: opened.files, index: opened.index, settings: settings, findings: opened.findings,
+            counters: counters)
         self.maintenance = Maintenance(
             sparse: opened.findings.sparse.reduce(into: [:]) { $0[$1.segment] = $1 })
         self.counters.recordsRecovered.add(UInt64(opened.findings.records))
@@ -117,6 +119,11 @@ package actor ChunkStore {
     /// Stores an encrypted chunk, and returns `.stored` once it is durable. Idempotent, since chunk
     /// names are never reused.
     package func put(_ request: PutChunkRequest, _ body: [[UInt8]]) async -> PutChunkResponse {
+        await self.put(request, body: .pieces(body))
+    }
+
+    /// Like `put(_:_:)`, for a body in either form.
+    package func put(_ request: PutChunkRequest, body: ChunkBody) async -> PutChunkResponse {
         if let failure = self.failure { return .device(failure) }
         let bytes = request.sealedBytes
         // Always accept one chunk, however small the budget.
@@ -186,12 +193,13 @@ package actor ChunkStore {
         while !self.waiting.isEmpty {
             let group = self.waiting
             self.waiting = []
-            let (writer, failure) = (self.writer, self.failure)
             let jobs = group.map(\.job)
             do {
+                let (writer, written) = try await self.writeConcurrently(jobs)
+                let failure = self.failure
                 let result = try await self.lane.run {
                     if let failure { throw ChunkStoreError.file(failure) }
-                    return try writer.commit(jobs)
+                    return try writer.commit(jobs, written: written)
                 }
                 let hasEnded = self.writer.current?.number != result.writer.current?.number
                 self.writer = result.writer
@@ -203,7 +211,8 @@ package actor ChunkStore {
                 for (intake, answer) in zip(group, result.answers) {
                     intake.answer.resume(returning: answer)
                 }
-                if hasEnded { self.scheduleMaintenance() }
+                let hasFailedWrite = written.contains { $0.answer != .done }
+                if hasEnded || hasFailedWrite { self.scheduleMaintenance() }
             } catch {
                 let reason = ChunkStoreError(error).description
                 await self.diskFailed(error)
@@ -213,6 +222,28 @@ package actor ChunkStore {
         self.isCommitting = false
         for closer in self.closers { closer.resume() }
         self.closers = []
+    }
+
+    /// Writes a group's large records on several threads, and waits for all of them. Returns the
+    /// writer that must commit the group.
+    private func writeConcurrently(
+        _ jobs: [SegmentWriter.Job]
+    ) async throws -> (SegmentWriter, [SegmentWriter.Written]) {
+        let (before, lane, copied) = (self.writer, self.lane, self.counters.bytesCopied)
+        let puts = before.concurrentPuts(in: jobs)
+        guard !puts.isEmpty, self.failure == nil else { return (before, []) }
+        let (after, reservations) = try await lane.run {
+            () throws -> (SegmentWriter, [SegmentWriter.Reservation]) in
+            var writer = before
+            let reserved = try writer.reserve(puts)
+            return (writer, reserved)
+        }
+        self.counters.concurrentWrites.add(UInt64(reservations.count))
+        let written = await reservations.concurrentMap(limit: SegmentWriter.concurrentWrites) {
+            reservation -> SegmentWriter.Written in
+            await lane.run { () -> SegmentWriter.Written in reservation.write(copiedBytes: copied) }
+        }
+        return (after, written)
     }
 
     func diskFailed(_ error: any Error) async {

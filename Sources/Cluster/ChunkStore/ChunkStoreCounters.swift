@@ -5,6 +5,8 @@ extension ChunkStore {
     package struct Counters: Sendable {
         package let chunksStored: Counter
         package let bytesStored: Counter
+        package let bytesCopied: Counter
+        package let concurrentWrites: Counter
         package let syncs: Counter
         package let framesRead: Counter
         package let badFrames: Counter
@@ -23,6 +25,12 @@ extension ChunkStore {
                 "holdfast_store_chunks_stored_total", help: "Chunks stored durably.")
             self.bytesStored = registry.counter(
                 "holdfast_store_stored_bytes_total", help: "Encrypted bytes stored durably.")
+            self.bytesCopied = registry.counter(
+                "holdfast_store_copied_bytes_total",
+                help: "Bytes copied to align them for direct I/O.")
+            self.concurrentWrites = registry.counter(
+                "holdfast_store_concurrent_writes_total",
+                help: "Records written concurrently with others of their commit.")
             self.syncs = registry.counter(
                 "holdfast_store_syncs_total", help: "Syncs of segment files.")
             self.framesRead = registry.counter(

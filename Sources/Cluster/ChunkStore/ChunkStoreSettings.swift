@@ -25,6 +25,9 @@ package struct ChunkStoreSettings: Sendable, Equatable {
     package var maintenanceDelay: Duration
     package var compactionBytesPerSecond: Int
 
+    /// The size from which a group's large records are written concurrently: 8 MiB by default.
+    var minConcurrentBytes: UInt64 { self.segmentBytes / 32 }
+
     package init(
         directory: String, intakeBudgetBytes: Int = 64 << 20, reserveBytes: UInt64 = 2 << 30,
         segmentBytes: UInt64 = SegmentFormat.segmentBytes, spareBytes: Int = 256 << 10,

@@ -64,7 +64,8 @@ struct SegmentCompaction: Sendable {
         guard location?.position == position else { return }
         let sealed = try self.sealed(record, at: offset)
         self.iterator.pass(.chunk(record), at: offset)
-        batch.pieces.append((SegmentWriter.NewRecord(record: record, body: [sealed]), position))
+        let piece = SegmentWriter.NewRecord(record: record, body: .pieces([sealed]))
+        batch.pieces.append((piece, position))
         batch.sizeBytes += record.recordBytes
     }
 

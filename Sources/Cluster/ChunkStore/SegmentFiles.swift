@@ -18,6 +18,7 @@ final class SegmentFiles: Sendable {
     private let directory: String
     private let access: Mutex<FileMode>
     private let marker: String?
+    private let syncError = Mutex<FileError?>(nil)
     private let open = Mutex(Open())
     /// The segments of the last listing, with the changes since.
     private let known = Mutex<Set<UInt64>>([])
@@ -42,6 +43,19 @@ final class SegmentFiles: Sendable {
         guard let marker = self.marker, try self.files.status(marker) == nil else { return }
         // ENODEV, because `.notFound` would say that a segment is gone.
         throw .system(call: "stat", path: marker, errno: 19)
+    }
+
+    /// Syncs a segment, or throws the error of an earlier sync.
+    ///
+    /// The kernel reports a lost write only once. If the sync of a hole got that report, the
+    /// writer's would succeed and acknowledge the lost record. So syncs take turns.
+    func sync(_ file: any File) throws(FileError) {
+        let failure = self.syncError.withLock { failure -> FileError? in
+            guard failure == nil else { return failure }
+            do throws(FileError) { try file.sync() } catch { failure = error }
+            return failure
+        }
+        if let failure { throw failure }
     }
 
     /// Releases the cached files, so that the disk can be unmounted.

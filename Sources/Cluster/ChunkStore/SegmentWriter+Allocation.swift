@@ -121,33 +121,16 @@ extension SegmentWriter {
 // MARK: - Appending
 
 extension SegmentWriter {
-    /// Returns the first frame with a wrong checksum. Also stages a large record for direct I/O.
-    func firstMismatch(in piece: NewRecord) -> Int? {
-        piece.usesDirectIO
-            ? self.buffer.stage(piece.record, piece.body)
-            : FrameChecksums.firstMismatch(in: piece.body, piece.record.frames)
-    }
-
     /// Appends a record without syncing and returns its location. After an error, the next record
     /// overwrites the partial one.
     mutating func append(_ piece: NewRecord) throws(FileError) -> ChunkIndex.Location {
         guard let current = self.current else {
             brokenInvariant("space was allocated for the record")
         }
-        let header = SegmentFormat.header(
-            of: piece.record, segment: current.number, offset: current.offset)
-        let end = current.offset + UInt64(piece.record.recordBytes)
-        // Compaction moves a record with a corrupt frame as it is, without staging.
-        let isWritten =
-            piece.usesDirectIO
-            ? try self.buffer.write(piece.record, header, to: current.file, at: current.offset)
-            : false
-        if !isWritten {
-            try current.file.write(header, pieces: piece.body, at: current.offset)
-            try current.file.startWriteback(current.offset..<end)
-        }
-        self.advance(to: end)
-        return ChunkIndex.Location(piece.record, current.number, current.offset)
+        let location = ChunkIndex.Location(piece.record, current.number, current.offset)
+        try piece.write(to: current.file, at: location)
+        self.advance(to: location.offset + location.recordBytes)
+        return location
     }
 
     mutating func append(
@@ -163,31 +146,9 @@ extension SegmentWriter {
         return ChunkIndex.Position(segment: current.number, offset: current.offset)
     }
 
-    private mutating func advance(to end: UInt64) {
+    mutating func advance(to end: UInt64) {
         guard let current = self.current else { return }
         self.current?.offset = end
         self.end = ChunkIndex.Position(segment: current.number, offset: end)
-    }
-}
-
-extension File {
-    /// Writes a header followed by a body. Small buffers are coalesced into one call; large ones
-    /// are not copied.
-    fileprivate func write(
-        _ header: [UInt8], pieces: [[UInt8]], at offset: UInt64
-    ) throws(FileError) {
-        let copied = 128 << 10
-        var head = header
-        var rest = pieces[...]
-        while let piece = rest.first, head.count + piece.count <= copied {
-            head.append(contentsOf: piece)
-            rest = rest.dropFirst()
-        }
-        try self.write(head, at: offset)
-        var position = offset + UInt64(head.count)
-        for piece in rest {
-            try self.write(piece, at: position)
-            position += UInt64(piece.count)
-        }
     }
 }

@@ -9,7 +9,7 @@ struct SegmentWriter: Sendable {
     let files: SegmentFiles
     let index: ChunkIndex
     let settings: ChunkStoreSettings
-    let buffer = RecordBuffer()
+    let counters: ChunkStore.Counters
     var nextSegment: UInt64
     /// The segment being written. Every process starts a new one.
     var current: Current?
@@ -18,7 +18,7 @@ struct SegmentWriter: Sendable {
     var totals: ChunkIndex.Totals
     /// Index rows of durable records that did not fit on the disk. They are written before any new
     /// job, so that the index never skips a record.
-    private var unwritten: (rows: WriteBatch, totals: ChunkIndex.Totals)?
+    private(set) var unwritten: (rows: WriteBatch, totals: ChunkIndex.Totals)?
 
     struct Current: Sendable {
         let number: UInt64
@@ -32,10 +32,7 @@ struct SegmentWriter: Sendable {
     /// A chunk to be written.
     struct NewRecord: Sendable {
         let record: SegmentFormat.Record
-        let body: [[UInt8]]
-
-        /// Whether the record is large enough to be written through `RecordBuffer`.
-        var usesDirectIO: Bool { self.record.recordBytes >= RecordBuffer.minRecordBytes }
+        var body: ChunkBody
     }
 
     enum Job: Sendable {
@@ -57,6 +54,10 @@ struct SegmentWriter: Sendable {
         case full
         case refused
         case device(String)
+
+        init(_ error: FileError) {
+            if case .full = error { self = .full } else { self = .device("\(error)") }
+        }
     }
 
     struct Result: Sendable {
@@ -71,8 +72,9 @@ struct SegmentWriter: Sendable {
 
     init(
         files: SegmentFiles, index: ChunkIndex, settings: ChunkStoreSettings,
-        findings: SegmentScan.Findings
+        findings: SegmentScan.Findings, counters: ChunkStore.Counters
     ) {
+        self.counters = counters
         self.files = files
         self.index = index
         self.settings = settings
@@ -87,8 +89,9 @@ struct SegmentWriter: Sendable {
 
     /// Writes a group of jobs, syncs once and updates the index. Blocking.
     ///
+    /// - Parameter written: All reservations of the group, in order.
     /// - Throws: `FileError` or `StoreError`, after which the disk's contents are uncertain.
-    func commit(_ group: [Job]) throws -> Result {
+    func commit(_ group: [Job], written: [Written]) throws -> Result {
         var result = Result(writer: self)
         guard try result.writer.writeUnwritten() else {
             result.answers = group.map { _ in .full }
@@ -96,15 +99,22 @@ struct SegmentWriter: Sendable {
         }
         var edit = IndexEdit(self.index, totals: result.writer.totals)
         var space = FreeSpace(files: self.files, reserveBytes: self.settings.reserveBytes)
-        for job in group {
-            result.answers.append(try result.perform(job, &edit, &space))
+        // These come first in the segment, so the other jobs must see them, as recovery will.
+        var settled: [Int: Answer] = [:]
+        for one in self.files.isReadOnly ? [] : written {
+            try result.writer.settle(one, &edit)
+            settled[one.reservation.job] = one.answer
+        }
+        for (number, job) in group.enumerated() {
+            let answer = try settled[number] ?? result.perform(job, &edit, &space)
+            result.answers.append(answer)
         }
         guard !edit.isEmpty else { return result }
         // Without a current segment, all writes went to one that is already closed and synced.
         if let current = result.writer.current, result.writer.end != self.end,
             !PlantedBug.unsyncedChunk.isPlanted
         {
-            try current.file.sync()
+            try self.files.sync(current.file)
             result.syncs += 1
         }
         result.usages = edit.usages
@@ -144,7 +154,7 @@ struct SegmentWriter: Sendable {
     mutating func endSegment() throws {
         if let current = self.current {
             try current.file.truncate(to: current.offset)
-            try current.file.sync()
+            try self.files.sync(current.file)
             _ = try self.index.flush()
         }
         self.current = nil
@@ -190,8 +200,9 @@ extension SegmentWriter.Result {
         _ piece: SegmentWriter.NewRecord, _ edit: inout IndexEdit,
         _ space: inout SegmentWriter.FreeSpace
     ) throws -> SegmentWriter.Answer {
+        var piece = piece
         let record = piece.record
-        if let bad = self.writer.firstMismatch(in: piece) {
+        if let bad = piece.stage(copiedBytes: self.writer.counters.bytesCopied) {
             return .checksumMismatch(frame: UInt16(bad))
         }
         let known = try edit.location(of: record.name)
@@ -232,8 +243,7 @@ extension SegmentWriter.Result {
         }
         let location: ChunkIndex.Location
         do throws(FileError) { location = try self.writer.append(piece) } catch {
-            if case .full = error { return .full }
-            return .device("\(error)")
+            return SegmentWriter.Answer(error)
         }
         try edit.insert(piece.record.name, at: location)
         return .done
@@ -269,8 +279,7 @@ extension SegmentWriter.Result {
             do throws(FileError) {
                 position = try self.writer.append(.init(deletedAt: time, chunks: part))
             } catch {
-                if case .full = error { return .full }
-                return .device("\(error)")
+                return SegmentWriter.Answer(error)
             }
             try edit.wroteTombstones(at: position)
             for chunk in part { try edit.remove(chunk.name) }
@@ -292,8 +301,10 @@ extension SegmentWriter.Result {
             let location = try edit.location(of: piece.record.name)
             // Skip a chunk that was deleted or rewritten since it was read.
             guard location?.position == position else { continue }
-            if piece.usesDirectIO { _ = self.writer.buffer.stage(piece.record, piece.body) }
-            let answer = try self.write(piece, &edit, &space)
+            // A record with a corrupt frame is moved as it is, so that it stays detectable.
+            var staged = piece
+            _ = staged.stage(copiedBytes: self.writer.counters.bytesCopied)
+            let answer = try self.write(staged, &edit, &space)
             guard answer == .done else { return answer }
         }
         for tombstones in batch.tombstones {

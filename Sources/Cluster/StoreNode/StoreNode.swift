@@ -6,6 +6,7 @@
 import Catalog
 import ChunkProtocol
 import ChunkStore
+import IORuntime
 import PeerTransport
 import Primitives
 import Wire
@@ -35,12 +36,7 @@ package struct StoreNode: Sendable {
             switch request.kind {
             case StoreCallKind.putChunks:
                 let puts = try PutChunksRequest(decoding: request.head).chunks
-                let sizes = puts.map(\.sealedBytes)
-                let sent = request.body.reduce(0) { $0 + $1.count }
-                guard sent == sizes.reduce(0, +) else {
-                    throw .invalid(field: "body of \(sent) bytes", offset: 0)
-                }
-                let answers = await self.store.put(all: puts, request.body.divided(into: sizes))
+                let answers = try await self.put(puts, withBodyOf: request)
                 return .response(PeerResponse(head: PutChunksResponse(chunks: answers).encoded))
             case StoreCallKind.readChunks:
                 let reads = try ReadChunksRequest(decoding: request.head).chunks
@@ -78,6 +74,30 @@ package struct StoreNode: Sendable {
             return .refused(
                 code: Refusal.malformed, message: "malformed call \(request.kind): \(error)")
         }
+    }
+
+    /// Returns the headroom with which a call's body can be received straight into its record, or
+    /// `nil` unless the call stores a single large chunk.
+    package static func headroom(forKind kind: UInt16, head: [UInt8]) -> Int? {
+        guard kind == StoreCallKind.putChunks else { return nil }
+        do throws(FormatError) {
+            let puts = try PutChunksRequest(decoding: head).chunks
+            return puts.count == 1 ? ChunkBody.headroomBytes(for: puts[0]) : nil
+        } catch { return nil }
+    }
+
+    private func put(
+        _ puts: [PutChunkRequest], withBodyOf request: PeerRequest
+    ) async throws(FormatError) -> [PutChunkResponse] {
+        let sizes = puts.map(\.sealedBytes)
+        let sent: Int = request.alignedBody?.bytes.count ?? request.body.reduce(0) { $0 + $1.count }
+        guard sent == sizes.reduce(0, +) else {
+            throw .invalid(field: "body of \(sent) bytes", offset: 0)
+        }
+        guard let aligned = request.alignedBody else {
+            return await self.store.put(all: puts, request.body.divided(into: sizes))
+        }
+        return [await self.store.put(puts[0], body: .aligned(aligned))]
     }
 
     /// Reads one chunk at a time, which leaves the disks' other threads to clients.

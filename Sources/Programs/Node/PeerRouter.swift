@@ -55,6 +55,10 @@ final class PeerRouter: PeerResponder {
         return reply
     }
 
+    func headroom(forKind kind: UInt16, head: [UInt8]) -> Int? {
+        StoreNode.headroom(forKind: kind, head: head)
+    }
+
     private func route(_ request: PeerRequest, from caller: Caller) async -> PeerReply {
         guard CallTable.allows(kind: request.kind, from: caller) else {
             return .forbidden(to: caller)

@@ -36,6 +36,11 @@ extension DiskSet {
 
     /// Stores a chunk on one disk, and tries the others if that one is full, busy, slow or failing.
     package func put(_ request: PutChunkRequest, _ body: [[UInt8]]) async -> PutChunkResponse {
+        await self.put(request, body: .pieces(body))
+    }
+
+    /// Like `put(_:_:)`, for a body in either form.
+    package func put(_ request: PutChunkRequest, body: ChunkBody) async -> PutChunkResponse {
         self.state.withLock { state in
             let others = state.puts[request.name]?.count ?? 0
             state.puts[request.name] = (others + 1, others > 0)
@@ -70,7 +75,7 @@ extension DiskSet {
             defer { disk.state.withLock { $0.puts -= 1 } }
             guard isAccepted,
                 let answer = await disk.run(
-                    leavesOnStall: hasAlternative, { await $0.put(request, body) })
+                    leavesOnStall: hasAlternative, { await $0.put(request, body: body) })
             else {
                 left.append(disk)
                 continue

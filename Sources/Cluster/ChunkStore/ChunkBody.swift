@@ -1,0 +1,137 @@
+import ChunkProtocol
+import IORuntime
+import Primitives
+import Telemetry
+
+/// The encrypted frames of a chunk that is to be stored.
+package enum ChunkBody: Sendable {
+    case pieces([[UInt8]])
+    /// Frames that already lie where their record needs them, and so are written without a copy.
+    case aligned(AlignedBody)
+
+    /// Smaller records go through the page cache, which coalesces them until the sync.
+    static let minDirectBytes = 128 << 10
+
+    /// Returns the headroom of a chunk's `AlignedBody`, or `nil` if it is too small for one.
+    package static func headroomBytes(for request: PutChunkRequest) -> Int? {
+        guard request.sealedBytes >= Self.minDirectBytes else { return nil }
+        return SegmentFormat.headerBytes(frameCount: request.frames.count)
+    }
+}
+
+extension SegmentWriter.NewRecord {
+    var usesDirectIO: Bool { self.record.recordBytes >= ChunkBody.minDirectBytes }
+
+    /// Verifies the body, and aligns it if it is large and intact.
+    ///
+    /// - Returns: The index of the first frame with a wrong checksum, the frame count if the body
+    ///   has extra bytes, or `nil` on success.
+    mutating func stage(copiedBytes: Counter) -> Int? {
+        switch self.body {
+        case .aligned(let aligned): return self.firstMismatch(in: aligned) { _ in true }
+        case .pieces(let pieces):
+            guard self.usesDirectIO else {
+                return FrameChecksums.firstMismatch(in: pieces, self.record.frames)
+            }
+            let aligned = AlignedBody(
+                headroomBytes: self.record.headerBytes, sizeBytes: self.record.sealedBytes)
+            var source = GatheredBytes(pieces)
+            if let bad = self.firstMismatch(in: aligned, filling: { source.copyNext(into: $0) }) {
+                return bad
+            }
+            guard source.remainingBytes == 0 else { return self.record.frames.count }
+            copiedBytes.add(UInt64(self.record.sealedBytes))
+            self.body = .aligned(aligned)
+            return nil
+        }
+    }
+
+    /// Fills frame by frame, so that each is checksummed while it is in the CPU cache.
+    private func firstMismatch(
+        in body: AlignedBody, filling fill: (UnsafeMutableRawBufferPointer) -> Bool
+    ) -> Int? {
+        defer { withExtendedLifetime(body) {} }
+        var start = 0
+        for (number, frame) in self.record.frames.enumerated() {
+            let end = start + Int(frame.sealedBytes)
+            guard end <= body.bytes.count else { return number }
+            let bytes = UnsafeMutableRawBufferPointer(rebasing: body.bytes[start..<end])
+            guard fill(bytes), CRC32C.of(UnsafeRawBufferPointer(bytes)) == frame.checksum else {
+                return number
+            }
+            start = end
+        }
+        return start == body.bytes.count ? nil : self.record.frames.count
+    }
+
+    /// Writes the record, without syncing.
+    func write(to file: any File, at location: ChunkIndex.Location) throws(FileError) {
+        let offset = location.offset
+        let header = SegmentFormat.header(
+            of: self.record, segment: location.segment, offset: offset)
+        switch self.body {
+        case .aligned(let aligned): try aligned.write(after: header, to: file, at: offset)
+        case .pieces(let pieces):
+            try file.write(header, pieces: pieces, at: offset)
+            try file.startWriteback(offset..<offset + location.recordBytes)
+        }
+    }
+}
+
+extension File {
+    /// Writes a header followed by a body. Small buffers are coalesced into one call; large ones
+    /// are not copied.
+    fileprivate func write(
+        _ header: [UInt8], pieces: [[UInt8]], at offset: UInt64
+    ) throws(FileError) {
+        let copied = 128 << 10
+        var head = header
+        var rest = pieces[...]
+        while let piece = rest.first, head.count + piece.count <= copied {
+            head.append(contentsOf: piece)
+            rest = rest.dropFirst()
+        }
+        try self.write(head, at: offset)
+        var position = offset + UInt64(head.count)
+        for piece in rest {
+            try self.write(piece, at: position)
+            position += UInt64(piece.count)
+        }
+    }
+}
+
+/// Reads a list of buffers as one byte stream.
+private struct GatheredBytes {
+    private let pieces: [[UInt8]]
+    private var piece = 0
+    private var offset = 0
+    private(set) var remainingBytes: Int
+
+    init(_ pieces: [[UInt8]]) {
+        self.pieces = pieces
+        self.remainingBytes = pieces.reduce(0) { $0 + $1.count }
+    }
+
+    /// Fills `target` with the next bytes. Returns `false` if too few remain.
+    mutating func copyNext(into target: UnsafeMutableRawBufferPointer) -> Bool {
+        guard self.remainingBytes >= target.count else { return false }
+        self.remainingBytes -= target.count
+        var filled = 0
+        while filled < target.count {
+            let count = min(self.pieces[self.piece].count - self.offset, target.count - filled)
+            self.pieces[self.piece].withUnsafeBytes { bytes in
+                UnsafeMutableRawBufferPointer(rebasing: target[filled..<filled + count])
+                    .copyMemory(
+                        from: UnsafeRawBufferPointer(
+                            rebasing: bytes[self.offset..<self.offset + count]))
+            }
+            filled += count
+            self.offset += count
+            if self.offset == self.pieces[self.piece].count {
+                self.piece += 1
+                self.offset = 0
+            }
+        }
+        return true
+    }
+}

@@ -1,0 +1,169 @@
+import ChunkProtocol
+import ChunkStore
+import IORuntime
+import PeerTransport
+import Primitives
+import SimulatedRuntime
+import StoreNode
+import Telemetry
+import Testing
+import Wire
+
+/// Records that are written with direct I/O, in place and concurrently.
+struct LargeWriteTests {
+    private static let chunks = (1...4).map { TestChunk($0, plainBytes: 132_000) }
+
+    /// Runs `work` while a commit is under way, so that its jobs form one group.
+    private static func inOneGroup(
+        _ store: ChunkStore, _ machine: StoreMachine, _ work: [@Sendable () async -> Void]
+    ) async {
+        let loop = machine.node.environment.loops[0]
+        machine.node.disk.conditions.syncTime = .milliseconds(20)...(.milliseconds(20))
+        await withTaskGroup(of: Void.self) { group in
+            group.addTask { _ = await store.put(TestChunk(99)) }
+            for job in work {
+                try? await loop.sleep(for: .milliseconds(2))
+                group.addTask { await job() }
+            }
+        }
+    }
+
+    /// Puts all chunks in one group, and notes those that are acknowledged.
+    private static func putAll(
+        _ store: ChunkStore, _ machine: StoreMachine, _ stored: Notes<TestChunk>,
+        corrupting corrupt: ChunkName? = nil
+    ) async {
+        var work: [@Sendable () async -> Void] = []
+        for chunk in Self.chunks {
+            let body: [[UInt8]] = chunk.name == corrupt ? [[0], chunk.sealed] : chunk.body
+            work.append { if await store.put(chunk.request, body) == .stored { stored.add(chunk) } }
+        }
+        await Self.inOneGroup(store, machine, work)
+    }
+
+    @Test func `a chunk that was received into its record is verified, and never copied`() {
+        StoreMachine().runDisks { store in
+            let (chunk, kind) = (Self.chunks[0], StoreCallKind.putChunks)
+            let head = PutChunksRequest(chunks: [chunk.request]).encoded
+            let headroom = try #require(StoreNode.headroom(forKind: kind, head: head))
+            for expected in [PutChunkResponse.checksumMismatch(frame: 1), .stored] {
+                let body = AlignedBody(headroomBytes: headroom, sizeBytes: chunk.sealed.count)
+                body.bytes.copyBytes(from: chunk.sealed)
+                if expected != .stored { body.bytes[70_000] ^= 1 }
+                var request = PeerRequest(kind: kind, head: head)
+                request.alignedBody = body
+                let reply = await StoreNode(store: store).answer(request, from: NodeID(2))
+                let response = PeerResponse(head: PutChunksResponse(chunks: [expected]).encoded)
+                #expect(reply == .response(response))
+            }
+            let isSame = await store.copy(of: chunk.name).1 == chunk.sealed
+            #expect(isSame)
+            #expect(store.counters.bytesCopied.value == 0)
+        }
+    }
+
+    @Test(arguments: [200_000, 3_000_000])
+    func `reused memory leaves nothing in the padding, and a second write keeps the first header`(
+        size: Int
+    ) throws {
+        func filled(_ count: Int, with byte: UInt8) -> AlignedBody {
+            let body = AlignedBody(headroomBytes: 1, sizeBytes: count)
+            body.bytes.initializeMemory(as: UInt8.self, repeating: byte)
+            return body
+        }
+        let machine = StoreMachine()
+        let file = try machine.files.open("/file", .create)
+        let padding = [UInt8](repeating: 0, count: 4095 - size % 4096)
+        _ = filled(size + padding.count, with: 0xEE)
+        let body = filled(size, with: 7)
+        for header: UInt8 in [1, 2] {
+            try body.write(after: [header], to: file, at: 0)
+            #expect(try file.read(2, at: 0) == [header, 7])
+            #expect(try file.read(4096, at: UInt64(size + 1)) == padding)
+        }
+        let start = try #require(body.bytes.baseAddress)
+        let first = withExtendedLifetime(body) { (start - 1).load(as: UInt8.self) }
+        #expect(first == 1)
+        withExtendedLifetime(machine) { file.close() }
+    }
+
+    @Test func `a group is written two records at a time, with one copy and one sync`() {
+        let machine = StoreMachine()
+        machine.run { store in
+            machine.node.durations.lanes[.chunkDisk(0)] = .seconds(1)
+            let (stored, begun) = (Notes<TestChunk>(), machine.node.environment.now)
+            await Self.putAll(store, machine, stored)
+            // The earlier commit, the reservation, two rounds of writes, and the commit.
+            #expect(machine.node.environment.now - begun < .seconds(6))
+            #expect(stored.all.count == 4)
+            #expect(store.counters.concurrentWrites.value == 4)
+            #expect(store.counters.syncs.value == 2)
+            #expect(store.counters.bytesCopied.value == UInt64(4 * Self.chunks[0].sealed.count))
+        }
+    }
+
+    @Test(arguments: [0, 3])
+    func `a reservation that stays empty is reclaimed, and hides no other record`(bad: Int) throws {
+        let (machine, stored) = (StoreMachine(), Notes<TestChunk>())
+        machine.run { store in
+            await Self.putAll(store, machine, stored, corrupting: Self.chunks[bad].name)
+            await store.maintenanceFinished()
+            #expect(store.counters.bytesReclaimed.value == 135_168)
+        }
+        #expect(stored.all.count == 3)
+        for rebuilds: UInt64 in [0, 1] {
+            machine.run { store in
+                #expect(store.counters.indexRebuilds.value == rebuilds)
+                for chunk in stored.all { #expect(await store.holds(chunk)) }
+                #expect(await store.read(Self.chunks[bad]).0 == .missing)
+            }
+            try machine.loseIndex()
+        }
+    }
+
+    @Test func `acknowledged records behind a hole survive a power cut at any disk operation`() {
+        var acknowledged: Set<Int> = []
+        for count in 0..<60 {
+            let (machine, stored) = (StoreMachine(seed: UInt64(count)), Notes<TestChunk>())
+            machine.run { store in
+                machine.node.die(.powerCut, afterDiskOperations: count)
+                await Self.putAll(store, machine, stored, corrupting: Self.chunks[1].name)
+                if machine.node.isRunning { machine.node.powerCut() }
+            }
+            machine.run { store in
+                for chunk in stored.all { #expect(await store.holds(chunk), "after \(count)") }
+            }
+            acknowledged.insert(stored.all.count)
+            machine.simulator.discard()
+            if acknowledged.contains(3) { break }
+        }
+        #expect(acknowledged == [0, 3])
+    }
+
+    @Test func `a failed sync acknowledges no record of its group`() {
+        let (machine, stored) = (StoreMachine(), Notes<TestChunk>())
+        machine.run { store in
+            #expect(await store.put(TestChunk(98)) == .stored)
+            await store.maintenanceFinished()
+            machine.node.disk.failingSync = 1
+            await Self.putAll(store, machine, stored)
+            #expect(store.counters.concurrentWrites.value == 4)
+            #expect(stored.all.isEmpty)
+        }
+    }
+
+    @Test func `a put overtakes neither a put nor a delete of its chunk`() {
+        let machine = StoreMachine()
+        let (a, b, c) = (Self.chunks[0], Self.chunks[1], Self.chunks[2])
+        machine.run { store in
+            var work: [@Sendable () async -> Void] = []
+            for chunk in [a, a, b] { work.append { _ = await store.put(chunk) } }
+            work.append { _ = try? await store.delete([b.name, c.name]) }
+            work.append { _ = await store.put(c) }
+            await Self.inOneGroup(store, machine, work)
+            #expect(store.counters.concurrentWrites.value == 2)
+            let held = await [store.holds(a), store.holds(b), store.holds(c)]
+            #expect(held == [true, false, true])
+        }
+    }
+}
