@@ -52,6 +52,25 @@ int holdfast_punch_hole(int descriptor, off_t offset, off_t length) {
     return allocate(descriptor, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, offset, length);
 }
 
+int holdfast_disable_atime(int descriptor) {
+    int flags = fcntl(descriptor, F_GETFL);
+    return flags < 0 || fcntl(descriptor, F_SETFL, flags | O_NOATIME) < 0 ? -errno : 0;
+}
+
+bool holdfast_lacks_pages(int descriptor, uint64_t offset, uint64_t length) {
+    // cachestat(2), which Debian 12's headers lack. The first count is of cached pages.
+    enum { cachestat_number = 451 };
+    uint64_t range[2] = {offset, length}, counts[5], page = (uint64_t)getpagesize();
+    if (syscall(cachestat_number, descriptor, range, counts, 0) < 0) return false;
+    return counts[0] < (offset + length + page - 1) / page - offset / page;
+}
+
+ssize_t holdfast_read_nowait(int descriptor, void *bytes, size_t count, off_t offset) {
+    struct iovec vector = {bytes, count};
+    ssize_t result = preadv2(descriptor, &vector, 1, offset, RWF_NOWAIT);
+    return result < 0 ? -errno : result;
+}
+
 int holdfast_start_writeback(int descriptor, off_t offset, off_t length) {
     int result = sync_file_range(descriptor, offset, length, SYNC_FILE_RANGE_WRITE);
     return result == 0 ? 0 : -errno;

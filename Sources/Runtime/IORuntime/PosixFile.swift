@@ -13,6 +13,8 @@ final class PosixFile: File {
     private let isOpen = Atomic(true)
     private let isLocked = Atomic(false)
     private let direct = Mutex(Direct())
+    /// Whether the file can be read without blocking, or `nil` before the first attempt.
+    private let allowsCachedReads = Mutex<Bool?>(nil)
 
     /// A second descriptor for the file, opened with O_DIRECT. Buffered reads stay coherent,
     /// because a direct write invalidates the cached range.
@@ -55,6 +57,26 @@ final class PosixFile: File {
             if count > 0 { done += count } else if errno != EINTR { throw self.failure("pread") }
         }
         return done
+    }
+
+    func mayBeCached(_ range: Range<UInt64>) -> Bool {
+        self.checkOpen()
+        let isAllowed = self.allowsCachedReads.withLock { allows -> Bool in
+            // Updating the access time could wait for the file system's journal.
+            if allows == nil { allows = holdfast_disable_atime(self.number) == 0 }
+            return allows == true
+        }
+        // Even with RWF_NOWAIT, a miss may submit I/O, and then wait for a hung disk's queue.
+        return isAllowed
+            && !holdfast_lacks_pages(self.number, range.lowerBound, UInt64(range.count))
+    }
+
+    func readCached(into buffer: UnsafeMutableRawBufferPointer, at offset: UInt64) -> Bool {
+        self.checkOpen()
+        let count = holdfast_read_nowait(
+            self.number, buffer.baseAddress, buffer.count, off_t(offset))
+        if count == -Int(EOPNOTSUPP) { self.allowsCachedReads.withLock { $0 = false } }
+        return count == buffer.count
     }
 
     func write(_ buffers: [UnsafeRawBufferPointer], at offset: UInt64) throws(FileError) {

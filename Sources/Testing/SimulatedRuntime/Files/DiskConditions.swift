@@ -16,6 +16,8 @@ package struct DiskConditions: Sendable, Equatable {
     private var errorProbabilities: [DiskError: Double] = [:]
     /// The probability that `OrderedStore.getIfCached` misses.
     package var uncachedLookupProbability = 0.2
+    /// The probability that `File.readCached` misses.
+    package var evictionProbability = 0.02
 
     package init() {}
 

@@ -52,6 +52,21 @@ package final class SimulatedFile: File, @unchecked Sendable {
         }
     }
 
+    /// A slow or faulty disk has nothing cached, so that readers meet its fault.
+    package func mayBeCached(_ range: Range<UInt64>) -> Bool {
+        invariant(!self.isClosed, "\(self.path) is not used after it is closed")
+        let conditions = self.disk.conditions
+        return self.generation == self.disk.processGeneration && self.disk.state == .working
+            && conditions.slowdown <= 1 && conditions.seekTime == nil
+            && conditions[.failedRead] == 0 && conditions[.flippedRead] == 0
+    }
+
+    package func readCached(into buffer: UnsafeMutableRawBufferPointer, at offset: UInt64) -> Bool {
+        let isEvicted = self.disk.generator.chance(self.disk.conditions.evictionProbability)
+        return !isEvicted
+            && self.file.content.read(into: buffer, at: Int(clamping: offset)) == buffer.count
+    }
+
     package func readBlocks(
         into blocks: UnsafeMutableRawBufferPointer, at offset: UInt64
     ) throws(FileError) -> Int {
