@@ -172,8 +172,8 @@ let table = """
 
     Sources/Cluster/ACME: Catalog Cryptography Formats HTTPSyntax HTTPTransport IORuntime Primitives
         Telemetry Wire
-    Sources/Cluster/ChunkStore: ChunkProtocol Formats Health IORuntime OrderedStorage Primitives
-        Telemetry
+    Sources/Cluster/ChunkStore: CachePolicy ChunkProtocol Formats Health IORuntime OrderedStorage
+        Primitives Telemetry
     Sources/Cluster/ClusterClient: CachePolicy Catalog ChunkProtocol Cryptography GeoIP
         HTTPTransport Health IORuntime OrderedStorage PeerTransport Placement Primitives Signing
         Telemetry Wire

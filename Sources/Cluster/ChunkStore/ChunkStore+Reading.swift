@@ -40,13 +40,14 @@ extension ChunkStore {
     package nonisolated func read(
         _ request: ReadChunkRequest
     ) async -> (ReadChunkResponse, [UInt8]) {
-        let (answer, frames) = await self.withLocation(request.name) {
+        let (answer, frames) = await self.withLocation(request.name, mayBeOpen: true) {
             reader, location throws(SegmentReader.Failure) -> (ReadChunkResponse, [UInt8]) in
             guard request.frames.upperBound <= Int(location.frameCount) else {
                 return (.device("the chunk has \(location.frameCount) frames"), [])
             }
-            let (lengths, frames) = try reader.frames(
-                request.frames, of: request.name, at: location)
+            let record = try self.openRecords.open(request.name, at: location, with: reader)
+            let (lengths, frames) = try reader.frames(request.frames, of: record)
+            if !lengths.contains(0) { record.markRead(request.frames) }
             return (.found(chunkSealedBytes: location.sealedBytes, frameLengths: lengths), frames)
         } isBad: {
             guard case .found(_, let lengths) = $0.0 else { return false }
@@ -71,6 +72,25 @@ extension ChunkStore {
         case .missing, .device: break
         }
         return (answer, frames)
+    }
+
+    /// See `DiskSet.readCached`.
+    nonisolated func readCached(
+        _ request: ReadChunkRequest, with reader: CachedFrames.Reader
+    ) -> [UInt8]? {
+        guard let record = self.openRecords[request.name], record.wasRead(request.frames),
+            let file = self.files.fileIfOpen(record.location.segment)
+        else { return nil }
+        let range = record.range(of: request.frames)
+        guard !range.isEmpty, file.mayBeCached(range) else { return nil }
+        let cached = CachedFrames(
+            chunkSealedBytes: record.location.sealedBytes,
+            frames: Array(record.frames[request.frames]),
+            read: { file.readCached(into: $0, at: range.lowerBound + UInt64($1)) })
+        guard let bytes = reader(cached) else { return nil }
+        self.counters.cachedReads.add()
+        self.counters.framesRead.add(UInt64(request.frames.count))
+        return bytes
     }
 
     /// Verifies all checksums of a chunk. Bypasses the page cache, which could hide corruption.
@@ -188,8 +208,10 @@ extension ChunkStore {
 
     /// Looks up a chunk and reads its record. If the record is missing or bad, looks it up again,
     /// because the chunk may have been deleted or compacted in between.
+    ///
+    /// - Parameter mayBeOpen: Whether to try `openRecords` before the index.
     private nonisolated func withLocation<Value: Sendable>(
-        _ name: ChunkName, fromDevice: Bool = false,
+        _ name: ChunkName, fromDevice: Bool = false, mayBeOpen: Bool = false,
         _ read:
             @escaping @Sendable (SegmentReader, ChunkIndex.Location) throws(SegmentReader.Failure)
             -> Value,
@@ -199,9 +221,22 @@ extension ChunkStore {
         let index = self.index
         let reader = SegmentReader(files: self.files, bypassesPageCache: fromDevice)
         return await self.lane.run { () -> Value in
+            // Reopening a segment that is being removed would keep its space in use.
+            if mayBeOpen, let location = self.openRecords[name]?.location,
+                self.files.fileIfOpen(location.segment) != nil
+            {
+                do throws(SegmentReader.Failure) {
+                    let value = try read(reader, location)
+                    if !isBad(value) { return value }
+                } catch {
+                    // An error counts only at the location that the index confirms.
+                }
+                self.openRecords.forget(name)
+            }
             do throws(StoreError) {
                 var last: (location: ChunkIndex.Location, found: Value)?
                 for _ in 0..<Self.maxLookups {
+                    self.counters.lookups.add()
                     guard let location = try index.location(of: name) else { return onError(.none) }
                     if let last, last.location == location { return last.found }
                     do throws(SegmentReader.Failure) {

@@ -32,6 +32,7 @@ package actor ChunkStore {
     let settings: ChunkStoreSettings
     let files: SegmentFiles
     let index: ChunkIndex
+    let openRecords = OpenRecords()
     /// `nil` once the store is closed.
     private var lock: (any File)?
     let lane: DiskLane
@@ -168,7 +169,7 @@ package actor ChunkStore {
             let part = Array(rest.prefix(Self.namesPerJob))
             rest = rest.dropFirst(part.count)
             switch await self.submit(.delete(part, at: self.clock())) {
-            case .done: break
+            case .done: for name in part { self.openRecords.forget(name) }
             case .full: throw .full
             case .device(let reason): throw .file(reason)
             case .checksumMismatch, .refused:

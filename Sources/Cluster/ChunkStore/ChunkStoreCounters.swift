@@ -10,6 +10,8 @@ extension ChunkStore {
         package let syncs: Counter
         package let framesRead: Counter
         package let badFrames: Counter
+        package let lookups: Counter
+        package let cachedReads: Counter
         package let refusedFull: Counter
         package let refusedOverloaded: Counter
         package let recordsRecovered: Counter
@@ -37,6 +39,11 @@ extension ChunkStore {
                 "holdfast_store_frames_read_total", help: "Frames read with a valid checksum.")
             self.badFrames = registry.counter(
                 "holdfast_store_bad_frames_total", help: "Frames read with an invalid checksum.")
+            self.lookups = registry.counter(
+                "holdfast_store_lookups_total", help: "Index lookups for reading a record.")
+            self.cachedReads = registry.counter(
+                "holdfast_store_cached_reads_total",
+                help: "Reads served from the page cache, without a disk's threads.")
             self.refusedFull = registry.counter(
                 "holdfast_store_refused_full_total",
                 help: "Chunks refused because the disk was full.")

@@ -94,6 +94,11 @@ final class SegmentFiles: Sendable {
         return file
     }
 
+    /// Returns a cached file. It doesn't wait for the lock, whose holder may be closing a file.
+    func fileIfOpen(_ number: UInt64) -> (any File)? {
+        self.open.withLockIfAvailable { open -> (any File)? in open.files[number] }.flatMap { $0 }
+    }
+
     func file(_ number: UInt64) throws(FileError) -> any File {
         if let file = self.open.withLock({ $0.files[number] }) { return file }
         try self.checkMarker()
@@ -112,10 +117,12 @@ final class SegmentFiles: Sendable {
     /// Removes a segment durably. Succeeds if it is already gone.
     func remove(_ number: UInt64) throws(FileError) {
         try self.checkMarker()
-        self.open.withLock { open in
-            open.files[number] = nil
+        let file = self.open.withLock { open -> (any File)? in
             open.order.removeAll { $0 == number }
+            return open.files.removeValue(forKey: number)
         }
+        // The last close frees the blocks, which shouldn't be left to a loop that is reading.
+        defer { withExtendedLifetime(file) {} }
         do throws(FileError) { try self.files.remove(self.path(number)) } catch {
             guard case .notFound = error else { throw error }
         }

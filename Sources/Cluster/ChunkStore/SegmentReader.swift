@@ -18,11 +18,18 @@ struct SegmentReader {
     func frames(
         _ run: Range<Int>, of name: ChunkName, at location: ChunkIndex.Location
     ) throws(Failure) -> (lengths: [UInt32], sealed: [UInt8]) {
-        let record = try self.record(of: name, at: location)
+        let header = try self.record(of: name, at: location)
+        return try self.frames(run, of: OpenRecords.Record(header.frames, at: location))
+    }
+
+    /// Does the same without reading the header.
+    func frames(
+        _ run: Range<Int>, of record: OpenRecords.Record
+    ) throws(Failure) -> (lengths: [UInt32], sealed: [UInt8]) {
         guard run.upperBound <= record.frames.count else { throw .noRecord }
-        let headerBytes = SegmentFormat.headerBytes(frameCount: record.frames.count)
-        let range = record.frames.sealedRange(ofFrames: run)
-        let sealed = try self.read(range.count, from: headerBytes + range.lowerBound, of: location)
+        let (range, location) = (record.range(of: run), record.location)
+        let sealed = try self.read(
+            range.count, from: Int(range.lowerBound - location.offset), of: location)
         return Self.intact(Array(record.frames[run]), in: sealed)
     }
 

@@ -189,6 +189,19 @@ struct ChunkStoreTests {
         }
     }
 
+    @Test func `a record that was read is gone once it is deleted, and found when it returns`() {
+        let chunk = TestChunk(1)
+        StoreMachine().runDisks { store in
+            let request = ReadChunkRequest(name: chunk.name, frames: 0..<1)
+            for _ in 0..<2 {
+                #expect(await store.put(chunk.request, chunk.body) == .stored)
+                for _ in 0..<2 { #expect(await store.read(request).1 == chunk.sealed) }
+                try await store.delete([chunk.name])
+                #expect(await store.read(request).0 == .missing)
+            }
+        }
+    }
+
     @Test func `a directory is locked until its store is closed`() {
         let machine = StoreMachine()
         machine.run { store in

@@ -104,6 +104,18 @@ package final class ChunkDisk: Sendable {
         }
     }
 
+    /// Calls the store on this thread, unless the disk is offline or stalled. `work` mustn't block.
+    func runNow<Value>(_ work: (ChunkStore) -> Value?) -> Value? {
+        let store = self.state.withLock { state -> ChunkStore? in
+            guard state.isOnline, !state.isStalled else { return nil }
+            state.calls += 1
+            return state.store
+        }
+        guard let store else { return nil }
+        defer { self.state.withLock { $0.calls -= 1 } }
+        return work(store)
+    }
+
     /// Takes the store out of service, and logs a new cause.
     func takeOffline(_ cause: String, isBroken: Bool) {
         let isNew = self.state.withLock { state in

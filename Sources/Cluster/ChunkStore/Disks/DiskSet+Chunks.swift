@@ -184,9 +184,10 @@ extension DiskSet {
 
     /// Returns an intact answer if any disk has one, or else a bad one.
     private func best<Value: Sendable>(
-        of name: ChunkName, _ read: @escaping @Sendable (ChunkStore) async -> Value,
-        quality: (Value) -> Quality
+        of name: ChunkName, likelyOn likely: ChunkDisk? = nil,
+        _ read: @escaping @Sendable (ChunkStore) async -> Value, quality: (Value) -> Quality
     ) async -> Value? {
+        if let answer = await likely?.run(read), quality(answer) == .intact { return answer }
         var bad: Value?
         // The chunk may move to another disk between the lookup and the read.
         for _ in 0..<min(2, self.disks.count) where bad == nil {
@@ -210,8 +211,36 @@ extension DiskSet {
         return await requests.concurrentMap { await self.read($0) }
     }
 
+    /// Offers frames that are in the page cache to `reader`, and returns its result. It doesn't
+    /// block. `nil` says nothing about the copy: only `read` does.
+    package func readCached(
+        _ request: ReadChunkRequest, with reader: CachedFrames.Reader
+    ) -> [UInt8]? {
+        self.disk(withOpen: request.name)?.runNow { $0.readCached(request, with: reader) }
+    }
+
+    private func disk(withOpen name: ChunkName) -> ChunkDisk? {
+        self.disks.first { disk in disk.runNow { $0.openRecords[name] } != nil }
+    }
+
     package func read(_ request: ReadChunkRequest) async -> (ReadChunkResponse, [UInt8]) {
-        let found = await self.best(of: request.name) {
+        var answer = ReadChunkResponse.missing
+        let intact = self.readCached(request) { cached -> [UInt8]? in
+            let size = cached.frames.sealedBytes
+            let sealed = [UInt8](unsafeUninitializedCapacity: size) { buffer, count in
+                let bytes = UnsafeMutableRawBufferPointer(start: buffer.baseAddress, count: size)
+                count = cached.read(bytes, 0) ? size : 0
+            }
+            guard !sealed.isEmpty, !FrameChecksums.check([sealed], cached.frames).contains(false)
+            else { return nil }
+            answer = .found(
+                chunkSealedBytes: cached.chunkSealedBytes,
+                frameLengths: cached.frames.map(\.sealedBytes))
+            return sealed
+        }
+        if let intact { return (answer, intact) }
+        let likely = self.disks.count > 1 ? self.disk(withOpen: request.name) : nil
+        let found = await self.best(of: request.name, likelyOn: likely) {
             await $0.read(request)
         } quality: {
             if case .found(_, let lengths) = $0.0, !lengths.contains(0) { return .intact }
