@@ -82,10 +82,12 @@ package final class ObjectAccess: ObjectStore {
     /// Reads frames from the store in this process.
     package typealias LocalRead =
         @Sendable ([ReadChunkRequest]) async -> [(ReadChunkResponse, [UInt8])]
+    /// Offers frames in that store's page cache to a reader, without blocking.
+    package typealias CachedRead = @Sendable (ReadChunkRequest, CachedFrames.Reader) -> [UInt8]?
 
     /// Reads this node's own copies without a call from now on.
-    package func useLocalStore(_ read: @escaping LocalRead) {
-        self.chunkReader.localStore.withLock { $0.read = read }
+    package func useLocalStore(_ read: @escaping LocalRead, cached: CachedRead? = nil) {
+        self.chunkReader.localStore.withLock { $0 = LocalStore(read: read, readCached: cached) }
     }
 
     /// The deadline for a call that starts now.

@@ -93,7 +93,7 @@ package final class Node: Sendable {
         }
 
         let maintenance = store.map { startup.makeMaintenance($0, cluster) }
-        if let store { access.useLocalStore { await store.read(all: $0) } }
+        if let store { access.useLocalStore(store.read(all:), cached: store.readCached) }
         router.serve(
             meta: meta, store: store.map { StoreNode(store: $0, maintenance: maintenance) },
             cluster: cluster)

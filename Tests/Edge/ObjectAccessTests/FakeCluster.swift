@@ -44,6 +44,8 @@ final class FakeCluster: Peers, @unchecked Sendable {
     var behaviors: [NodeID: StoreBehavior] = [:]
     /// Whether the responses to applied commits are lost.
     var losesAnswersOfCommits = false
+    /// Whether a bit flips in each body that the transport doesn't authenticate.
+    var damagesUntaggedBodies = false
     /// Whether all metadata nodes are unreachable.
     var isMetadataSilent = false
     /// Whether completing an upload is refused because the group's disks are full.
@@ -151,7 +153,8 @@ extension FakeCluster {
             }
             let reads = try ReadChunksRequest(decoding: request.head).chunks
             let found = reads.map { self.read($0, from: node, behavior) }
-            let frames: [UInt8] = found.flatMap { $0.1 }
+            var frames: [UInt8] = found.flatMap { $0.1 }
+            if self.damagesUntaggedBodies, request.verifiesResponse { frames[0] ^= 1 }
             let half = frames.count / 2
             return PeerResponse(
                 head: ReadChunksResponse(chunks: found.map { $0.0 }).encoded,

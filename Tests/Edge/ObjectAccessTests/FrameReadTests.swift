@@ -111,6 +111,45 @@ struct FrameReadTests {
         }
     }
 
+    // MARK: Streams
+
+    /// Reads an object after `fault`, which gets the store that its stream uses.
+    private static func stream(
+        reports: Int, after fault: @escaping @Sendable (FakeCluster, NodeID) -> Void
+    ) throws {
+        let world = try AccessWorld(Self.settings { $0.cacheBytes = 0 })
+        let body = someBytes(4 << 20)
+        world.run {
+            _ = try await world.put("k", body)
+            _ = try await world.get("k")
+            let counters = world.access.counters.stores
+            #expect(counters.streams.value == 1 && counters.streamFallbacks.value == 0)
+            expectEqual(world.cluster.chunkReads.count, 4)
+            fault(world.cluster, world.cluster.chunkReads[0])
+            let began = world.loop.now
+            let isSame = try await world.get("k") == body
+            #expect(isSame && world.loop.now - began < .milliseconds(150))
+            // Only the blocks that were in flight.
+            #expect((1...3).contains(counters.streamFallbacks.value))
+            try await world.loop.sleep(for: .seconds(1))
+            expectEqual(world.cluster.reported.count, reports)
+        }
+    }
+
+    @Test(arguments: [StoreBehavior.slow(.seconds(30)), .unreachable])
+    func `a stream leaves a store that stops responding`(behavior: StoreBehavior) throws {
+        try Self.stream(reports: 0) { $0.behaviors[$1] = behavior }
+    }
+
+    @Test(arguments: [StoreBehavior.corrupt, .badChecksum, .empty])
+    func `a bad copy that ends a stream is reported`(behavior: StoreBehavior) throws {
+        try Self.stream(reports: 1) { $0.behaviors[$1] = behavior }
+    }
+
+    @Test func `damage in transit reaches no client, and is blamed on no copy`() throws {
+        try Self.stream(reports: 0) { cluster, _ in cluster.damagesUntaggedBodies = true }
+    }
+
     // MARK: Ranges
 
     @Test func `a small range fetches only its frames, and the whole block on the second read`()

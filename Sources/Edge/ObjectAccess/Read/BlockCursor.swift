@@ -46,10 +46,12 @@ struct BlockCursor: Sendable {
         /// Returns a request for the frames that cover a range of the block.
         func request(covering wanted: Range<UInt64>) throws -> FrameRequest {
             guard let request = self.request(self.frames(covering: wanted)) else {
-                throw AccessError.broken("chunk \(self.key.chunk) has an invalid size")
+                throw self.invalidSize
             }
             return request
         }
+
+        var invalidSize: AccessError { .broken("chunk \(self.key.chunk) has an invalid size") }
     }
 
     private let run: ChunkRun

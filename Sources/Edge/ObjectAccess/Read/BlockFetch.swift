@@ -30,6 +30,7 @@ struct BlockFetch: Sendable {
     /// Waits for a load. If it needs memory, each of its readers queues and the first to be served
     /// starts it, so that nobody waits in another tenant's queue.
     func block(of load: BlockLoad) async throws -> CachedBlock {
+        if let outcome = load.outcome { return try outcome.get() }
         let waiter = load.addWaiter()
         load.turn.join(TenantContext.current.tenant)
         var claim: SpawnedTask?
@@ -48,27 +49,39 @@ struct BlockFetch: Sendable {
         return try outcome.get()
     }
 
-    /// The fetch has a task of its own, so the reader that began it may leave.
+    /// A fetch that must wait has a task of its own, so the reader that began it may leave.
     private func start(_ load: BlockLoad, _ ticket: FairBudget.Ticket) {
         let range = self.location.bytes(of: load.key.frames)
+        let isKept = self.isCaching && range == self.location.range
         load.start(ticket, by: self.reader) {
-            if range == self.location.range, let block = self.cachedBlock {
+            if isKept, let block = self.cachedBlock {
                 load.finish(.success(block))
+                return nil
+            }
+            guard let request = self.location.request(load.key.frames) else {
+                load.finish(.failure(self.location.invalidSize))
+                return nil
+            }
+            if let block = self.blocks.framesNow(request, from: self.source) {
+                if isKept { self.blocks.memory.insert(block, for: self.location.key) }
+                load.finish(.success(block), isImmediate: true)
                 return nil
             }
             return self.loop.spawn(for: .current.detached, isShared: true) {
                 [weak load, turn = load.turn] in
-                let outcome = await SharedTurn.$current.withValue(turn) { await self.read(range) }
+                let outcome = await SharedTurn.$current.withValue(turn) {
+                    await self.read(request, isKept: isKept)
+                }
                 load?.finish(outcome)
             }
         }
     }
 
-    private func read(_ range: Range<UInt64>) async -> BlockLoad.Outcome {
+    private func read(_ request: FrameRequest, isKept: Bool) async -> BlockLoad.Outcome {
         do {
             let (frames, tier) = try await self.blocks.frames(
-                self.location.request(covering: range), from: self.source, on: self.loop)
-            guard self.isCaching, range == self.location.range else {
+                request, from: self.source, on: self.loop)
+            guard isKept else {
                 return .success(CachedBlock(frames.plain, sealed: nil, from: tier))
             }
             let block = self.blocks.makeBlock(frames, from: tier)

@@ -19,6 +19,7 @@ final class BlockLoad: Sendable {
         var starter: UInt64?
         var task: SpawnedTask?
         var outcome: Outcome?
+        var isImmediate = false
         var waiters: [OneShot<Outcome>] = []
     }
 
@@ -40,6 +41,9 @@ final class BlockLoad: Sendable {
     var hasStarted: Bool { self.state.withLock { $0.ticket != nil } }
     /// The reader whose source is used.
     var starter: UInt64? { self.state.withLock { $0.starter } }
+    var outcome: Outcome? { self.state.withLock { $0.outcome } }
+    /// Whether the source had the frames without waiting.
+    var isImmediate: Bool { self.state.withLock { $0.isImmediate } }
 
     /// Takes over a ticket and calls `fetch`, unless another reader was first.
     func start(_ ticket: FairBudget.Ticket, by reader: UInt64, _ fetch: () -> SpawnedTask?) {
@@ -62,10 +66,11 @@ final class BlockLoad: Sendable {
 
     /// An error goes to all waiters at once. If each retried in turn, the last would wait through
     /// all the others' timeouts.
-    func finish(_ outcome: Outcome) {
+    func finish(_ outcome: Outcome, isImmediate: Bool = false) {
         if case .failure = outcome { self.cache.forget(self.key, ObjectIdentifier(self)) }
         let waiters = self.state.withLock { state in
             state.outcome = outcome
+            state.isImmediate = isImmediate
             return exchange(&state.waiters, with: [])
         }
         for waiter in waiters { waiter.send(outcome) }
@@ -89,30 +94,54 @@ final class HeldLoads: Sendable {
     /// How long a client may take for a part while there is plenty of memory.
     private static let maxHold = Duration.seconds(10)
 
-    private let state = Mutex<(loads: Loads, timer: SpawnedTask?)>(([], nil))
+    private struct State {
+        var loads: Loads = []
+        var since = Instant(nanoseconds: 0)
+        /// One timer serves many parts. It ends when it finds or leaves no loads.
+        var timer: SpawnedTask?
+    }
 
-    deinit { self.take() }
+    private let state = Mutex(State())
+
+    deinit { self.state.withLock { $0.timer }?.cancel() }
 
     func load(endingAt end: UInt64?) -> BlockLoad? {
         self.state.withLock { state in state.loads.first { $0.end == end }?.load }
     }
 
     @discardableResult
-    func take() -> Loads {
-        let (loads, timer) = self.state.withLock { exchange(&$0, with: ([], nil)) }
-        timer?.cancel()
-        return loads
-    }
+    func take() -> Loads { self.state.withLock { exchange(&$0.loads, with: []) } }
 
+    /// Keeps loads, after the previous ones were taken.
     func keep(_ loads: Loads, of blocks: BlockReader, on loop: any EventLoop) {
         guard !loads.isEmpty else { return }
-        let limit = loop.now + Self.maxHold
-        let timer = loop.spawn { [weak self] in
-            repeat {
-                do { try await loop.sleep(for: ReadAhead.slowPart) } catch { return }
-            } while loop.now < limit && !blocks.isLowOnMemory
-            if !Task.isCancelled { self?.take() }
+        let now = loop.now
+        let needsTimer = self.state.withLock { state -> Bool in
+            state.loads = loads
+            state.since = now
+            return state.timer == nil
         }
-        self.state.withLock { $0 = (loads, timer) }
+        guard needsTimer else { return }
+        let timer = loop.spawn { [weak self] in
+            var wait: Duration? = ReadAhead.slowPart
+            while let span = wait {
+                do { try await loop.sleep(for: span) } catch { return }
+                wait = self?.expire(at: loop.now, isLowOnMemory: blocks.isLowOnMemory)
+            }
+        }
+        self.state.withLock { if !$0.loads.isEmpty { $0.timer = timer } }
+    }
+
+    /// Returns the time until the next check, or drops the loads and returns `nil`.
+    private func expire(at now: Instant, isLowOnMemory: Bool) -> Duration? {
+        // The loads are released outside the lock.
+        let (wait, _) = self.state.withLock { state -> (Duration?, Loads) in
+            let (age, period) = (now - state.since, ReadAhead.slowPart)
+            if !state.loads.isEmpty, age < (isLowOnMemory ? period : Self.maxHold) {
+                return (age < period ? period - age : period, [])
+            }
+            return (nil, exchange(&state, with: State()).loads)
+        }
+        return wait
     }
 }

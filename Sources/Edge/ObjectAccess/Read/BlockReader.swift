@@ -66,10 +66,21 @@ package final class BlockReader: Sendable {
         _ request: FrameRequest, from source: any ChunkSource, on loop: any EventLoop
     ) async throws -> (frames: VerifiedFrames, tier: CacheTier?) {
         if let frames = await self.disk?.read(request, on: loop) { return (frames, .disk) }
-        let isBlock = request.frames == request.blockFrames
-        (isBlock ? self.counters.blockMisses : self.counters.partsFetched).add()
+        self.countFetch(request)
         let frames = try await source.fetch(request, on: loop, deadline: self.deadline)
         return (frames, nil)
+    }
+
+    /// Reads frames if that takes no waiting, unless a disk tier may want their encrypted form.
+    func framesNow(_ request: FrameRequest, from source: any ChunkSource) -> CachedBlock? {
+        guard self.disk == nil, let plain = source.fetchNow(request) else { return nil }
+        self.countFetch(request)
+        return CachedBlock(plain, sealed: nil, from: nil)
+    }
+
+    private func countFetch(_ request: FrameRequest) {
+        let isBlock = request.frames == request.blockFrames
+        (isBlock ? self.counters.blockMisses : self.counters.partsFetched).add()
     }
 
     /// Queues a block for the disk, and drops its encrypted form from memory.

@@ -21,10 +21,15 @@ package protocol ChunkSource: Sendable {
     func fetch(
         _ request: FrameRequest, on loop: any EventLoop, deadline: Instant
     ) async throws -> VerifiedFrames
+
+    /// Returns their authenticated plaintext if that takes no waiting. By default, `nil`.
+    func fetchNow(_ request: FrameRequest) -> [UInt8]?
 }
 
 extension ChunkSource {
     package var onlyRun: ChunkRun? { nil }
+
+    package func fetchNow(_ request: FrameRequest) -> [UInt8]? { nil }
 }
 
 /// The chunks of a version whose manifest lists them directly.
@@ -42,4 +47,6 @@ struct ListedChunks: ChunkSource {
     ) async throws -> VerifiedFrames {
         try await self.stores.read(request, in: self.bucket.slot, on: loop, deadline: deadline)
     }
+
+    func fetchNow(_ request: FrameRequest) -> [UInt8]? { self.stores.readNow(request) }
 }

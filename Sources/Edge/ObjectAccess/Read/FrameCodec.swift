@@ -60,7 +60,7 @@ package struct FrameCodec: Sendable {
             && from < sealed + plain.count + Self.tagBytes
     }
 
-    /// Decrypts a frame into `plain`.
+    /// Decrypts a frame into `plain`, which may start at the same address.
     ///
     /// - Returns: `false` if authentication fails or the plaintext has another size than `plain`.
     ///   The contents of `plain` are then undefined.

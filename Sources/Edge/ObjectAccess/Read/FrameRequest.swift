@@ -42,6 +42,33 @@ package struct FrameRequest: Sendable {
         return assembly.finish()
     }
 
+    /// Reads each frame to where its plaintext belongs, and decrypts it while it is still in the
+    /// processor's cache. Returns `nil` unless all are read and authentic.
+    func decryptInPlace(_ cached: CachedFrames) -> [UInt8]? {
+        let codec = FrameCodec(chunkKey: self.key)
+        let size = self.frames.reduce(0) { $0 + self.layout.plainRange(ofFrame: $1).count }
+        // A frame's tag lies in the next frame's place, and the last one's beyond the end.
+        let capacity = size + FrameCodec.tagBytes
+        let plain = [UInt8](unsafeUninitializedCapacity: capacity) { buffer, count in
+            let output = UnsafeMutableRawBufferPointer(buffer)
+            var offset = 0
+            for (number, frame) in zip(self.frames, cached.frames) {
+                let length = Int(frame.sealedBytes)
+                let end = count + self.layout.plainRange(ofFrame: number).count
+                guard count + length <= capacity else { return }
+                let sealed = UnsafeMutableRawBufferPointer(rebasing: output[count..<count + length])
+                guard cached.read(sealed, offset),
+                    codec.open(
+                        UnsafeRawBufferPointer(sealed), number: number,
+                        isLast: number == self.layout.frameCount - 1,
+                        into: UnsafeMutableRawBufferPointer(rebasing: output[count..<end]))
+                else { return }
+                (count, offset) = (end, offset + length)
+            }
+        }
+        return plain.count == size ? plain : nil
+    }
+
     /// The block that contains the first frame.
     var block: BlockKey {
         BlockKey(chunk: self.chunk.name, block: self.frames.lowerBound / BlockCache.framesPerBlock)

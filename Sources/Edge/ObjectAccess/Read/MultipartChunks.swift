@@ -27,6 +27,8 @@ import Synchronization
         try await self.stores.read(request, in: self.bucket.slot, on: loop, deadline: deadline)
     }
 
+    func fetchNow(_ request: FrameRequest) -> [UInt8]? { self.stores.readNow(request) }
+
     fileprivate func listParts(
         from first: PartNumber, limit: Int, deadline: Instant
     ) async throws -> [ListedPart] {

@@ -132,6 +132,8 @@ package final class ObjectReader {
         }
         let (position, began) = (self.rest.lowerBound, self.loop.now)
         self.ahead.asked(at: began, isRepeat: self.part?.range.contains(position) == true)
+        // Blocks from the page cache never suspend the reader, which must not keep the loop.
+        if self.part != nil { await LoopAccount.awaitTurn() }
         let fetch = self.fetch(try await self.location(at: position, in: source), source)
         var loads = self.held.take().filter { $0.end > position }
         let (block, range) = try await self.load(fetch, &loads)
@@ -265,9 +267,12 @@ package final class ObjectReader {
             guard end < self.rest.upperBound, let next = cursor?.location(at: end) else { return }
             end = next.range.upperBound
             let fetch = self.fetch(next, current.source)
-            guard !loads.contains(where: { $0.load.key.block == next.key }),
-                self.cachedBlock(fetch, &loads) == nil
-            else { continue }
+            // A chunk in the page cache is best decrypted just before it is sent.
+            let isNeedless = loads.contains {
+                $0.load.key.block == next.key
+                    || $0.load.key.block.chunk == next.key.chunk && $0.load.isImmediate
+            }
+            guard !isNeedless, self.cachedBlock(fetch, &loads) == nil else { continue }
             let load = self.plan(fetch)
             guard fetch.startNow(load) else { return }
             loads.append((end, load))

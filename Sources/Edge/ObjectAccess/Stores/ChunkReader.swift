@@ -1,3 +1,4 @@
+import CachePolicy
 import Catalog
 import ChunkProtocol
 import ClusterClient
@@ -14,8 +15,8 @@ import Wire
 /// Each chunk or data fragment has its own state machine. The requests that are due at one store
 /// share a call.
 final class ChunkReader: Sendable {
-    private let environment: any Environment
-    private let cluster: ClusterClient
+    let environment: any Environment
+    let cluster: ClusterClient
     private let badCopies: BadCopyReporter
     private let locator: ChunkLocator
     let counters: StoreCounters
@@ -23,6 +24,7 @@ final class ChunkReader: Sendable {
     let scores = (single: StoreScores(), batches: StoreScores())
     private let hedges = Mutex(HedgeBudget())
     let localStore = Mutex(LocalStore())
+    let streams = Mutex(SieveCache<ChunkName, ChunkStream>(capacityBytes: ChunkStream.maxCount))
 
     init(
         environment: any Environment, cluster: ClusterClient, counters: StoreCounters
@@ -106,15 +108,27 @@ final class ChunkReader: Sendable {
     func read(
         _ wanted: FrameRequest, in slot: Slot, on loop: any EventLoop, deadline: Instant
     ) async throws -> VerifiedFrames {
-        try await self.read(all: [wanted], in: slot, on: loop, deadline: deadline)[0].get()
+        let rows = await self.locator.rows(of: [wanted], in: slot, deadline: deadline)
+        if let frames = await self.stream(wanted, rows[0], in: slot, on: loop, by: deadline) {
+            return frames
+        }
+        return try await self.readHedged([wanted], rows, in: slot, loop, deadline)[0].get()
     }
 
     /// Does the same for requests that fit into a `ReadChunksRequest`, each with its own result.
     func read(
         all wanted: [FrameRequest], in slot: Slot, on loop: any EventLoop, deadline: Instant
     ) async -> [Result<VerifiedFrames, any Error>] {
+        let rows = await self.locator.rows(of: wanted, in: slot, deadline: deadline)
+        return await self.readHedged(wanted, rows, in: slot, loop, deadline)
+    }
+
+    private func readHedged(
+        _ wanted: [FrameRequest], _ rows: [ChunkRow?], in slot: Slot, _ loop: any EventLoop,
+        _ deadline: Instant
+    ) async -> [Result<VerifiedFrames, any Error>] {
         let scores = wanted.count > 1 ? self.scores.batches : self.scores.single
-        var rows = await self.locator.rows(of: wanted, in: slot, deadline: deadline)
+        var rows = rows
         let plans = zip(wanted, rows).map { self.plans(for: $0.chunk, $1)[0] }
         var results = await self.run(wanted, plans, isFirst: true, in: slot, scores, loop, deadline)
         for (index, request) in wanted.enumerated() {
@@ -144,6 +158,18 @@ final class ChunkReader: Sendable {
     func report(_ copy: BadCopyReporter.BadCopy, on loop: any EventLoop) {
         self.counters.copiesNeedingRepair.add()
         self.badCopies.report(copy, on: loop)
+    }
+
+    /// Returns the store that a hedged read would ask first, for each record of the whole chunk.
+    func bestSources(
+        for wanted: FrameRequest, _ row: ChunkRow?, in slot: Slot
+    ) -> [ChunkStream.Source] {
+        let frames = 0..<wanted.layout.frameCount
+        guard let whole = FrameRequest(frames, of: wanted.chunk, key: wanted.key) else { return [] }
+        let plan = self.plans(for: wanted.chunk, row)[0]
+        return self.start(whole, plan, as: 0, in: slot, self.scores.single).map {
+            ChunkStream.Source(target: $0.target, node: $0.unsent?.node ?? Self.decoder)
+        }
     }
 
     /// Returns the ways to read a chunk, the likeliest first. There is at least one.
@@ -384,16 +410,19 @@ final class ChunkReader: Sendable {
     }
 
     /// Returns a store's response to each request, and the frames of all.
+    ///
+    /// - Parameter isStream: Whether the frames may be damaged in transit without an error.
     func send(
         _ requests: [ReadChunkRequest], to node: NodeID, on loop: any EventLoop,
-        by deadline: Instant
+        by deadline: Instant, isStream: Bool = false
     ) async throws -> (heads: [ReadChunkResponse], body: [[UInt8]]) {
         self.counters.calls.add()
         guard node == self.cluster.node, let read = self.localStore.withLock({ $0.read }) else {
             let head = ReadChunksRequest(chunks: requests).encoded
+            let request = PeerRequest(
+                kind: StoreCallKind.readChunks, head: head, verifiesResponse: isStream)
             let response = try await self.cluster.peers.call(
-                node, PeerRequest(kind: StoreCallKind.readChunks, head: head), lane: .bulk,
-                deadline: deadline)
+                node, request, lane: .bulk, deadline: deadline)
             let answers = try ReadChunksResponse(decoding: response.head).chunks
             guard answers.count == requests.count else {
                 throw CallError.malformed(.invalid(field: "chunks", offset: 0))
@@ -429,7 +458,7 @@ final class ChunkReader: Sendable {
 
 extension CallError {
     /// Whether the call failed on this node, which says nothing about the store.
-    fileprivate var isLocal: Bool {
+    var isLocal: Bool {
         switch self {
         case .cancelled, .shuttingDown, .tooLarge, .responseTooLarge: true
         case .unreachable, .deadlineExceeded, .refused, .connectionLost, .overloaded, .malformed:
@@ -441,4 +470,5 @@ extension CallError {
 /// The store in this process, if there is one.
 struct LocalStore {
     var read: ObjectAccess.LocalRead?
+    var readCached: ObjectAccess.CachedRead?
 }

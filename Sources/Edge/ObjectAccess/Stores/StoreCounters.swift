@@ -5,6 +5,8 @@ package struct StoreCounters: Sendable {
     package let calls: Counter
     package let handoffWrites: Counter
     package let refusedFull: Counter
+    package let streams: Counter
+    package let streamFallbacks: Counter
     package let hedgedReads: Counter
     package let hedgesDenied: Counter
     package let copiesOverdue: Counter
@@ -26,6 +28,11 @@ package struct StoreCounters: Sendable {
             help: "Copies written to a fallback store instead of the assigned one.")
         self.refusedFull = registry.counter(
             "holdfast_access_refused_full_total", help: "Chunks refused for lack of disk space.")
+        self.streams = registry.counter(
+            "holdfast_access_streams_total", help: "Copies chosen for reading a chunk's blocks.")
+        self.streamFallbacks = registry.counter(
+            "holdfast_access_stream_fallbacks_total",
+            help: "Blocks read again because the chosen copy was slow or failed.")
         self.hedgedReads = registry.counter(
             "holdfast_access_hedged_reads_total",
             help: "Hedged reads sent because a store was slow.")

@@ -36,6 +36,17 @@ final class StoreScores: Sendable {
         return (latency.hedgeDelay, latency.baseTimeout)
     }
 
+    /// Returns how long a stream waits for a store, or `nil` if the store is suspect or its latency
+    /// is unknown, so that reads must be hedged.
+    func streamTimeout(with node: NodeID, at now: Instant) -> Duration? {
+        self.latencies.withLock { latencies -> Duration? in
+            guard let latency = latencies[node], !latency.isSuspect(at: now),
+                latency.expectedMicroseconds(at: now) != nil
+            else { return nil }
+            return latency.baseTimeout
+        }
+    }
+
     func standings(of nodes: [NodeID], at now: Instant) -> [CopyCandidate] {
         self.latencies.withLock { latencies in
             nodes.map { node in

@@ -1,0 +1,96 @@
+import CachePolicy
+import Catalog
+import ChunkProtocol
+import ClusterClient
+import IORuntime
+import PeerTransport
+import Placement
+import Primitives
+import Synchronization
+import Telemetry
+
+/// The fast paths for healthy copies. They return `nil` for anything unusual, and never report a
+/// copy: only a hedged read can tell a bad disk from a moved record or from damage in transit.
+extension ChunkReader {
+    /// The choice of stores for all blocks of a chunk. Each request is the credit for one block,
+    /// so there is nothing to close when a client stalls or leaves.
+    struct ChunkStream: Sendable {
+        struct Source: Sendable {
+            let target: ReadTarget
+            let node: NodeID
+        }
+
+        static let maxCount = 256
+        /// How long a choice holds, although another copy may have become faster.
+        static let lifetime = Duration.seconds(2)
+
+        /// One for a copy, one for each data fragment, or none after a failure.
+        let sources: [Source]
+        let end: Instant
+    }
+
+    /// Returns authenticated plaintext if this node's copy is in the page cache. It doesn't block.
+    func readNow(_ wanted: FrameRequest) -> [UInt8]? {
+        guard let read = self.localStore.withLock({ $0.readCached }) else { return nil }
+        let began = self.environment.now
+        let request = ReadChunkRequest(name: wanted.chunk.name, frames: wanted.frames)
+        guard let plain = read(request, { wanted.decryptInPlace($0) }) else { return nil }
+        // Judged by its misses alone, this store would seem slower than the others.
+        let now = self.environment.now
+        self.scores.single.observe(self.cluster.node, now - began, at: now)
+        return plain
+    }
+
+    /// Reads a whole block of a large chunk, with one call for each record that has a part of it.
+    func stream(
+        _ wanted: FrameRequest, _ row: ChunkRow?, in slot: Slot, on loop: any EventLoop,
+        by deadline: Instant
+    ) async -> VerifiedFrames? {
+        guard wanted.frames == wanted.blockFrames,
+            wanted.layout.frameCount >= BlockCache.framesPerBlock
+        else { return nil }
+        let (sources, scores) = (self.sources(for: wanted, row, in: slot), self.scores.single)
+        guard !sources.isEmpty else { return nil }
+        var assembly = FrameAssembly(wanted)
+        for source in sources where source.target.frames.overlaps(wanted.frames) {
+            let (target, node, began) = (source.target, source.node, self.environment.now)
+            guard node != Self.decoder, let timeout = scores.streamTimeout(with: node, at: began)
+            else { return nil }
+            let frames = wanted.frames.clamped(to: target.frames)
+            do {
+                let (heads, body) = try await self.send(
+                    [target.request(frames, to: target.key.name.fragment)], to: node, on: loop,
+                    by: min(deadline, began + timeout), isStream: true)
+                if case .found(_, let lengths) = heads[0] {
+                    let now = self.environment.now
+                    scores.observe(node, now - began, at: now)
+                    let bad = assembly.take(frames, lengths: lengths.map { Int($0) }, body: body)
+                    if bad.isEmpty { continue }
+                }
+            } catch {
+                if (error as? CallError)?.isLocal == true { return nil }
+                scores.markSuspect(by: node, at: self.environment.now)
+            }
+            self.counters.streamFallbacks.add()
+            self.remember([], for: wanted.chunk.name)
+            return nil
+        }
+        return assembly.finish()
+    }
+
+    private func sources(
+        for wanted: FrameRequest, _ row: ChunkRow?, in slot: Slot
+    ) -> [ChunkStream.Source] {
+        let known = self.streams.withLock { $0.peek(wanted.chunk.name) }
+        if let known, known.end > self.environment.now { return known.sources }
+        let sources = self.bestSources(for: wanted, row, in: slot)
+        self.counters.streams.add()
+        self.remember(sources, for: wanted.chunk.name)
+        return sources
+    }
+
+    private func remember(_ sources: [ChunkStream.Source], for name: ChunkName) {
+        let stream = ChunkStream(sources: sources, end: self.environment.now + ChunkStream.lifetime)
+        self.streams.withLock { $0.insert(stream, for: name, sizeBytes: 1) }
+    }
+}
