@@ -36,12 +36,42 @@ extension ClusterClient {
         }
     }
 
-    /// Answers a possibly stale query from the local replica's memory, with a lower bound of its
-    /// applied index. Returns `nil` if there is no replica or it would need the disk.
-    package func queryLocalReplica(
-        _ query: AnyQuery, in group: GroupID
-    ) -> (answer: CatalogAnswer, applied: LogIndex)? {
+    /// Answers a possibly stale query from the local replica's memory. Returns `nil` if there is no
+    /// replica or it would need the disk.
+    package func queryLocalReplica(_ query: AnyQuery, in group: GroupID) -> LocalAnswer? {
         self.state.withLock { $0.localReplicas }?.answerFromMemory(query, in: group)
+    }
+
+    private static let localDiskTimeout: Duration = .milliseconds(50)
+    /// How long the local disk is still bypassed after an overdue read has ended.
+    private static let localDiskBackoff: Duration = .seconds(1)
+
+    /// Answers a possibly stale query from the local replica's disk, in the current tenant's turn.
+    ///
+    /// - Parameter loop: The caller's loop.
+    /// - Returns: `nil` if there is no replica, or its disk is slow or fails.
+    package func queryLocalDisk(
+        _ query: AnyQuery, in group: GroupID, on loop: any EventLoop
+    ) async -> LocalAnswer? {
+        let replicas = self.state.withLock { $0.overdueLocalReads == 0 ? $0.localReplicas : nil }
+        guard let replicas else { return nil }
+        // A read of a hung disk can't be interrupted, so it needs a task that can be left behind.
+        let result = OneShot<LocalAnswer?>()
+        let read = loop.spawn(for: TenantContext.current.detached, isShared: true) {
+            result.send(await replicas.answerFromDisk(query, in: group))
+        }
+        if let answer = await result.receive(on: loop, by: loop.now + Self.localDiskTimeout) {
+            return answer
+        }
+        read.cancel()
+        if Task.isCancelled { return nil }
+        self.state.withLock { $0.overdueLocalReads += 1 }
+        loop.spawn {
+            await read.finished()
+            do { try await loop.sleep(for: Self.localDiskBackoff) } catch {}
+            self.state.withLock { $0.overdueLocalReads -= 1 }
+        }
+        return nil
     }
 
     /// Returns a group whose replica on this node is stuck applying its log, if there is one.
@@ -78,15 +108,19 @@ extension ClusterClient {
     }
 }
 
+/// A local replica's answer, with a lower bound of the applied index at which it was read.
+package typealias LocalAnswer = (answer: CatalogAnswer, applied: LogIndex)
+
 /// Direct access to the replicas in this process.
 ///
-/// Reading cached rows is faster than a loopback call, so this is an edge's only shortcut to the
+/// Reading the rows is faster than a loopback call, so this is an edge's only shortcut to the
 /// local meta role. It reveals nothing that a query would not.
 package protocol LocalReplicas: Sendable {
-    /// Answers from memory, with a lower bound of the applied index. Never blocks.
-    func answerFromMemory(
-        _ query: AnyQuery, in group: GroupID
-    ) -> (answer: CatalogAnswer, applied: LogIndex)?
+    /// Answers from memory. Never blocks.
+    func answerFromMemory(_ query: AnyQuery, in group: GroupID) -> LocalAnswer?
+
+    /// Answers in the blocking pool, or returns `nil` if that fails. It hangs if the disk does.
+    func answerFromDisk(_ query: AnyQuery, in group: GroupID) async -> LocalAnswer?
 
     /// Returns a group that has been applying the same entries for several seconds, if any.
     func stalledGroup() async -> GroupID?

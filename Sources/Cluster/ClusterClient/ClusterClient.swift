@@ -64,6 +64,8 @@ package final class ClusterClient: Sendable {
         /// The nodes whose process was found to be gone.
         var gone: Set<NodeID> = []
         var localReplicas: (any LocalReplicas)?
+        /// The reads from the local replicas' disk that have timed out lately, or still hang.
+        var overdueLocalReads = 0
         var jitter: SeededGenerator
     }
 

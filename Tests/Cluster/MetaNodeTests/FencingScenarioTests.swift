@@ -119,6 +119,8 @@ struct FencingScenarioTests {
                 let answeredBefore = (0..<20).contains { _ in
                     meta.answerFromMemory(AnyQuery(BucketQuery(name)), in: Self.group) != nil
                 }
+                let query = AnyQuery(BucketQuery(name))
+                let readBefore = await meta.answerFromDisk(query, in: Self.group) != nil
                 var followedBefore = false
                 if case .invalidations = await follow() { followedBefore = true }
                 Self.contradict(
@@ -127,13 +129,15 @@ struct FencingScenarioTests {
                     try? await meta.loop.sleep(for: .milliseconds(1))
                 }
                 let followed = await follow()
+                let readAfter = await meta.answerFromDisk(query, in: Self.group) != nil
                 return [
+                    readBefore, !readAfter,
                     answeredBefore, followedBefore, meta.counters.fences.value == 1,
                     followed == .refused(.notLeader(hint: nil)),
                     meta.answerFromMemory(AnyQuery(BucketQuery(name)), in: Self.group) == nil,
                 ]
             }
-            expectEqual(heard, [Bool](repeating: true, count: 5))
+            expectEqual(heard, [Bool](repeating: true, count: 7))
             // The peers' real digests lift the fence.
             world.simulator.network.heal()
             let meta = try #require(world.process(wrong)?.meta)

@@ -240,6 +240,10 @@ extension MetaNode {
         case .local: break
         case .leaderLocal: try await self.requireLeading(request.group)
         }
+        if let answer = state.answerFromCache(request.query) {
+            self.counters.queriesFromCache.add()
+            return QueryAnswer(answer, applied: applied)
+        }
         return try await self.answer(request.query, from: state, reached: applied)
     }
 
@@ -248,10 +252,6 @@ extension MetaNode {
     private nonisolated func answer(
         _ query: AnyQuery, from state: GroupState, reached: LogIndex
     ) async throws -> QueryAnswer {
-        if let answer = state.answerFromCache(query) {
-            self.counters.queriesFromCache.add()
-            return QueryAnswer(answer, applied: reached)
-        }
         do {
             return try await self.services.queries.answer(
                 query, from: state, applied: reached, on: self)
@@ -344,7 +344,7 @@ extension MetaNode {
 extension MetaNode: LocalReplicas {
     package nonisolated func answerFromMemory(
         _ query: AnyQuery, in group: GroupID
-    ) -> (answer: CatalogAnswer, applied: LogIndex)? {
+    ) -> LocalAnswer? {
         // Read the index first, so that it is a lower bound for the answer.
         guard !self.isFenced(group),
             let state = self.states[group], let through = state.feed.through,
@@ -353,6 +353,24 @@ extension MetaNode: LocalReplicas {
         self.counters.queries.add()
         self.counters.queriesFromCache.add()
         return (answer.withoutSecrets, through)
+    }
+
+    package nonisolated func answerFromDisk(
+        _ query: AnyQuery, in group: GroupID
+    ) async -> LocalAnswer? {
+        guard !self.isFenced(group), let state = self.states[group],
+            let through = state.feed.through
+        else { return nil }
+        self.counters.queries.add()
+        do {
+            let found = try await self.answer(query, from: state, reached: through)
+            // The state may have been found to be wrong during the read.
+            guard !self.isFenced(group), self.states[group]?.generation == state.generation
+            else { return nil }
+            return (found.answer.withoutSecrets, through)
+        } catch {
+            return nil
+        }
     }
 
     /// How long evaluating or applying entries may take before its group counts as stalled.

@@ -28,7 +28,8 @@ final class CurrentObjects: Sendable {
     ///
     /// - Parameter withContent: Whether the caller will read the content.
     func find(
-        _ object: HashedObject, withContent: Bool, age: ReadAge, deadline: Instant
+        _ object: HashedObject, withContent: Bool, age: ReadAge, on loop: any EventLoop,
+        deadline: Instant
     ) async throws -> CurrentObject {
         while true {
             let group = try await self.metadata.cluster.owner(
@@ -39,7 +40,7 @@ final class CurrentObjects: Sendable {
                 return known
             }
             let current = try await self.find(
-                object, in: group, withContent: withContent, deadline: deadline)
+                object, in: group, withContent: withContent, on: loop, deadline: deadline)
             if let current { return current }
             try await self.metadata.cluster.slotMoved(deadline: deadline)
         }
@@ -50,12 +51,13 @@ final class CurrentObjects: Sendable {
     /// If the cache or the local replica has the object, only a read index is needed from the
     /// leader, and concurrent callers share that request. Otherwise the leader sends the object.
     private func find(
-        _ object: HashedObject, in group: GroupID, withContent: Bool, deadline: Instant
+        _ object: HashedObject, in group: GroupID, withContent: Bool, on loop: any EventLoop,
+        deadline: Instant
     ) async throws -> CurrentObject? {
         let query = AnyQuery(
             ObjectQuery(object.name.key, in: object.name.bucket, withManifest: withContent))
         if await self.hasCandidate(
-            object, in: group, query, withContent: withContent, deadline: deadline)
+            object, in: group, query, withContent: withContent, on: loop, deadline: deadline)
         {
             let index = try await self.heads.readIndex(of: group, deadline: deadline)
             let known = await self.heads.find(
@@ -81,14 +83,15 @@ final class CurrentObjects: Sendable {
     /// may lag, so its answers about missing slots and buckets are ignored.
     private func hasCandidate(
         _ object: HashedObject, in group: GroupID, _ query: AnyQuery, withContent: Bool,
-        deadline: Instant
+        on loop: any EventLoop, deadline: Instant
     ) async -> Bool {
         if self.heads.knows(object, in: group, withContent: withContent) { return true }
         self.counters.heads.misses.add()
-        guard let (answer, applied) = self.metadata.cluster.queryLocalReplica(query, in: group)
-        else {
-            return false
+        var local = self.metadata.cluster.queryLocalReplica(query, in: group)
+        if local == nil, self.heads.followsLocalReplica(of: group) {
+            local = await self.metadata.cluster.queryLocalDisk(query, in: group, on: loop)
         }
+        guard let (answer, applied) = local else { return false }
         do {
             let current: CurrentObject
             switch answer.result(of: ObjectQuery.self) {

@@ -170,6 +170,11 @@ package final class HeadCache: Sendable {
         }
     }
 
+    /// Returns whether the group's stream comes from this node's replica, which therefore keeps up.
+    func followsLocalReplica(of group: GroupID) -> Bool {
+        self.state.withLock { $0.groups[group]?.polled } == self.cluster.node
+    }
+
     /// Registers an observer for the invalidations of all followed groups. It must not block.
     package func watch(_ observer: @escaping @Sendable (InvalidationUpdate, GroupID) -> Void) {
         self.state.withLock { $0.observers.append(observer) }

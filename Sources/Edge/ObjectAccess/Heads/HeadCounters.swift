@@ -21,7 +21,7 @@ package struct HeadCounters: Sendable {
             help: "Lookups that missed the metadata cache.")
         self.foundInLocalReplica = registry.counter(
             "holdfast_access_heads_from_local_replica_total",
-            help: "Metadata cache misses served from the memory of the local replica.")
+            help: "Metadata cache misses served from the local replica.")
         self.fillsRefused = registry.counter(
             "holdfast_fills_refused_total",
             help: "Metadata not cached because it may have been invalidated in transit.")

@@ -1,5 +1,6 @@
 import Catalog
 import ChunkProtocol
+import ClusterClient
 import IORuntime
 import Primitives
 import Telemetry
@@ -16,18 +17,19 @@ extension ObjectAccess {
         deadline: Instant
     ) async throws -> ObjectHead {
         let found = try await self.find(
-            object, version, withContent: false, age: age, deadline: deadline)
+            object, version, withContent: false, age: age, on: self.metadata.cluster.loop,
+            deadline: deadline)
         guard case .present(let head, _) = found else { throw AccessError.noSuchKey }
         return head
     }
 
     private func find(
         _ object: HashedObject, _ version: VersionName?, withContent: Bool, age: ReadAge,
-        deadline: Instant
+        on loop: any EventLoop, deadline: Instant
     ) async throws -> CurrentObject {
         guard let version else {
             return try await self.currentObjects.find(
-                object, withContent: withContent, age: age, deadline: deadline)
+                object, withContent: withContent, age: age, on: loop, deadline: deadline)
         }
         // Only current versions are cached.
         let name = object.name
@@ -54,7 +56,7 @@ extension ObjectAccess {
         on loop: any EventLoop, deadline: Instant
     ) async throws -> ObjectReader {
         let found = try await self.find(
-            object, version, withContent: true, age: age, deadline: deadline)
+            object, version, withContent: true, age: age, on: loop, deadline: deadline)
         return try await self.read(found, in: object.name.bucket, on: loop, deadline: deadline)
     }
 
