@@ -80,12 +80,7 @@ public final class HTTPExchange {
 
     /// Counts the connection for a tenant instead of its network. It can be called from any thread.
     public var attributeConnection: @Sendable (Tenant) -> Void {
-        { [connection, table = self.server.table] tenant in
-            for state in sequence(first: connection, next: { $0.parent }) {
-                table.attribute(state.entry, to: tenant)
-                state.account.payer.identify(as: tenant)
-            }
-        }
+        { [connection, table = self.server.table] in connection.attribute(to: $0, in: table) }
     }
 
     // MARK: The request's body

@@ -27,6 +27,13 @@ final class ConnectionState: Sendable {
         .unauthenticated(from: address, cacheNode: self.peer?.node.description)
     }
 
+    /// Counts the connection, and charges its steps, to the tenant that a request has identified.
+    func attribute(to tenant: Tenant, in table: ConnectionTable) {
+        table.attribute(self.entry, to: tenant)
+        self.account.payer.identify(as: tenant)
+        self.parent?.attribute(to: tenant, in: table)
+    }
+
     var stream: any ByteStream { self.entry.stream }
 }
 
@@ -111,6 +118,8 @@ final class ServerConnection {
     private let memory: RequestMemory
     private let http2: HTTP2Stream?
     private let isSecure: Bool
+    /// The tenant as which each request begins, unless it is relayed.
+    private let stranger: Tenant
     private var date = DateCache()
     /// The idle timeout's deadline, set when the connection goes idle.
     private var idleDeadline: Instant?
@@ -127,6 +136,7 @@ final class ServerConnection {
         self.server = server
         self.state = state
         self.isSecure = isSecure
+        self.stranger = state.stranger(at: stream.remoteAddress.host)
         self.http2 = http2
         self.memory = http2?.memory ?? RequestMemory(server.pools, on: stream.loop)
         self.messages = MessageStream(stream, settings, server, state.entry, memory: self.memory)
@@ -306,7 +316,7 @@ final class ServerConnection {
         request.heldUntil = heldUntil
         request.peer = self.state.peer
         let (account, isRelayed) = (self.state.account, client != sender || request.peer != nil)
-        account.payer.identify(as: self.state.stranger(at: client))
+        account.payer.identify(as: isRelayed ? self.state.stranger(at: client) : self.stranger)
         account.operation = request
         account.isShared = false
         if isRelayed { await LoopAccount.awaitTurn() }

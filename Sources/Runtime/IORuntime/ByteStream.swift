@@ -20,8 +20,11 @@ import Primitives
 
     /// Whether the host is a loopback address (RFC 1122 §3.2.1.3, RFC 4291 §2.5.3).
     public var isLoopback: Bool {
-        self.host == "::1" || self.host == "localhost"
-            || self.host.hasPrefix("127.") && self.host.utf8.allSatisfy("0123456789.".utf8.contains)
+        guard self.host.utf8.starts(with: "127.".utf8) else {
+            return self.host == "::1" || self.host == "localhost"
+        }
+        let digits = UInt8(ascii: "0")...UInt8(ascii: "9")
+        return self.host.utf8.allSatisfy { digits.contains($0) || $0 == UInt8(ascii: ".") }
     }
 
     /// Whether a listener on this address accepts connections on all interfaces.

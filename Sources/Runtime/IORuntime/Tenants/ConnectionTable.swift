@@ -72,18 +72,17 @@ public final class ConnectionTable: Sendable {
     /// The entries under one limit.
     private struct Pool {
         let limit: Int
-        var entries: [UInt64: Entry] = [:]
+        var entries: [ObjectIdentifier: Entry] = [:]
         /// Kept only from reaching the limit until half of it is free, since it slows requests.
         var ranking: Party?
 
         mutating func add(_ change: Int, of entry: Entry) {
-            self.entries[entry.number] = change > 0 ? entry : nil
+            self.entries[ObjectIdentifier(entry)] = change > 0 ? entry : nil
             if self.entries.count < self.limit / 2 { self.ranking = nil }
             self.ranking?.add(change, of: entry, along: entry.path)
             guard self.entries.count > self.limit, self.ranking == nil else { return }
-            self.ranking = self.entries.sorted { $0.key < $1.key }.reduce(into: Party()) {
-                $0.add(1, of: $1.value, along: $1.value.path)
-            }
+            let ordered = self.entries.values.sorted { $0.number < $1.number }
+            self.ranking = ordered.reduce(into: Party()) { $0.add(1, of: $1, along: $1.path) }
         }
 
         func excess(after newcomer: Entry) -> Entry? {
@@ -99,11 +98,21 @@ public final class ConnectionTable: Sendable {
         var lastNumber: UInt64 = 0
 
         mutating func move(_ entry: Entry, to owner: (Tenant, ClientNetwork?)?) {
-            self.add(-1, of: entry)
+            // Each signed URL may have another tenant, which matters only to a ranking.
+            let changesPools =
+                entry.owner == nil || owner == nil || entry.owner?.client != owner?.1
+                || self.isRanked(entry)
+            if changesPools { self.add(-1, of: entry) }
             self.lastNumber += 1
             entry.number = self.lastNumber
             entry.owner = owner
-            self.add(1, of: entry)
+            if changesPools { self.add(1, of: entry) }
+        }
+
+        private func isRanked(_ entry: Entry) -> Bool {
+            if self.all.ranking != nil || self.sockets.ranking != nil { return true }
+            guard let client = entry.owner?.client else { return false }
+            return self.clients[client]?.ranking != nil
         }
 
         func excess(after entry: Entry) -> Entry? {

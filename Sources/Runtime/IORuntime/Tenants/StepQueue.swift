@@ -9,17 +9,20 @@ public struct StepQueue<Step: Sendable>: ~Copyable {
     /// A tenant, one of its divisions, or at the root all tenants. `@unchecked Sendable`: only its
     /// queue refers to it.
     private final class Share: @unchecked Sendable {
+        let tenant: Tenant
         let parent: Share?
         /// The nanoseconds that are left of its turn, or its debt.
         var credit = StepQueue.turnNanoseconds
         /// The waiting steps, including those of its divisions.
         var count = 0
         var steps = Fifo<Step>()
-        /// The divisions that have waiting steps.
+        /// The division whose turn it is, while it has waiting steps.
+        var current: Share?
+        /// The other divisions that have waiting steps.
         var backlog = Fifo<Share>()
         var heavyUntil = Instant(nanoseconds: 0)
 
-        init(parent: Share?) { self.parent = parent }
+        init(of tenant: Tenant, parent: Share?) { (self.tenant, self.parent) = (tenant, parent) }
     }
 
     /// The length from which a step delays others noticeably.
@@ -34,10 +37,10 @@ public struct StepQueue<Step: Sendable>: ~Copyable {
     /// The number of shares above which idle ones are forgotten, with their debts.
     private static var minRemembered: Int { 1_024 }
 
-    private let root = Share(parent: nil)
+    private let root = Share(of: .system, parent: nil)
     private var shares: [Tenant: Share] = [:]
     private var maxRemembered = Self.minRemembered
-    private var lastFound: (tenant: Tenant, share: Share)?
+    private var lastFound: Share?
     /// The shares that have had a long step lately, the latest last.
     private var heavy: [Share] = []
     /// When the rest after the last long step ends, and whether that was a stranger's.
@@ -75,17 +78,19 @@ public struct StepQueue<Step: Sendable>: ~Copyable {
     public mutating func popFirst() -> Step? {
         var share = self.root
         while share.steps.isEmpty {
-            guard let next = share.backlog.popFirst() else { return nil }
+            guard let next = share.current.take() ?? share.backlog.popFirst() else { return nil }
             guard next.credit > 0 else {
                 next.credit = (share.backlog.isEmpty ? 0 : next.credit) + Self.turnNanoseconds
                 share.backlog.append(next)
                 continue
             }
             next.count -= 1
-            if next.count > 0 { share.backlog.prepend(next) }
+            if next.count > 0 { share.current = next }
             share = next
         }
         self.root.count -= 1
+        // It is charged next.
+        self.lastFound = share
         return share.steps.popFirst()
     }
 
@@ -118,20 +123,20 @@ public struct StepQueue<Step: Sendable>: ~Copyable {
     }
 
     private mutating func share(of tenant: Tenant) -> Share {
-        if let lastFound, lastFound.tenant == tenant { return lastFound.share }
+        if let lastFound, lastFound.tenant == tenant { return lastFound }
         if self.shares.count > self.maxRemembered {
             self.shares = self.shares.filter { $0.value.count > 0 }
             self.maxRemembered = Self.minRemembered + 2 * self.shares.count
         }
         let share = self.shares[tenant] ?? self.addShare(of: tenant)
-        self.lastFound = (tenant, share)
+        self.lastFound = share
         return share
     }
 
     private mutating func addShare(of tenant: Tenant) -> Share {
         let outer = Tenant(path: Array(tenant.path.dropLast()))
         let parent = tenant.path.count == 1 ? self.root : self.shares[outer]
-        let share = Share(parent: parent ?? self.addShare(of: outer))
+        let share = Share(of: tenant, parent: parent ?? self.addShare(of: outer))
         self.shares[tenant] = share
         return share
     }

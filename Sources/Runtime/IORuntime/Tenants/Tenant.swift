@@ -43,6 +43,10 @@ public struct Tenant: Hashable, Sendable {
     /// Returns the tenant of another client that uses the same credential.
     public func at(_ address: String) -> Tenant {
         guard self.path.count > 1 else { return self }
-        return Tenant(path: self.path.dropLast() + [ClientNetwork(address).text])
+        var path = self.path
+        let network = ClientNetwork(address).text
+        // Tenants that share their array are compared without looking at the names.
+        if path[path.count - 1] != network { path[path.count - 1] = network }
+        return Tenant(path: path)
     }
 }

@@ -39,7 +39,7 @@ public final class TenantContext: Sendable {
     public func identify(as tenant: Tenant) {
         guard self !== Self.system else { return }
         let previous = self.identity.withLock { exchange(&$0, with: tenant) }
-        if previous != tenant { self.onIdentify?(tenant) }
+        if let onIdentify, previous != tenant { onIdentify(tenant) }
     }
 
     /// Runs `work` with this context as the current one.
