@@ -28,11 +28,13 @@ extension FilesRoute {
     ]
 
     private static let presignedPrefixes = ["/files/", "/dropbox/v1/files/", "/api/"]
-    private static let presignedPaths = ["/files", "/dropbox/v1/files"]
+        .map { Array($0.utf8) }
+    private static let presignedPaths = ["/files", "/dropbox/v1/files"].map { Array($0.utf8) }
 
     fileprivate static func hasPresignedPath(_ head: RequestHead) -> Bool {
-        self.presignedPaths.contains { head.path.elementsEqual($0.utf8) }
-            || self.presignedPrefixes.contains { head.path.starts(with: $0.utf8) }
+        let path = head.path
+        return self.presignedPaths.contains { path.elementsEqual($0) }
+            || self.presignedPrefixes.contains { path.starts(with: $0) }
     }
 
     /// Returns whether a request is a call of the presigned API. Buckets may have the same names,
@@ -66,8 +68,8 @@ extension FilesRoute {
     private static func isTargetForTokenInBody(_ head: RequestHead) -> Bool {
         head.query == nil
             && self.presignedPrefixes.contains {
-                head.path.starts(with: $0.utf8)
-                    && head.path.dropFirst($0.utf8.count).contains { $0 != UInt8(ascii: "/") }
+                head.path.starts(with: $0)
+                    && head.path.dropFirst($0.count).contains { $0 != UInt8(ascii: "/") }
             }
     }
 

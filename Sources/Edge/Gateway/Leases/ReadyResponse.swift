@@ -54,8 +54,8 @@ package final class ReadyResponse: Sendable {
     private let hasLifetime: Bool
     /// The headers of a response to an unconditional GET of the whole, uncompressed content.
     private let wholeHeaders: HeaderBlock
-    /// `wholeHeaders` with the shorter `max-age` that the URL's expiry last required.
-    private let expiringHeaders = Mutex<(maxAge: Int64, headers: HeaderBlock)?>(nil)
+    /// `wholeHeaders` as last sent: after `Age`, and with the `max-age` that the expiry allows.
+    private let rendered = Mutex<(age: Int64, maxAge: Int64?, headers: HeaderBlock)?>(nil)
     private let isCompressible: Bool
 
     init(
@@ -113,7 +113,6 @@ package final class ReadyResponse: Sendable {
     ) -> Bool {
         guard self.mayStore, !(self.isCompressible && request.headers.contains("accept-encoding"))
         else { return false }
-        headers.add("Age", number: self.ageSeconds(use))
         headers.add(self.wholeHeaders(as: use))
         return true
     }
@@ -132,13 +131,19 @@ package final class ReadyResponse: Sendable {
     }
 
     private func wholeHeaders(as use: LeaseUse) -> HeaderBlock {
-        guard let maxAge = self.shortenedMaxAge(use) else { return self.wholeHeaders }
-        return self.expiringHeaders.withLock { last in
-            if let last, last.maxAge == maxAge { return last.headers }
-            var settings = self.settings
-            settings.defaultMaxAge = maxAge
-            let headers = settings.wholeHeaders(of: self.head)
-            last = (maxAge, headers)
+        let (age, maxAge) = (self.ageSeconds(use), self.shortenedMaxAge(use))
+        return self.rendered.withLock { last in
+            if let last, last.age == age, last.maxAge == maxAge { return last.headers }
+            var headers = HeaderBlock()
+            headers.add("Age", number: age)
+            if let maxAge {
+                var settings = self.settings
+                settings.defaultMaxAge = maxAge
+                headers.add(settings.wholeHeaders(of: self.head))
+            } else {
+                headers.add(self.wholeHeaders)
+            }
+            last = (age, maxAge, headers)
             return headers
         }
     }
@@ -150,12 +155,12 @@ package final class ReadyResponse: Sendable {
         reader.mayStore = self.mayStore
         reader.usesCache = true
         var headers = exchange.makeHeaders()
-        headers.add("Age", number: self.ageSeconds(use))
         if self.wantsWhole(exchange.head) {
             headers.add(self.wholeHeaders(as: use))
             return try await exchange.stream(
                 .ok, headers, .one(0..<self.head.size), of: reader, as: use)
         }
+        headers.add("Age", number: self.ageSeconds(use))
         var settings = self.settings
         if let maxAge = self.shortenedMaxAge(use) { settings.defaultMaxAge = maxAge }
         try await settings.send(self.head, to: exchange, headers: headers, as: use) { reader }
