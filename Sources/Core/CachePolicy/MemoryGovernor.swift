@@ -18,6 +18,8 @@ public struct MemoryGovernor: Sendable {
     /// The number of measurements between two releases, unless the cache shrinks. A release blocks
     /// the allocator for some milliseconds.
     private static let releaseInterval = 40
+    /// Uploads of this size postpone the release by another interval.
+    private static let busyBytes: UInt64 = 8 << 20
 
     /// The cache grows until the process has this size. The rest of the limit absorbs the buffers
     /// that fill between two measurements.
@@ -29,6 +31,8 @@ public struct MemoryGovernor: Sendable {
     private let idleBytes: Int
     private var isShort = false
     private var samplesSinceRelease = 0
+    private var samplesSinceBusy = 0
+    private var uploadedBytesWhenBusy: UInt64 = 0
 
     public init(limitBytes: Int) {
         self.targetBytes = limitBytes / 16 * 13
@@ -40,15 +44,24 @@ public struct MemoryGovernor: Sendable {
     /// - Parameters:
     ///   - residentBytes: The memory of the whole process.
     ///   - cachedBytes: The part of it that the cache uses.
-    public mutating func measured(residentBytes: Int, cachedBytes: Int) -> Decision {
+    ///   - uploadedBytes: How much content the process has received since it started.
+    public mutating func measured(
+        residentBytes: Int, cachedBytes: Int, uploadedBytes: UInt64 = 0
+    ) -> Decision {
         let capacity = max(self.minCapacityBytes, cachedBytes + self.targetBytes - residentBytes)
         self.samplesSinceRelease += 1
+        self.samplesSinceBusy += 1
+        if uploadedBytes >= self.uploadedBytesWhenBusy + Self.busyBytes {
+            (self.samplesSinceBusy, self.uploadedBytesWhenBusy) = (0, uploadedBytes)
+        }
+        // Uploads reuse the free memory as buffers, and would fault it in again page by page.
+        let isIdle = self.samplesSinceBusy >= Self.releaseInterval
         // Memory that a burst has freed stays resident, and would keep the cache from growing back.
         self.isShort = residentBytes > self.highBytes
         let isDue =
             self.samplesSinceRelease >= Self.releaseInterval
             && (residentBytes > self.targetBytes
-                || residentBytes - cachedBytes > self.idleBytes)
+                || isIdle && residentBytes - cachedBytes > self.idleBytes)
         let releases = self.isShort && capacity < cachedBytes || isDue
         if releases { self.samplesSinceRelease = 0 }
         let resizes = self.isShort || residentBytes <= self.targetBytes

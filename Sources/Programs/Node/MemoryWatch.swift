@@ -10,6 +10,8 @@ import Telemetry
 struct MemoryWatch: Sendable {
     let startup: NodeStartup
     let blocks: BlockReader
+    /// Count the bytes that the node receives, as an edge and as a store.
+    var uploads: [Counter] = []
 
     private var loop: any EventLoop { self.startup.environment.loopRoles.background }
 
@@ -29,8 +31,10 @@ struct MemoryWatch: Sendable {
             // Measuring fails while the process is out of file descriptors.
             guard let resident = environment.residentBytes else { continue }
             self.startup.options.edge.http.pools?.setOverLimit(Int(resident) > limit)
+            let uploaded: UInt64 = self.uploads.reduce(0) { $0 + $1.value }
             let decision = governor.measured(
-                residentBytes: Int(resident), cachedBytes: self.blocks.memoryBytes)
+                residentBytes: Int(resident), cachedBytes: self.blocks.memoryBytes,
+                uploadedBytes: uploaded)
             if let capacity = decision.capacityBytes { self.blocks.resizeMemory(to: capacity) }
             if decision.releasesFreeMemory {
                 await environment.blocking(.compute) { environment.releaseFreeMemory() }

@@ -60,7 +60,9 @@ package final class Node: Sendable {
         let node = try await Node(startup)
         node.loop.spawn { await versions.follow(node.cluster, from: saved) }
         node.loop.spawn { await node.joinCluster() }
-        MemoryWatch(startup: startup, blocks: node.access.blocks).start()
+        var uploads = [node.access.counters.writes.bytesPut]
+        if let store = node.store { uploads.append(store.counters.bytesStored) }
+        MemoryWatch(startup: startup, blocks: node.access.blocks, uploads: uploads).start()
         NameWatch(startup: startup).start()
         node.maintenance?.start()
         node.status.start()

@@ -30,4 +30,18 @@ struct MemoryGovernorTests {
         let times: [Duration] = releases.map { governor.period * $0 }
         #expect(times == [Duration.seconds(seconds), Duration.seconds(2 * seconds)])
     }
+
+    @Test(arguments: [(600, [140]), (1_350, [40, 80, 120])])
+    func `free memory is kept until uploads end, unless the cache needs it`(
+        resident: Int, expected: [Int]
+    ) {
+        var governor = MemoryGovernor(limitBytes: 1_600)
+        let releases = (1...150).filter { (sample: Int) -> Bool in
+            let uploaded = UInt64(min(sample, 100)) << 22
+            return governor.measured(
+                residentBytes: resident, cachedBytes: 50, uploadedBytes: uploaded
+            ).releasesFreeMemory
+        }
+        #expect(releases == expected)
+    }
 }
