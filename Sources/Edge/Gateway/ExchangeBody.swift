@@ -25,11 +25,11 @@ package final class ExchangeBody: BodySource {
 
     package func read(into bytes: inout [UInt8], at part: Range<Int>) async throws -> Int {
         guard self.exchange.compressedBody == nil else {
-            let next = try await self.next(upTo: part.count)
-            bytes.replaceSubrange(part.prefix(next.count), with: next)
-            return next.count
+            return try await self.copyNext(into: &bytes, at: part)
         }
-        let count = try await self.exchange.readBody(into: &bytes, at: part)
+        // A rate limit pauses after each read, in proportion to its size.
+        let limit = self.exchange.rateLimit == nil ? part.count : FrameCodec.frameBytes
+        let count = try await self.exchange.readBody(into: &bytes, at: part.prefix(limit))
         try self.take(count)
         return count
     }

@@ -97,7 +97,13 @@ package protocol BodySource: AnyObject {
 
 extension BodySource {
     package func read(into bytes: inout [UInt8], at part: Range<Int>) async throws -> Int {
-        let next = try await self.next(upTo: part.count)
+        try await self.copyNext(into: &bytes, at: part)
+    }
+
+    /// Implements `read` with `next`. It asks for one frame at most, because no reservation covers
+    /// the array in between.
+    package func copyNext(into bytes: inout [UInt8], at part: Range<Int>) async throws -> Int {
+        let next = try await self.next(upTo: min(part.count, FrameCodec.frameBytes))
         bytes.replaceSubrange(part.prefix(next.count), with: next)
         return next.count
     }

@@ -26,7 +26,7 @@ package struct FrameCodec: Sendable {
     ///
     /// - Parameters:
     ///   - scratch: A buffer as long as `plain` that overlaps neither `plain` nor `output`.
-    ///   - output: A buffer that fits `plain` and a tag. It may start at or before `plain`.
+    ///   - output: A buffer that fits `plain` and a tag, and doesn't overlap `plain`.
     package func seal(
         _ plain: UnsafeRawBufferPointer, number: Int, isLast: Bool,
         _ compressor: inout FrameCompressor, scratch: UnsafeMutableRawBufferPointer,
@@ -39,25 +39,8 @@ package struct FrameCodec: Sendable {
                 UnsafeRawBufferPointer(rebasing: scratch[..<size]), number: number, isLast: isLast,
                 plainBytes: plain.count, into: output)
         case .stored:
-            if Self.overlap(plain, output) {
-                // The cipher works in place or on disjoint buffers, but not on partial overlaps.
-                scratch.copyMemory(from: plain)
-                return self.sealing.seal(
-                    UnsafeRawBufferPointer(rebasing: scratch[..<plain.count]), number: number,
-                    isLast: isLast, into: output)
-            }
             return self.sealing.seal(plain, number: number, isLast: isLast, into: output)
         }
-    }
-
-    /// Returns whether the buffers overlap without starting at the same address.
-    private static func overlap(
-        _ plain: UnsafeRawBufferPointer, _ output: UnsafeMutableRawBufferPointer
-    ) -> Bool {
-        guard let from = plain.baseAddress, let to = output.baseAddress else { return false }
-        let sealed = UnsafeRawPointer(to)
-        return sealed != from && sealed < from + plain.count
-            && from < sealed + plain.count + Self.tagBytes
     }
 
     /// Decrypts a frame into `plain`, which may start at the same address.

@@ -79,7 +79,8 @@ struct BodyDigests: Sendable {
                 self.block = OpenBlock(
                     start: self.sizeBytes, crc32Before: self.crc32, earlierHashes: self.blockHashes)
             }
-            let part = UnsafeRawBufferPointer(rebasing: rest.prefix(self.bytesToEndOfBlock))
+            let limit = self.bytesToEndOfBlock(from: self.sizeBytes)
+            let part = UnsafeRawBufferPointer(rebasing: rest.prefix(limit))
             self.both?.update(part)
             self.md5?.update(part)
             self.block?.digest.update(part)
@@ -95,10 +96,10 @@ struct BodyDigests: Sendable {
 
     // MARK: Blocks
 
-    /// How many more bytes end a block. A body that isn't a file has no such limit.
-    var bytesToEndOfBlock: Int {
+    /// Returns how many more bytes end a block. A body that isn't a file has no such limit.
+    func bytesToEndOfBlock(from offset: UInt64) -> Int {
         let blockBytes = CatalogLimits.blockBytes
-        return self.hasBlocks ? Int(blockBytes - self.sizeBytes % blockBytes) : .max
+        return self.hasBlocks ? Int(blockBytes - offset % blockBytes) : .max
     }
 
     var isAtEndOfBlock: Bool {

@@ -6,7 +6,7 @@ import Placement
 import Primitives
 import Telemetry
 
-/// Stores one body: splits it into chunks, seals each once, and sends it while the next is read. A
+/// Stores one body: splits it into chunks, and seals and sends each while the next is read. A
 /// large body is committed row by row, so the edge tracks at most one row of chunks.
 struct BodyUpload {
     private let writer: BodyWriter
@@ -15,6 +15,8 @@ struct BodyUpload {
     private let loop: any EventLoop
     private var intake: BodyIntake
     private var digests: BodyDigests
+    /// Delivers the next value of `digests`, while a chunk is being sealed.
+    private var pendingDigests: OneShot<BodyDigests>?
     private var chunks = StoredChunks()
     private var rows: ImplicitUpload?
 
@@ -69,8 +71,8 @@ struct BodyUpload {
     private mutating func nextChunk(
         from source: any BodySource, waitingUntil deadline: Instant
     ) async throws -> BodyIntake.Arrived {
-        self.intake.chunkBytes =
-            min(self.writer.settings.chunkBytes, self.digests.bytesToEndOfBlock)
+        let inBlock = self.digests.bytesToEndOfBlock(from: self.intake.receivedBytes)
+        self.intake.chunkBytes = min(self.writer.settings.chunkBytes, inBlock)
         return try await self.intake.nextChunk(from: source, waitingUntil: deadline)
     }
 
@@ -98,29 +100,17 @@ struct BodyUpload {
                 waiting = nil
                 do {
                     try await self.writeFullRow(before: arrived)
-                    let (writer, loop) = (self.writer, self.loop)
-                    let slot = self.bucket.bucket.name.slot
-                    let current = position
-                    let sealed = await self.seal(arrived)
-                    let endsBlock = arrived.isLast || self.digests.isAtEndOfBlock
-                    let block = endsBlock ? self.digests.lastBlock : nil
-                    let (size, target) = (arrived.plainBytes, self.destination)
-                    group.addTask {
-                        defer { writer.budget.release(arrived.ticket) }
-                        let chunk = try await writer.store(
-                            sealed, in: slot, on: loop, deadline: writer.callDeadline)
-                        writer.charge(
-                            size, to: target.bucket.bucket, creditBytes: target.creditBytes)
-                        return (current, chunk.ending(block))
-                    }
+                    self.start(arrived, at: position, in: &group)
                     inFlight += 1
                     position += 1
                     if arrived.isLast { break }
+                    if !self.mayReadAhead { try await self.awaitDigests() }
                     let next = try await self.nextChunk(
                         from: source,
                         waitingUntil: self.loop.now + self.writer.settings.intakeTimeout)
                     // A body without a declared length may end with an empty chunk.
                     if next.plainBytes > 0 { waiting = next }
+                    try await self.awaitDigests()
                 } catch { failure = failure ?? error }
             }
             if let waiting { self.writer.budget.release(waiting.ticket) }
@@ -129,6 +119,7 @@ struct BodyUpload {
         }
         if let failure { throw failure }
         invariant(self.chunks.count == position, "a successful upload has stored every chunk")
+        try await self.awaitDigests()
     }
 
     private mutating func take(_ sent: Result<Sent, any Error>, _ failure: inout (any Error)?) {
@@ -138,24 +129,55 @@ struct BodyUpload {
         }
     }
 
-    /// Updates the digests and seals the chunk.
-    private mutating func seal(_ arrived: BodyIntake.Arrived) async -> SealedChunk {
-        let name = self.writer.cluster.makeChunkName()
-        let (key, before) = (self.bucket.key, self.digests)
-        let isCompressing = self.writer.settings.isCompressing
-        // Off the event loop, because this takes milliseconds.
-        let (chunk, after) = await self.writer.environment.blocking(.compute) {
-            () -> (SealedChunk, BodyDigests) in
-            var plain = arrived.draft.take()
-            var digests = before
-            let sealed = plain.seal(name, bucketKey: key, isCompressing: isCompressing) {
-                digests.update($0)
+    /// Starts a task that hashes, seals and stores a chunk. It never waits for the client, so the
+    /// chunk's memory is released even if the next one stalls.
+    private mutating func start(
+        _ arrived: BodyIntake.Arrived, at position: Int,
+        in group: inout ThrowingTaskGroup<Sent, any Error>
+    ) {
+        invariant(self.pendingDigests == nil, "chunks are hashed in order")
+        let (writer, loop, target) = (self.writer, self.loop, self.destination)
+        let name = writer.cluster.makeChunkName()
+        let (key, isCompressing) = (self.bucket.key, writer.settings.isCompressing)
+        let (before, pending) = (self.digests, OneShot<BodyDigests>())
+        self.pendingDigests = pending
+        group.addTask {
+            defer { writer.budget.release(arrived.ticket) }
+            // Off the event loop, because this takes milliseconds.
+            let (sealed, after) = await writer.environment.blocking(.compute) {
+                () -> (SealedChunk, BodyDigests) in
+                var plain = arrived.draft.take()
+                var digests = before
+                let chunk = plain.seal(name, bucketKey: key, isCompressing: isCompressing) {
+                    digests.update($0)
+                }
+                return (chunk, digests)
             }
-            return (sealed, digests)
+            let block = arrived.isLast || after.isAtEndOfBlock ? after.lastBlock : nil
+            pending.send(after)
+            writer.counters.bytesSaved.add(UInt64(sealed.savedBytes))
+            let bucket = target.bucket.bucket
+            let stored = try await writer.store(
+                sealed, in: bucket.name.slot, on: loop, deadline: writer.callDeadline)
+            writer.charge(arrived.plainBytes, to: bucket, creditBytes: target.creditBytes)
+            return (position, stored.ending(block))
         }
-        self.digests = after
-        self.writer.counters.bytesSaved.add(UInt64(chunk.savedBytes))
-        return chunk
+    }
+
+    /// Whether to read a chunk while the previous one is sealed. Many uploads keep the processors
+    /// busy anyway, and would only run out of memory and cut their chunks short.
+    private var mayReadAhead: Bool {
+        self.writer.heldBytes <= self.writer.settings.intakeBudgetBytes / 3
+    }
+
+    /// Waits until `digests` includes every chunk that was started.
+    private mutating func awaitDigests() async throws {
+        guard let pending = self.pendingDigests.take() else { return }
+        let deadline = self.loop.now + self.writer.settings.uploadLifetime
+        guard let digests = await pending.receive(on: self.loop, by: deadline) else {
+            throw AccessError.unavailable("the upload was interrupted")
+        }
+        self.digests = digests
     }
 
     // MARK: Rows

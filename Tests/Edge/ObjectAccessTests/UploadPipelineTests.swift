@@ -1,0 +1,98 @@
+import Cryptography
+import IORuntime
+import ObjectAccess
+import Primitives
+import SimulatedRuntime
+import TestSupport
+import Testing
+
+struct UploadPipelineTests {
+    private static let chunk = AccessWorld.chunkBytes
+
+    @Test func `a chunk of 8 MiB takes eleven reads`() throws {
+        let world = try AccessWorld(ObjectAccessSettings())
+        world.run {
+            let source = PoisoningSource(someBytes(8 << 20))
+            _ = try await world.put("k", source, DeclaredBody(sizeBytes: 8 << 20))
+            expectEqual(source.readCount, 11)
+        }
+    }
+
+    @Test(arguments: [1, 1_001, 16_384, 16_385, 65_536, 65_537, 150_000, 150_001])
+    func `the unfilled part of a buffer is neither hashed nor stored`(size: Int) throws {
+        let world = try AccessWorld()
+        world.run {
+            let body = someBytes(size)
+            var digest = SHA256Digest()
+            digest.update(body)
+            let declared = DeclaredBody(sha256: digest.finish())
+            _ = try await world.put("k", PoisoningSource(body), declared)
+            try await expectEqual(world.get("k"), body)
+        }
+    }
+
+    @Test(arguments: [(3, true), (2, false)])
+    func `a chunk is read while the previous one is sealed, unless memory is scarce`(
+        budgetChunks: Int, overlaps: Bool
+    ) throws {
+        var settings = AccessWorld.small
+        settings.intakeBudgetBytes = budgetChunks * Self.chunk
+        let world = try AccessWorld(settings)
+        world.node.durations.lanes[.compute] = .seconds(2)
+        world.run {
+            let (body, sealed) = (someBytes(3 * Self.chunk), world.loop.now + .seconds(2))
+            let source = InterruptedSource(body, at: 2 * Self.chunk) {
+                expectEqual(world.loop.now < sealed, overlaps)
+            }
+            _ = try await world.put("k", source)
+        }
+    }
+
+    @Test func `a chunk is stored and released while the next one stalls`() throws {
+        let world = try AccessWorld()
+        world.run {
+            let source = InterruptedSource(someBytes(2 * Self.chunk), at: Self.chunk + 1) {
+                try await world.loop.sleep(for: .seconds(2))
+                expectEqual(world.access.bodies.heldBytes, 16 << 10)
+            }
+            _ = try await world.put("k", source)
+        }
+    }
+
+    @Test func `a cancelled upload holds a chunk's memory until it is sealed`() throws {
+        let world = try AccessWorld()
+        world.node.durations.lanes[.compute] = .seconds(3)
+        world.run {
+            let upload = world.loop.spawn {
+                do {
+                    _ = try await world.put("k", someBytes(3 * Self.chunk))
+                    Issue.record("the upload succeeded")
+                } catch {}
+            }
+            try await world.loop.sleep(for: .seconds(1))
+            upload.cancel()
+            try await world.loop.sleep(for: .seconds(1))
+            expectEqual(world.access.bodies.heldBytes, Self.chunk)
+            await upload.finished()
+            expectEqual(world.access.bodies.heldBytes, 0)
+        }
+    }
+}
+
+/// Fills as much of a buffer as it can, and leaves foreign bytes in the rest.
+private final class PoisoningSource: BodySource {
+    private let source: BytesSource
+    private(set) var readCount = 0
+
+    init(_ bytes: [UInt8]) { self.source = BytesSource(bytes) }
+
+    func next(upTo limit: Int) async throws -> [UInt8] { try await self.source.next(upTo: limit) }
+
+    func read(into bytes: inout [UInt8], at part: Range<Int>) async throws -> Int {
+        self.readCount += 1
+        let next = try await self.next(upTo: part.count)
+        let poison = [UInt8](repeating: 0xa5, count: part.count - next.count)
+        bytes.replaceSubrange(part, with: next + poison)
+        return next.count
+    }
+}
