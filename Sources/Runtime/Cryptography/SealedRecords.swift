@@ -175,7 +175,9 @@ struct SealedTraffic: Sendable {
     /// Bytes that were read for OpenSSL but lie beyond the start of a sealed record.
     private var held: [UInt8] = []
     private var heldStart = 0
-    private var hasReceivedRecord = false
+    /// For how many more bytes of TLS another sealed record is expected. Without this bound, one
+    /// small chunk on a control connection would split all later reads of Raft's messages.
+    private var expectedWithinBytes = 0
 
     /// Enough for the small TLS record that announces a sealed one.
     private static let readAheadBytes = 1 << 10
@@ -199,12 +201,13 @@ struct SealedTraffic: Sendable {
 
     /// How much OpenSSL may read at once. What it reads of a sealed record is copied twice.
     var readLimitBytes: Int {
-        self.hasReceivedRecord ? self.scan.missingBytes + Self.readAheadBytes : .max
+        self.expectedWithinBytes > 0 ? self.scan.missingBytes + Self.readAheadBytes : .max
     }
 
     /// Returns how many of the bytes just read belong to OpenSSL, and holds back the rest.
     mutating func pass(_ bytes: UnsafeRawBufferPointer) -> Int {
         let count = self.scan.pass(bytes, maySeal: self.received != nil)
+        self.expectedWithinBytes = max(0, self.expectedWithinBytes - count)
         guard count < bytes.count else { return count }
         self.isNext = true
         let rest = bytes[count...]
@@ -245,7 +248,7 @@ struct SealedTraffic: Sendable {
     mutating func end(_ payload: UnsafeRawBufferPointer, isAuthenticated: Bool) -> Bool {
         let covered = isAuthenticated ? payload : Self.nothing
         let isValid = self.received?.verify(covered, tag: self.head[5...]) ?? false
-        self.hasReceivedRecord = true
+        self.expectedWithinBytes = SealedRecord.plainLimitBytes
         self.head.removeAll(keepingCapacity: true)
         self.isNext = false
         return isValid

@@ -199,6 +199,34 @@ import Testing
         #expect(readAhead <= 1_024)
     }
 
+    @Test func `TLS reads ahead again once sealed records have stopped`() throws {
+        let handshake = self.handshake(capacity: 4_000_000)
+        let (client, server) = (try handshake.client.get(), try handshake.server.get())
+        let (loop, first) = (handshake.loop, Saying([1], [2]))
+        let message = [UInt8](repeating: 3, count: 5_000)
+        try loop.run {
+            let deadline = loop.now + .seconds(1)
+            try await Self.send(first, over: client, by: deadline)
+            _ = try await Self.receive(like: first, from: server, by: deadline)
+            try await client.write(message, by: deadline)
+            _ = try await server.readAll(limit: message.count, by: deadline)
+            for _ in 0..<2 { try await client.write(message, by: deadline) }
+            _ = try await server.readAll(limit: 1, by: deadline)
+        }
+        #expect(handshake.streams.client.outgoing.bytes.isEmpty)
+    }
+
+    @Test func `a record without payload in its tag has its own nonce and place`() throws {
+        var lax = Saying([], [1])
+        lax.isAuthenticated = false
+        let (read, error) = try Self.carry([lax, lax], over: self.handshake(capacity: 4_000_000)) {
+            let first = Array($0.bytes.prefix(22))
+            $0.bytes = first + first
+        }
+        #expect(read.count == 1)
+        #expect(error == .insecure("sealed record failed authentication"))
+    }
+
     @Test func `records cannot be reordered, dropped or replayed`() throws {
         let sayings = [Saying(0, 20_000, seed: 10), Saying(0, 20_000, seed: 11)]
         let size = 20_021
