@@ -117,12 +117,8 @@ struct CallClient: Sendable {
             caller: caller, deadline: deadline, responseFormat: format,
             verifiesResponse: request.verifiesResponse, stage: .waiting(request))
         self.waiting.append(id)
-        self.unusedPings = 0
         self.arm(deadline, into: &effects)
-        if self.phase == .idle {
-            self.phase = .dialing
-            effects.dial = true
-        }
+        self.open(into: &effects)
         self.admit(now: now, into: &effects)
     }
 
@@ -266,6 +262,14 @@ struct CallClient: Sendable {
     }
 
     // MARK: The connection
+
+    /// Marks the lane as used, and starts a dial if it is idle.
+    mutating func open(into effects: inout ClientEffects) {
+        self.unusedPings = 0
+        guard self.phase == .idle else { return }
+        self.phase = .dialing
+        effects.dial = true
+    }
 
     /// Handles an established connection by admitting the waiting calls.
     mutating func connected(now: Instant, into effects: inout ClientEffects) {

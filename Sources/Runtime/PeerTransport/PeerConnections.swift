@@ -118,7 +118,7 @@ public final class PeerConnections: Peers {
                 .call(request, format: .small, deadline: deadline)
         }
         let format: PartFormat = request.verifiesResponse ? .unauthenticated : .large
-        return await peer.idlestBulk.call(request, format: format, deadline: deadline)
+        return await peer.chooseBulk().call(request, format: format, deadline: deadline)
     }
 
     /// Lets this node's calls use large parts, unauthenticated responses and several bulk lanes

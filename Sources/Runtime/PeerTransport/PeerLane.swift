@@ -57,6 +57,11 @@ final class PeerLane: Sendable {
 
     var callsInFlight: Int { self.end.withLock { $0.callsInFlight } }
 
+    /// The number of calls in flight, or `nil` if the lane is not connected.
+    var load: Int? { self.end.withLock { $0.phase == .up ? $0.callsInFlight : nil } }
+
+    func open() { self.change { $0.open(into: &$1) } }
+
     /// Whether the lane is connected, or `nil` while it is unused or dials for the first time.
     var isConnected: Bool? {
         self.dialing.withLock { $0.channel != nil ? true : $0.hasFailed ? false : nil }

@@ -14,14 +14,17 @@ struct PeerLanes {
         }
     }
 
-    /// The first of the working bulk lanes that have the fewest calls.
-    var idlestBulk: PeerLane {
+    /// Returns the first of the connected bulk lanes that have the fewest calls. If all are busy,
+    /// it opens another for later calls: a dial may hang or fail while open connections work.
+    func chooseBulk() -> PeerLane {
         var best = self.bulk[0]
-        // A call to a peer that is down must fail at once, and not wait for another dial.
-        guard best.isConnected == true else { return best }
-        for lane in self.bulk.dropFirst()
-        where lane.callsInFlight < best.callsInFlight && lane.isConnected != false {
-            best = lane
+        guard var fewest = best.load else { return best }
+        for lane in self.bulk.dropFirst() where fewest > 0 {
+            guard let load = lane.load else {
+                lane.open()
+                break
+            }
+            if load < fewest { (best, fewest) = (lane, load) }
         }
         return best
     }

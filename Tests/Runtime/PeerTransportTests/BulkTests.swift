@@ -112,18 +112,36 @@ import Wire
         }
         let peers = self.start(responder, isNew: isNew)
         self.world.run { loop in
-            for count in [1, 8] {
-                let calls = (0..<count).map { _ in
-                    loop.spawn {
-                        _ = await peers.result(
-                            2, Self.read, lane: .bulk, within: .seconds(9), on: loop)
-                    }
-                }
-                for call in calls { await call.finished() }
-            }
+            // Each round opens one lane.
+            for _ in 0..<5 { try await Self.callConcurrently(peers, on: loop) }
         }
         let count = loops.withLock { $0.count }
         #expect(count == (isNew ? 4 : 1))
+    }
+
+    @Test func `calls use the open lane while no other can be dialed`() {
+        let peers = self.start(.echo)
+        self.world.run { loop in
+            try await Self.callConcurrently(peers, on: loop)
+            peers.setAddresses([NodeID(2): SocketAddress(host: "10.0.0.2", port: 1)])
+            try await Self.callConcurrently(peers, on: loop)
+        }
+        #expect(self.journal.value(of: "holdfast_peer_connections_total") == 1)
+    }
+
+    /// Expects eight calls to succeed, and waits for the dial that they may have started.
+    private static func callConcurrently(
+        _ peers: PeerConnections, on loop: any EventLoop
+    ) async throws {
+        let calls = (0..<8).map { _ in
+            loop.spawn {
+                let got = await peers.result(
+                    2, Self.read, lane: .bulk, within: .seconds(9), on: loop)
+                #expect(got == .success(PeerResponse()))
+            }
+        }
+        for call in calls { await call.finished() }
+        try await loop.sleep(for: .milliseconds(100))
     }
 
     /// Sends `frames`, and then the three bytes of call 1's body as a handwritten large part.
