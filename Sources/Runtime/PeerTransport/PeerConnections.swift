@@ -106,7 +106,9 @@ public final class PeerConnections: Peers {
     private func route(
         _ node: NodeID, _ request: PeerRequest, lane: Lane, deadline: Instant
     ) async -> CallResult {
-        let (peer, isDraining) = self.state.withLock { ($0.peers[node], $0.isDraining) }
+        let (peer, peerCount, isDraining) = self.state.withLock {
+            ($0.peers[node], $0.peers.count, $0.isDraining)
+        }
         if isDraining { return .failure(.shuttingDown) }
         if node == self.context.node {
             return await self.local.call(request, deadline: deadline)
@@ -118,7 +120,8 @@ public final class PeerConnections: Peers {
                 .call(request, format: .small, deadline: deadline)
         }
         let format: PartFormat = request.verifiesResponse ? .unauthenticated : .large
-        return await peer.chooseBulk().call(request, format: format, deadline: deadline)
+        let bulk = peer.chooseBulk(amongFirst: PeerLimits.sharedBulkLanes / peerCount)
+        return await bulk.call(request, format: format, deadline: deadline)
     }
 
     /// Lets this node's calls use large parts, unauthenticated responses and several bulk lanes

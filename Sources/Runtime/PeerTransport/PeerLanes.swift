@@ -16,10 +16,10 @@ struct PeerLanes {
 
     /// Returns the first of the connected bulk lanes that have the fewest calls. If all are busy,
     /// it opens another for later calls: a dial may hang or fail while open connections work.
-    func chooseBulk() -> PeerLane {
+    func chooseBulk(amongFirst count: Int) -> PeerLane {
         var best = self.bulk[0]
         guard var fewest = best.load else { return best }
-        for lane in self.bulk.dropFirst() where fewest > 0 {
+        for lane in self.bulk.prefix(count).dropFirst() where fewest > 0 {
             guard let load = lane.load else {
                 lane.open()
                 break

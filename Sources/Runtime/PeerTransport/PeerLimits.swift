@@ -19,6 +19,9 @@ public struct PeerLimits: Sendable {
     public static let largePartBytes = 8 * Self.partSizeBytes
     /// The maximum number of bulk connections to a peer.
     static let maxBulkLanes = 4
+    /// The bulk connections that all peers share, though each gets one. This bounds the descriptors
+    /// and eager windows in a large cluster, whose many peers keep all loops busy anyway.
+    static let sharedBulkLanes = 64
     /// Bodies up to this size may be sent eagerly. Larger ones wait for the receiver's credit.
     public static let eagerBodyBytes = 256 << 10
     /// The largest eager sealed response: one block, for which its reader has reserved memory.

@@ -210,7 +210,7 @@ import Testing
             _ = try await Self.receive(like: first, from: server, by: deadline)
             try await client.write(message, by: deadline)
             _ = try await server.readAll(limit: message.count, by: deadline)
-            for _ in 0..<2 { try await client.write(message, by: deadline) }
+            for _ in 0..<3 { try await client.write(message, by: deadline) }
             _ = try await server.readAll(limit: 1, by: deadline)
         }
         #expect(handshake.streams.client.outgoing.bytes.isEmpty)

@@ -129,6 +129,19 @@ import Wire
         #expect(self.journal.value(of: "holdfast_peer_connections_total") == 1)
     }
 
+    @Test func `a node with 32 peers opens two lanes to each`() {
+        let peers = self.start(.echo)
+        var addresses = self.world.addresses
+        for number: UInt32 in 3...33 {
+            addresses[NodeID(number)] = SocketAddress(host: "10.0.1.1", port: 1)
+        }
+        peers.setAddresses(addresses)
+        self.world.run { loop in
+            for _ in 0..<5 { try await Self.callConcurrently(peers, on: loop) }
+        }
+        #expect(self.journal.value(of: "holdfast_peer_connections_total") == 2)
+    }
+
     /// Expects eight calls to succeed, and waits for the dial that they may have started.
     private static func callConcurrently(
         _ peers: PeerConnections, on loop: any EventLoop
