@@ -29,8 +29,18 @@ int holdfast_reopen_direct(int descriptor) {
 
 // Requests huge pages for large buffers, because a direct write pins memory page by page.
 void *holdfast_map_memory(size_t count) {
-    void *base = mmap(NULL, count, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    // Only aligned ranges get huge pages, so an unaligned mapping would take 512 more faults.
+    const size_t huge = 2 << 20, page = (size_t)sysconf(_SC_PAGESIZE);
+    size_t size = (count + page - 1) / page * page, extra = size >= huge ? huge : 0;
+    char *base =
+        mmap(NULL, size + extra, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     if (base == MAP_FAILED) return NULL;
+    if (extra > 0) {
+        size_t before = -(uintptr_t)base % huge;
+        if (before > 0) munmap(base, before);
+        base += before;
+        munmap(base + size, extra - before);
+    }
     madvise(base, count, MADV_HUGEPAGE);
     return base;
 }

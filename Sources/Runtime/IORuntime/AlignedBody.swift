@@ -8,10 +8,6 @@ import Synchronization
 public final class AlignedBody: @unchecked Sendable, Equatable {
     /// From this size on, a body gets huge pages, which reach a disk in far fewer requests.
     private static let hugePageBytes = 2 << 20
-    /// Enough for three chunks.
-    private static let maxIdleBytes = 25 << 20
-    /// The buffers of released bodies, oldest first. Reusing one saves its page faults.
-    private static let idle = Mutex<[BlockBuffer]>([])
 
     private enum Memory {
         case heap(UnsafeMutableRawPointer)
@@ -32,7 +28,7 @@ public final class AlignedBody: @unchecked Sendable, Equatable {
         let count = (end + block - 1) / block * block
         let blocks: UnsafeMutableRawBufferPointer
         if count >= Self.hugePageBytes {
-            let buffer = Self.takeIdle(count) ?? BlockBuffer(capacityBytes: count)
+            let buffer = BlockBufferPool.shared.take(capacityBytes: count)
             blocks = UnsafeMutableRawBufferPointer(rebasing: buffer.bytes[..<count])
             self.memory = .mapped(buffer)
         } else {
@@ -52,7 +48,7 @@ public final class AlignedBody: @unchecked Sendable, Equatable {
     deinit {
         switch self.memory {
         case .heap(let base): base.deallocate()
-        case .mapped(let buffer): Self.keepIdle(buffer)
+        case .mapped(let buffer): BlockBufferPool.shared.recycle(buffer)
         }
     }
 
@@ -73,27 +69,4 @@ public final class AlignedBody: @unchecked Sendable, Equatable {
     }
 
     public static func == (a: AlignedBody, b: AlignedBody) -> Bool { a === b }
-
-    /// Takes no buffer that is much larger, because budgets count only the body.
-    private static func takeIdle(_ count: Int) -> BlockBuffer? {
-        let sizes = count...(count + count / 4)
-        return Self.idle.withLock { idle -> BlockBuffer? in
-            guard let index = idle.lastIndex(where: { sizes.contains($0.bytes.count) }) else {
-                return nil
-            }
-            return idle.remove(at: index)
-        }
-    }
-
-    private static func keepIdle(_ buffer: BlockBuffer) {
-        // The evicted buffers are returned, so that they are unmapped outside the lock.
-        _ = Self.idle.withLock { idle -> [BlockBuffer] in
-            idle.append(buffer)
-            var evicted: [BlockBuffer] = []
-            while idle.reduce(0, { $0 + $1.bytes.count }) > Self.maxIdleBytes {
-                evicted.append(idle.removeFirst())
-            }
-            return evicted
-        }
-    }
 }

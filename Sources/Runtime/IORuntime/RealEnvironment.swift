@@ -84,7 +84,10 @@ public final class RealEnvironment: Environment {
         return fields?.dropFirst().first.flatMap { UInt64($0) }.map { $0 * UInt64(getpagesize()) }
     }
 
-    public func releaseFreeMemory() { holdfast_release_free_memory() }
+    public func releaseFreeMemory() {
+        BlockBufferPool.shared.tick(BlockBufferPool.maxIdleTime)
+        holdfast_release_free_memory()
+    }
 
     public func randomBytes(_ count: Int) -> [UInt8] { Self.randomBytes(count) }
 
