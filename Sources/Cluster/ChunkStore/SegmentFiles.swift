@@ -149,6 +149,15 @@ final class SegmentFiles: Sendable {
     }
 }
 
+extension File {
+    /// Sets the size, and frees the preallocated space beyond it. The first truncation may add the
+    /// last record's padding, and ext4 frees nothing when a file grows.
+    func trim(to sizeBytes: UInt64) throws(FileError) {
+        try self.truncate(to: sizeBytes)
+        try self.truncate(to: sizeBytes)
+    }
+}
+
 // MARK: - The spare
 
 extension SegmentFiles {

@@ -132,15 +132,16 @@ struct SegmentScan {
         // A read-only disk can't be synced, so only what is read from its device may be indexed.
         if !(self.files.isReadOnly && self.bypassesPageCache) {
             // The segment is never appended to again, so release its preallocated space.
-            try iterator.file.truncate(to: SegmentFormat.alignedUp(iterator.sizeBytes))
+            try iterator.file.trim(to: SegmentFormat.alignedUp(iterator.sizeBytes))
             try iterator.file.sync()
         }
         var edit = IndexEdit(self.index, totals: findings.totals)
-        var records = 0
+        var (records, end) = (0, start)
         while let (offset, header) = try iterator.next() {
             let position = ChunkIndex.Position(segment: segment, offset: offset)
             switch header {
             case .chunk(let record):
+                end = max(end, offset + UInt64(record.recordBytes))
                 let isIntact = try self.isIntact(record, position)
                 if isIntact { iterator.pass(header, at: offset) }
                 try self.take(record, at: position, isIntact: isIntact, &edit, &findings)
@@ -149,11 +150,27 @@ struct SegmentScan {
                 findings.tombstones += tombstones.chunks.count
             }
             records += 1
+            end = max(end, iterator.offset)
             findings.watermark = max(
                 findings.watermark, ChunkIndex.Position(segment: segment, offset: iterator.offset))
             if records % Self.recordsPerBatch == 0 { try self.write(&edit, &findings) }
         }
         try self.write(&edit, &findings)
+        // An error costs only space.
+        do throws(FileError) { try self.releaseZeros(after: end, of: iterator) } catch {}
+    }
+
+    /// Frees the reservations that a crash left unwritten after the last record, of which the index
+    /// knows nothing. Only zeros are freed, so the file reads as before.
+    private func releaseZeros(after end: UInt64, of segment: SegmentIterator) throws(FileError) {
+        let (size, step) = (segment.sizeBytes, UInt64(ChunkBody.minDirectBytes))
+        guard size >= end + step, !self.files.isReadOnly, !self.bypassesPageCache else { return }
+        let zeros = [UInt8](repeating: 0, count: Int(step))
+        var start = size
+        while start >= end + step, try segment.file.read(zeros.count, at: start - step) == zeros {
+            start -= step
+        }
+        if start < size { try segment.file.punchHole(start..<size) }
     }
 
     private func write(_ edit: inout IndexEdit, _ findings: inout Findings) throws {

@@ -153,7 +153,7 @@ struct SegmentWriter: Sendable {
     /// Truncates the current segment to its content, syncs it and flushes the index.
     mutating func endSegment() throws {
         if let current = self.current {
-            try current.file.truncate(to: current.offset)
+            try current.file.trim(to: current.offset)
             try self.files.sync(current.file)
             _ = try self.index.flush()
         }

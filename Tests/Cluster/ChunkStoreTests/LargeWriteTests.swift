@@ -152,6 +152,65 @@ struct LargeWriteTests {
         }
     }
 
+    @Test func `a commit fails if the sync of a hole has consumed the disk's error`() {
+        let machine = StoreMachine()
+        machine.run { store in
+            #expect(await store.put(TestChunk(98)) == .stored)
+            await store.maintenanceFinished()
+            machine.node.durations.lanes[.chunkDisk(0)] = .seconds(1)
+            try await store.delete([TestChunk(98).name])
+            machine.node.disk.failingSync = 0
+            // The commit begins before the hole's sync fails, and syncs after it.
+            try await machine.node.environment.loops[0].sleep(for: .milliseconds(700))
+            #expect(await store.failure == nil)
+            #expect(await store.put(TestChunk(99)) != .stored)
+        }
+    }
+
+    @Test func `a write error fails only its own reservations, and a retry succeeds`() throws {
+        let (machine, stored) = (StoreMachine(), Notes<TestChunk>())
+        machine.run { store in
+            await store.maintenanceFinished()
+            machine.node.durations.lanes[.chunkDisk(0)] = .seconds(1)
+            let loop = machine.node.environment.loops[0]
+            await withTaskGroup(of: Void.self) { group in
+                group.addTask { await Self.putAll(store, machine, stored) }
+                // The first two writes end after three seconds.
+                try? await loop.sleep(for: .milliseconds(2_700))
+                machine.node.disk.conditions[.failedWrite] = 1
+                try? await loop.sleep(for: .seconds(1))
+                machine.node.disk.conditions[.failedWrite] = 0
+            }
+            #expect(stored.all.count == 2)
+            #expect(await store.put(Self.chunks[0]) == .stored)
+        }
+        try machine.loseIndex()
+        machine.run { store in
+            var held: [Bool] = []
+            for chunk in Self.chunks { held.append(await store.holds(chunk)) }
+            #expect(held == [true, false, true, true])
+        }
+    }
+
+    @Test func `recovery frees unwritten reservations, but no other bytes`() throws {
+        let (machine, chunk) = (StoreMachine(), Self.chunks[0])
+        machine.run { store in #expect(await store.put(chunk) == .stored) }
+        let file = try machine.files.open(machine.segments[0], .update)
+        try file.preallocate(0..<1_048_576)
+        try file.truncate(to: 1_048_576)
+        try file.write([1], at: 300_000)
+        let before = machine.node.disk.usedBytes
+        machine.run { store in #expect(await store.holds(chunk)) }
+        #expect(try file.read(1, at: 300_000) == [1])
+        #expect(machine.node.disk.usedBytes + 600_000 < before)
+    }
+
+    @Test func `a segment that ends with a small record keeps no preallocated space`() {
+        let machine = StoreMachine()
+        machine.run { store in #expect(await store.put(TestChunk(1)) == .stored) }
+        #expect(machine.node.disk.usedBytes < 500_000)
+    }
+
     @Test func `a put overtakes neither a put nor a delete of its chunk`() {
         let machine = StoreMachine()
         let (a, b, c) = (Self.chunks[0], Self.chunks[1], Self.chunks[2])

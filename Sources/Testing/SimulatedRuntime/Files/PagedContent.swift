@@ -98,7 +98,12 @@ extension PagedContent {
             self.saveDurablePages(
                 self.pageRange(size..<max(size, self.pages.count * Self.pageBytes)))
         }
-        self.applyResize(size)
+        // As on ext4, a file that grows keeps its preallocated space.
+        if size > Int(self.sizeBytes) {
+            self.sizeBytes = UInt64(size)
+        } else {
+            self.applyResize(size)
+        }
     }
 
     /// Allocates pages without changing the content, so there is nothing to sync or to lose.
