@@ -85,7 +85,7 @@ package protocol BodySource: AnyObject {
     /// Returns at most `limit` more bytes, or an empty array at the end.
     func next(upTo limit: Int) async throws -> [UInt8]
 
-    /// Reads at least one byte into the range `part` of `bytes`.
+    /// Reads at least one byte into the range `part` of `bytes`. The rest of `part` is undefined.
     ///
     /// - Returns: The number of bytes read, or 0 at the end.
     func read(into bytes: inout [UInt8], at part: Range<Int>) async throws -> Int

@@ -36,7 +36,7 @@ package struct AWSChunkedDecoder: Sendable {
 
     private enum State: Equatable {
         case chunkLine
-        case chunk(restBytes: UInt64)
+        case chunk(restBytes: Int)
         /// Expecting the line break after a chunk's content.
         case chunkEnd
         case trailer
@@ -49,7 +49,23 @@ package struct AWSChunkedDecoder: Sendable {
     private var trailer: [TrailerLine] = []
     private var trailerBytes = 0
 
+    /// The size of the latest chunk.
+    private(set) var chunkBytes = 0
+
     package init() {}
+
+    /// How many of the next bytes are content.
+    var restBytes: Int {
+        guard case .chunk(let rest) = self.state else { return 0 }
+        return rest
+    }
+
+    /// Passes over content, which the caller may have read without the decoder.
+    mutating func skip(_ count: Int) {
+        let left = self.restBytes - count
+        invariant(count > 0 && left >= 0, "only content is skipped")
+        self.state = left == 0 ? .chunkEnd : .chunk(restBytes: left)
+    }
 
     /// Returns the next event and advances `position`, or returns `nil` if more input is needed.
     ///
@@ -61,19 +77,18 @@ package struct AWSChunkedDecoder: Sendable {
             switch self.state {
             case .chunkLine:
                 guard let line = try self.takeLine(input, &position) else { return nil }
-                let size = try self.readChunkLine(line)
-                if size == 0 {
+                self.chunkBytes = try self.readChunkLine(line)
+                if self.chunkBytes == 0 {
                     self.state = .trailer
                     return .chunkEnded(signature: self.signature)
                 }
-                self.state = .chunk(restBytes: size)
+                self.state = .chunk(restBytes: self.chunkBytes)
             case .chunk(let rest):
                 guard position < input.count else { return nil }
-                let count = Int(min(rest, UInt64(input.count - position)))
+                let count = min(rest, input.count - position)
                 let range = position..<position + count
                 position += count
-                let left = rest - UInt64(count)
-                self.state = left == 0 ? .chunkEnd : .chunk(restBytes: left)
+                self.skip(count)
                 return .bytes(range)
             case .chunkEnd:
                 guard let line = try self.takeLine(input, &position) else { return nil }
@@ -137,14 +152,14 @@ package struct AWSChunkedDecoder: Sendable {
     }
 
     /// Parses `hex` or `hex;chunk-signature=…`, and returns the chunk's size.
-    private mutating func readChunkLine(_ line: [UInt8]) throws(Failure) -> UInt64 {
+    private mutating func readChunkLine(_ line: [UInt8]) throws(Failure) -> Int {
         let parts = line.split(
             separator: UInt8(ascii: ";"), maxSplits: 1, omittingEmptySubsequences: false)
         guard let digits = parts.first, (1...15).contains(digits.count) else { throw .chunkLine }
-        var size: UInt64 = 0
+        var size = 0
         for character in digits {
             guard let digit = Hex.digit(character) else { throw .chunkLine }
-            size = size << 4 | UInt64(digit)
+            size = size << 4 | Int(digit)
         }
         self.signature = nil
         if parts.count == 2 {

@@ -23,8 +23,12 @@ package final class S3RequestBody: BodySource {
     private var unread = 0..<0
     private var isEnded = false
 
-    /// The read size for an `aws-chunked` body.
+    /// The read size for small chunks, which are cheaper to copy than to read one by one.
     private static let inputBytes = 64 << 10
+    /// From this size on, a chunk is read straight into the caller's buffer.
+    private static let largeChunkBytes = 32 << 10
+    /// Enough for the size and signature between two chunks.
+    private static let framingBytes = 128
 
     package private(set) var verifiedChecksums: [ObjectChecksum]
 
@@ -79,7 +83,12 @@ package final class S3RequestBody: BodySource {
                 bytes.replaceSubrange(part.prefix(taken.count), with: self.input[taken])
                 return taken.count
             }
-            self.input = try await self.source.next(upTo: Self.inputBytes)
+            let isLarge = (self.decoder?.chunkBytes ?? 0) >= Self.largeChunkBytes
+            if isLarge, let rest = self.decoder?.restBytes, rest > 0 {
+                return try await self.readContent(upTo: rest, into: &bytes, at: part)
+            }
+            let limit = isLarge ? Self.framingBytes : Self.inputBytes
+            self.input = try await self.source.next(upTo: limit)
             self.position = 0
             if self.input.isEmpty {
                 try self.inputEnded()
@@ -88,14 +97,33 @@ package final class S3RequestBody: BodySource {
         }
     }
 
+    /// Reads the rest of a chunk in place. The same read takes the framing after it, for `input`.
+    private func readContent(
+        upTo restBytes: Int, into bytes: inout [UInt8], at part: Range<Int>
+    ) async throws -> Int {
+        let window: Range<Int> = part.prefix(restBytes + Self.framingBytes)
+        let count = try await self.source.read(into: &bytes, at: window)
+        guard count > 0 else { throw AWSChunkedDecoder.Failure.truncated }
+        let content: Range<Int> = part.prefix(min(count, restBytes))
+        self.decoder?.skip(content.count)
+        self.digest(bytes[content])
+        self.input = Array(bytes[content.upperBound..<part.lowerBound + count])
+        self.position = 0
+        return content.count
+    }
+
+    private func digest(_ content: ArraySlice<UInt8>) {
+        if self.chain != nil { self.chunkDigest.update(content) }
+        self.checksum?.update(content)
+    }
+
     /// Returns the next range of content in `input`, or `nil` if more input is needed.
     private func unwrapped() throws -> Range<Int>? {
         if !self.unread.isEmpty { return self.unread }
         while let event = try self.decoder?.next(self.input, from: &self.position) {
             switch event {
             case .bytes(let range):
-                if self.chain != nil { self.chunkDigest.update(self.input[range]) }
-                self.checksum?.update(self.input[range])
+                self.digest(self.input[range])
                 return range
             case .chunkEnded(let signature): try self.chunkEnded(signature)
             // Keep reading, to verify that nothing follows the trailer.
