@@ -14,8 +14,24 @@ struct UploadPipelineTests {
         world.run {
             let source = PoisoningSource(someBytes(8 << 20))
             _ = try await world.put("k", source, DeclaredBody(sizeBytes: 8 << 20))
-            expectEqual(source.readCount, 11)
+            expectEqual(source.addresses.count, 11)
         }
+    }
+
+    @Test func `frames are hashed and encrypted where they were received`() async throws {
+        let frame = FrameCodec.frameBytes
+        let source = PoisoningSource(someBytes(3 * frame))
+        var draft = ChunkDraft()
+        for _ in 0..<3 {
+            draft.grow(by: frame)
+            _ = try await draft.read(from: source)
+        }
+        let key = try #require(SymmetricKey(bytes: [UInt8](repeating: 7, count: 32)))
+        var addresses: [Int] = []
+        _ = draft.seal(ChunkName(high: 1, low: 1), bucketKey: key, isCompressing: false) {
+            addresses.append(Int(bitPattern: $0.baseAddress))
+        }
+        expectEqual(addresses, source.addresses)
     }
 
     @Test(arguments: [1, 1_001, 16_384, 16_385, 65_536, 65_537, 150_000, 150_001])
@@ -82,14 +98,15 @@ struct UploadPipelineTests {
 /// Fills as much of a buffer as it can, and leaves foreign bytes in the rest.
 private final class PoisoningSource: BodySource {
     private let source: BytesSource
-    private(set) var readCount = 0
+    /// The buffer of each read, before a write could copy it.
+    private(set) var addresses: [Int] = []
 
     init(_ bytes: [UInt8]) { self.source = BytesSource(bytes) }
 
     func next(upTo limit: Int) async throws -> [UInt8] { try await self.source.next(upTo: limit) }
 
     func read(into bytes: inout [UInt8], at part: Range<Int>) async throws -> Int {
-        self.readCount += 1
+        self.addresses.append(bytes.withUnsafeBytes { Int(bitPattern: $0.baseAddress) })
         let next = try await self.next(upTo: part.count)
         let poison = [UInt8](repeating: 0xa5, count: part.count - next.count)
         bytes.replaceSubrange(part, with: next + poison)

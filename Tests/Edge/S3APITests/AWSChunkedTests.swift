@@ -5,6 +5,7 @@ import ObjectAccess
 import Primitives
 import S3API
 import Signing
+import SimulatedRuntime
 import Testing
 
 @Suite struct AWSChunkedTests {
@@ -102,9 +103,10 @@ import Testing
         #expect(mappingRefusals.bytes == [UInt8](repeating: UInt8(ascii: "a"), count: 66_560))
     }
 
-    @Test func `a body that differs from its signature by one byte is refused`() async throws {
+    @Test(arguments: [40_000, 65_600])
+    func `a body that differs from its signature by one byte is refused`(offset: Int) async throws {
         var wire = Self.signedBody()
-        wire[40_000] = UInt8(ascii: "b")
+        wire[offset] = UInt8(ascii: "b")
         let mappingRefusals = try await Self.read(wire, Self.signed)
         #expect(mappingRefusals.refusal == "SignatureDoesNotMatch")
     }
@@ -113,6 +115,54 @@ import Testing
         let forged = Array(Self.signatures.dropLast()) + [Self.signatures[1]]
         let mappingRefusals = try await Self.read(Self.signedBody(forged), Self.signed)
         #expect(mappingRefusals.refusal == "SignatureDoesNotMatch")
+    }
+
+    /// Encodes `content` in chunks of the given sizes, with a CRC-32 in the trailer.
+    private static func encode(_ content: [UInt8], sizes: [Int]) -> [UInt8] {
+        var wire: [UInt8] = []
+        var rest = content[...]
+        for size in sizes {
+            wire += Array("\(String(size, radix: 16))\r\n".utf8)
+            wire += rest.prefix(size)
+            wire += Array("\r\n".utf8)
+            rest = rest.dropFirst(size)
+        }
+        let checksum = Base64.encode(BodyChecksum.of(content, .crc32))
+        return wire + Array("0\r\nx-amz-checksum-crc32:\(checksum)\r\n\r\n".utf8)
+    }
+
+    @Test(arguments: [1, 16])
+    func `a large chunk takes one read, and is not copied`(chunks: Int) async throws {
+        let content = [UInt8](repeating: 7, count: 1 << 20)
+        let sizes = [Int](repeating: content.count / chunks, count: chunks)
+        let source = CountingSource(Self.encode(content, sizes: sizes))
+        let body = S3RequestBody(source, Self.unsigned(.crc32), chain: nil)
+        var bytes = [UInt8](repeating: 0, count: content.count)
+        let address = bytes.withUnsafeBytes { Int(bitPattern: $0.baseAddress) }
+        var free = bytes.indices
+        while !free.isEmpty {
+            let count = try await body.read(into: &bytes, at: free)
+            try #require(count > 0)
+            free = free.dropFirst(count)
+        }
+        #expect(source.addresses == [Int](repeating: address, count: chunks))
+        #expect(source.copiedBytes == 65_536, "only the first read, which finds the chunk size")
+        let isSame = bytes == content
+        #expect(isSame)
+    }
+
+    @Test(arguments: [1_000, 4_471, 4_472, 4_473, 4_476, 200_000])
+    func `large and small chunks are decoded wherever a read ends`(step: Int) async throws {
+        // The first read leaves 4,471 bytes of the first chunk.
+        let sizes = [70_000, 32_768, 1, 40_000, 200, 100_000]
+        var random = SeededGenerator(seed: 1)
+        let content = random.bytes(sizes.reduce(0, +))
+        let wire = Self.encode(content, sizes: sizes)
+        let whole = try await Self.read(wire, Self.unsigned(.crc32), step: step)
+        let isSame = whole.bytes == content
+        #expect(isSame && whole.checksums.count == 1)
+        let cut = try await Self.read(Array(wire[..<90_000]), Self.unsigned(.crc32), step: step)
+        #expect(cut.refusal == "IncompleteBody")
     }
 
     /// What botocore 1.43 sends for `hello world`.
@@ -200,5 +250,28 @@ import Testing
         for byte in text.utf8 { pieces.update([byte]) }
         #expect(Base64.encode(pieces.finish()) == expected)
         #expect(pieces.finish().count == algorithm.sizeBytes)
+    }
+}
+
+private final class CountingSource: BodySource {
+    private let source: BytesSource
+    /// The bytes that were returned in arrays of their own.
+    private(set) var copiedBytes = 0
+    /// The buffer of each read in place.
+    private(set) var addresses: [Int] = []
+
+    init(_ bytes: [UInt8]) { self.source = BytesSource(bytes) }
+
+    func next(upTo limit: Int) async throws -> [UInt8] {
+        let next = try await self.source.next(upTo: limit)
+        self.copiedBytes += next.count
+        return next
+    }
+
+    func read(into bytes: inout [UInt8], at part: Range<Int>) async throws -> Int {
+        self.addresses.append(bytes.withUnsafeBytes { Int(bitPattern: $0.baseAddress) })
+        let next = try await self.source.next(upTo: part.count)
+        bytes.replaceSubrange(part.prefix(next.count), with: next)
+        return next.count
     }
 }

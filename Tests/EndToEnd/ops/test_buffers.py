@@ -4,6 +4,7 @@ import concurrent.futures
 import os
 import pathlib
 import socket
+import subprocess
 import time
 
 import pytest
@@ -13,10 +14,26 @@ from support.cluster import Cluster
 POISON = 0xa5
 
 
-def test_poisoned_buffers_reach_neither_clients_nor_disks(tmp_path):
-    cluster = Cluster(tmp_path / "cluster", nodes=3)
+def poisoned_cluster(tmp_path, nodes, **env):
+    cluster = Cluster(tmp_path / "cluster", nodes=nodes)
     # glibc then fills freed memory with this byte, and allocated memory with its complement.
-    cluster.node_env = os.environ | {"MALLOC_PERTURB_": str(POISON)}
+    cluster.node_env = os.environ | {"MALLOC_PERTURB_": str(POISON)} | env
+    return cluster
+
+
+def has_poisoned_segment(cluster):
+    segments = list(cluster.directory.glob("node-*/data/chunks/segments/*.segment"))
+    assert segments
+    for segment in segments:
+        with open(segment, "rb") as file:
+            stored = file.read(32 << 20)
+        if any(bytes([byte]) * 8 in stored for byte in (POISON, POISON ^ 0xff)):
+            return True
+    return False
+
+
+def test_poisoned_buffers_reach_neither_clients_nor_disks(tmp_path):
+    cluster = poisoned_cluster(tmp_path, nodes=3)
 
     def transfer(size):
         # The zeros compress, which leaves a part of the sealed buffer unused.
@@ -35,12 +52,17 @@ def test_poisoned_buffers_reach_neither_clients_nor_disks(tmp_path):
     with cluster, concurrent.futures.ThreadPoolExecutor(4) as pool:
         user = cluster.add_user()
         list(pool.map(transfer, [9_000_001, 1_048_577, 300_001, 65_537, 65_536, 16_385, 8_193, 5]))
-        segments = list(cluster.directory.glob("node-*/data/chunks/segments/*.segment"))
-        assert segments
-        for segment in segments:
-            with open(segment, "rb") as file:
-                stored = file.read(32 << 20)
-            assert [stored.find(bytes([byte]) * 8) for byte in (POISON, POISON ^ 0xff)] == [-1, -1]
+        assert not has_poisoned_segment(cluster)
+
+
+def test_the_poison_reveals_padding_that_is_not_cleared(tmp_path):
+    library = tmp_path / "stale-padding.so"
+    source = pathlib.Path(__file__).with_name("stale-padding.c")
+    subprocess.run(["clang", "-shared", "-fPIC", "-o", library, source], check=True, timeout=60)
+    with poisoned_cluster(tmp_path, nodes=1, LD_PRELOAD=str(library)) as cluster:
+        user = cluster.add_user()
+        user.at(0).send("PUT", f"content/{user.name}/file", os.urandom(300_001), status=201)
+        assert has_poisoned_segment(cluster)
 
 
 @pytest.mark.long
